@@ -7,8 +7,11 @@ import StorePorts
 package protocol ChangeSource: Sendable {
     /// Makes a checkpoint. It belongs to the running stream unless that has a gap.
     ///
+    /// It reads the whole store, which may take longer than changes are kept. So `begun` gets the stream and the checkpoint's
+    /// ``SourceCheckpoint/start`` first, and another thread can read changes from then on.
+    ///
     /// - Throws: `full` when disk space is short, `corrupt` when the store is, `closed` when it closes, `conflict` after a purge.
-    func checkpoint() throws(StoreError) -> SourceCheckpoint
+    func checkpoint(begun: (_ stream: UInt64, _ start: UInt64) -> Void) throws(StoreError) -> SourceCheckpoint
 
     /// Reads the changes after a number: at least one if there is any, and no more than `bytes` otherwise. Those up to the number may be
     /// forgotten. A new stream begins after ``SourceCheckpoint/start``.
@@ -21,6 +24,11 @@ package protocol ChangeSource: Sendable {
     /// - Returns: false unless the log of the cell has the same changes under the same numbers. So neither a single node nor a cell that
     ///   was restored or formed anew continues a stream.
     func resume(_ stream: UInt64, after tail: ChangeRun) throws(StoreError) -> Bool
+}
+
+extension ChangeSource {
+    /// Makes a checkpoint for a caller that need not read changes meanwhile, or that reads the running stream already.
+    package func checkpoint() throws(StoreError) -> SourceCheckpoint { try checkpoint { _, _ in } }
 }
 
 /// A checkpoint and its stream.

@@ -17,12 +17,19 @@ package final class LinkedCheckpoint: Sendable {
 
     package var folder: String { links.path }
 
-    init(of feed: StoreFeed, origin: BackupManifest.Origin, others: [String]) throws(StoreError) {
+    /// Makes a checkpoint, and verifies its files. `begun` gets the mark before they are read.
+    init(
+        of feed: StoreFeed,
+        origin: BackupManifest.Origin,
+        others: [String],
+        begun: (PlacedMark) throws(StoreError) -> Void
+    ) throws(StoreError) {
         let links = try CheckpointLinks(of: feed)
         do throws(StoreError) {
             let moment = try feed.takeMoment(linkingInto: links.path + "/rocksdb")
             try links.watch(moment.journal)
             guard let log = moment.log else { throw StoreError(.full, "the log of the cell has no room for a mark") }
+            try begun(log.mark)
             let copier = FileCopier(files: feed.journal.files) { links.loss != nil }
             var files = try Self.complete(moment, in: links.path, of: feed, copier)
             for path in ["format"] + others { files.append(try copier.copy(path, from: feed.data, to: links.path)) }

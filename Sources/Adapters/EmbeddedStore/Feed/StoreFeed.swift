@@ -1,7 +1,7 @@
 import SansIO
 import StorePorts
 
-/// The changes of an open store, and checkpoints that they continue. The calls block, so they belong on a thread of the caller's own.
+/// What a ``StoreSource`` needs of an open store. The calls block, so they belong on a thread of the caller's own.
 ///
 /// In a cell, the changes are the committed entries of its log. A single node records them from the first checkpoint on
 /// (``ChangeTap``). Neither keeps anything on disk for the reader.
@@ -27,7 +27,7 @@ package struct StoreFeed: Sendable {
     }
 
     /// Whether the numbers of the changes outlast this process.
-    package var isOfCell: Bool { journal.changes != nil }
+    var isOfCell: Bool { journal.changes != nil }
 
     var isClosed: Bool { journal.shared.withLock { $0.ending != nil } }
 
@@ -36,20 +36,9 @@ package struct StoreFeed: Sendable {
     ///
     /// - Returns: nil if the next change is not there any more. Only a new checkpoint helps then.
     /// - Throws: the error of a cell's log.
-    package func changes(after number: UInt64, bytes: Int) throws(StoreError) -> ChangeRun? {
+    func changes(after number: UInt64, bytes: Int) throws(StoreError) -> ChangeRun? {
         guard let log = journal.changes?.log else { return journal.tap.changes(after: number, bytes: bytes) }
         return try log.committed(after: number, bytes: bytes)
-    }
-
-    /// Makes a checkpoint, and verifies its files. `others` are further files of the data directory, relative to it.
-    ///
-    /// - Throws: `full` when disk space is short, `corrupt` when a file of the store is, `closed` when the store closes, `conflict` when
-    ///   a purge has replaced the files meanwhile.
-    package func checkpoint(
-        as origin: BackupManifest.Origin,
-        including others: [String] = []
-    ) throws(StoreError) -> LinkedCheckpoint {
-        try LinkedCheckpoint(of: self, origin: origin, others: others)
     }
 
     /// Has the RocksDB thread link its files into `rocks`, and determine the place among the changes.

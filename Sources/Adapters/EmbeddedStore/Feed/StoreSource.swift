@@ -16,7 +16,7 @@ package final class StoreSource: ChangeSource {
     /// Nil while no stream is running. Locked during reads, because they make the feed forget changes.
     private let cursor: Mutex<Cursor?> = Mutex(nil)
 
-    /// `others` names further files of the data directory for each checkpoint, and `random` names streams.
+    /// `others` names further files for each checkpoint, relative to the data directory, and `random` names streams.
     package init(
         _ feed: StoreFeed,
         origin: BackupManifest.Origin,
@@ -26,16 +26,18 @@ package final class StoreSource: ChangeSource {
         (self.feed, self.origin, self.others, self.random) = (feed, origin, others, random)
     }
 
-    package func checkpoint() throws(StoreError) -> SourceCheckpoint {
-        let files = try feed.checkpoint(as: origin, including: others())
-        return try cursor.withLock { cursor throws(StoreError) in
-            if let cursor, try feed.changes(after: cursor.number, bytes: 0) != nil {
-                return SourceCheckpoint(stream: cursor.stream, files: files)
+    package func checkpoint(begun: (_ stream: UInt64, _ start: UInt64) -> Void) throws(StoreError) -> SourceCheckpoint {
+        var stream: UInt64 = 0
+        let files = try LinkedCheckpoint(of: feed, origin: origin, others: others()) { mark throws(StoreError) in
+            stream = try cursor.withLock { cursor throws(StoreError) in
+                if let cursor, try feed.changes(after: cursor.number, bytes: 0) != nil { return cursor.stream }
+                let new = Cursor(stream: random(), number: mark.index - 1)
+                cursor = new
+                return new.stream
             }
-            let checkpoint = SourceCheckpoint(stream: random(), files: files)
-            cursor = Cursor(stream: checkpoint.stream, number: checkpoint.start)
-            return checkpoint
+            begun(stream, mark.index - 1)
         }
+        return SourceCheckpoint(stream: stream, files: files)
     }
 
     package func changes(of stream: UInt64, after number: UInt64, bytes: Int) throws(StoreError) -> ChangeRun? {
