@@ -261,7 +261,8 @@ import WebhookSources
         for name in "abcdexy" { try site.call("sqs:CreateQueue", #"{"QueueName": "\#(name)"}"#) }
         try site.converge(Self.rule(targets: ["a", "b", "c", "d", "e"]))
         try site.converge(Self.rule(targets: ["a", "b", "c", "x", "y"]))
-        #expect(site.inventory.dropFirst(7) == ["rule up"] + ["a", "b", "c", "x", "y"].map { "target \($0)" })
+        let rule: [String] = site.inventory.filter { !$0.hasPrefix("queue ") }
+        #expect(rule == ["rule up"] + ["a", "b", "c", "x", "y"].map { "target \($0)" })
     }
 
     @Test func aFullDiskFailsForNow() throws {
