@@ -283,6 +283,33 @@ import Transport
         #expect(try leader.files.leave(state).isEmpty && ConfigurationFile.load(leader.files.file).accounts.count == 1)
     }
 
+    @Test func aMemberThatWouldNotContinueTheOffsiteBackupIsUnfit() throws {
+        let rootKey = try TemporaryFolders.make("busbar-root").path + "/root.key"
+        let section = { (name: String) in
+            "encryption: {rootKey: {file: \(rootKey)}}\noffsite: {url: 'file:///mnt/\(name)'}"
+        }
+        try DurableFile.write(key, to: rootKey)
+        try leader.configure(section("a"))
+        try leader.restart()
+        try reload(leader)
+        #expect(try follow(leader).problems.isEmpty)
+        let problem: [UnfitCause: String] = [
+            .settings: "it has not started with the cell's `offsite.url`, file:///mnt/a"
+        ]
+        #expect(try follow(standby).problems == problem)
+        try standby.configure(section("b"))
+        try standby.restart()
+        try standby.configure(section("a"))
+        standby.files.configuration = try ConfigurationFile.load(standby.files.file)
+        #expect(try follow(standby).problems == problem)
+        try standby.restart()
+        #expect(try follow(standby).problems.isEmpty)
+        try leader.configure("")
+        try leader.restart()
+        try reload(leader)
+        #expect(try follow(leader).problems.isEmpty)
+    }
+
     @Test func theLastGoodConfigurationLoadsWithoutItsFiles() throws {
         try leader.configure(#"accounts: [{id: "999988887777", keys: [{id: AKIAFILE, secretFile: key}]}]"#)
         let loaded = try LoadedConfiguration(leader.files.file)

@@ -41,6 +41,8 @@ package struct CellConfiguration: Sendable {
             if key == MemberSecrets.sealingTrait {
                 problems[.sealingKey] =
                     traits[key] == nil ? "it has no sealing key" : "its sealing key is not the cell's"
+            } else if key == MemberSecrets.offsiteTrait {
+                problems[.settings] = "it has not started with the cell's `offsite.url`, \(value)"
             } else {
                 problems[.settings] = "its configuration lacks `\(EntryPath(key).name)`, which the cell uses"
             }

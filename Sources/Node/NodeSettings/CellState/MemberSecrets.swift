@@ -15,7 +15,8 @@ package struct MemberSecrets: Sendable {
     static let sealingTrait: String = EntryKind.requires.key("sealingKey")
     private static let gossipTrait: String = EntryKind.requires.key("gossip")
     private static let authoritiesTrait: String = EntryKind.requires.key("endpoints.authorities")
-    static let traitKeys: [String] = [sealingTrait, gossipTrait, authoritiesTrait]
+    static let offsiteTrait: String = EntryKind.requires.key("offsite")
+    static let traitKeys: [String] = [sealingTrait, gossipTrait, authoritiesTrait, offsiteTrait]
 
     /// Reads the sealing keys again.
     mutating func readKeys(of configuration: NodeConfiguration, environment: [String: String]) {

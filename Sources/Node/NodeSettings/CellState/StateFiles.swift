@@ -5,6 +5,8 @@ import Replication
 package struct StateFiles: Sendable {
     /// The member's last good configuration.
     package var configuration: NodeConfiguration
+    /// The bucket to which this process uploads if it leads. A reload does not change it.
+    private let offsiteURL: String?
     package let file: String
     /// What was edited and is not submitted yet.
     package private(set) var edits: [StateEdit] = []
@@ -27,6 +29,7 @@ package struct StateFiles: Sendable {
 
     package init(_ loaded: LoadedConfiguration) throws {
         (configuration, file, environment) = (loaded.configuration, loaded.file, loaded.environment)
+        offsiteURL = loaded.configuration.offsite?.bucket.url.description
         secrets.readKeys(of: configuration, environment: environment)
         entries = try DeclaredEntries.encode(secrets.learn(configuration))
         entries.merge(SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }) { $1 }
@@ -35,7 +38,11 @@ package struct StateFiles: Sendable {
         savedBaseline = baseline
     }
 
-    package var traits: [String: String] { secrets.traits(of: configuration) }
+    package var traits: [String: String] {
+        var traits = secrets.traits(of: configuration)
+        traits[MemberSecrets.offsiteTrait] = offsiteURL
+        return traits
+    }
 
     /// Changes whenever one of the main files does.
     package var fingerprint: [Int] {
