@@ -250,6 +250,7 @@ class Run:
             self.step("install_helm")
             if self.options.long:
                 self.step("install_minio")
+                self.step("install_seaweedfs")
                 self.step("install_vault")
                 self.step("install_kubernetes")
                 self.step("install_packages", "chromium")

@@ -37,6 +37,10 @@ install_minio() {
     [ -n "${BUSBAR_MINIO:-}" ] || install_from_conda minio minio-server=2025.01.20.14.49.07
 }
 
+install_seaweedfs() {
+    [ -n "${BUSBAR_SEAWEEDFS:-}" ] || install_from_conda weed seaweedfs=4.18
+}
+
 install_vault() {
     [ -n "${BUSBAR_VAULT:-}" ] || install_from_conda vault vault=2.0.1
 }

@@ -33,7 +33,7 @@ package final class CredentialsFile: Sendable {
     }
 
     /// Reads the file. If there is no complete access key in it, the former one stays.
-    func look() {
+    package func look() {
         looking.withLock { _ in
             guard let found = try? place.read().get() else { return }
             state.withLock { $0 = found }

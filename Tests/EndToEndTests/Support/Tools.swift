@@ -107,6 +107,8 @@ enum Tools {
 
     static var minio: String? { variable("BUSBAR_MINIO") ?? installed("minio/bin/minio") }
 
+    static var seaweedFS: String? { variable("BUSBAR_SEAWEEDFS") ?? installed("weed/bin/weed") }
+
     static var vault: String? { variable("BUSBAR_VAULT") ?? installed("vault/bin/vault") }
 
     static var helm: String? { installed("helm/bin/helm") }
