@@ -24,7 +24,13 @@ final class RecordedLog: Sendable {
 
     /// The way into the log for the next active store, whose files contain everything.
     func makeQueue() -> CommitQueue {
-        let queue = CommitQueue(appliedIndex: UInt64(entries.count)) { [unowned self] in take($0, $1) }
+        let read: CommitQueue.Reader = { [unowned self] index, _ in
+            let all = entries
+            guard index <= all.count else { return nil }
+            let changes = Array(all.dropFirst(Int(index)).prefix(7))
+            return ChangeRun(first: index + 1, changes: changes, isComplete: Int(index) + changes.count == all.count)
+        }
+        let queue = CommitQueue(appliedIndex: UInt64(entries.count), read: read) { [unowned self] in take($0, $1) }
         state.withLock { $0.queue = queue }
         return queue
     }

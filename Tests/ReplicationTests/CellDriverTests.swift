@@ -1,3 +1,4 @@
+import Consensus
 import MemoryPorts
 import Testing
 
@@ -47,6 +48,22 @@ import Testing
         #expect(leader.process?.driver.beginHandOver(to: successor.name) == nil)
         expectFailover()
         #expect(successor.mayAnswer)
+    }
+
+    @Test func onlyCommittedEntriesAreRead() throws {
+        let driver = try #require(leader.process?.driver)
+        let log = try #require(driver.cellLog)
+        for site in workload.sites where site !== leader { site.machine.pause() }
+        world.run(for: .milliseconds(100))
+        driver.beginCheckpoint()
+        let committed = try #require(driver.replica?.commitIndex)
+        try #require(log.firstIndex <= committed && committed < log.lastIndex)
+        let all = try #require(try driver.committed(after: log.firstIndex - 1, bytes: .max))
+        #expect(all.commitIndex == committed && log.firstIndex + UInt64(all.entries.count) == committed + 1)
+        #expect(try driver.committed(after: log.lastIndex, bytes: .max)?.entries == [])
+        #expect(try driver.committed(after: log.lastIndex + 1, bytes: .max) == nil)
+        try #require(log.firstIndex > 1)
+        #expect(try driver.committed(after: log.firstIndex - 2, bytes: .max) == nil)
     }
 
     @Test func stoppingLeaderHandsOver() {
