@@ -59,11 +59,15 @@ package final class ClusterNode {
     private let learned: GossipDirectory
     private let cells: StaticDirectory
     /// The cells that are known without gossip, as the last reload has left them.
-    package private(set) var configuredCells: [NodeConfiguration.Cell]
+    package private(set) var namedCells: [NodeConfiguration.Cell]
+    /// The same, at the addresses that they have after promotions.
+    package var configuredCells: [NodeConfiguration.Cell] { promoted.relocate(namedCells) }
+    private var promoted: PromotedCells = PromotedCells()
     /// The accounts of the cells that this node dials, if it is an edge.
     package let dialledAccounts: UplinkRoutes
     package var keeper: UplinkKeeper? { peers.keeper }
-    var uplinkSeeds: [NodeEndpoint] { templateSeeds ?? configuredSeeds }
+    package var namedSeeds: [NodeEndpoint] { templateSeeds ?? configuredSeeds }
+    var uplinkSeeds: [NodeEndpoint] { promoted.relocate(seeds: namedSeeds) }
     private var configuredSeeds: [NodeEndpoint]
     var templateSeeds: [NodeEndpoint]? {
         didSet { if isStarted, templateSeeds != oldValue { dial(configuredSeeds) } }
@@ -94,7 +98,7 @@ package final class ClusterNode {
         (cells, dialledAccounts, learned) = (ports.configured, ports.dialled, ports.learned)
         (self.router, self.cache, self.clock, self.log) = (router, cache, clock, log)
         (configuredUplink, configuredSeeds) = (ports.configuration.uplink, ports.configuration.uplink?.seeds ?? [])
-        configuredCells = ports.configuration.cells
+        namedCells = ports.configuration.cells
         peers.onUplink = { [log] change in
             switch change {
             case .up(let node, let accounts):
@@ -164,7 +168,7 @@ package final class ClusterNode {
     package func start() {
         tunnels.relay.settings = configuration.relay
         isStarted = true
-        if let templateSeeds { keeper?.use(templateSeeds.map { PeerAddress(endpoint: $0, uri: nil) }) }
+        if templateSeeds != nil { keeper?.use(uplinkSeeds.map { PeerAddress(endpoint: $0, uri: nil) }) }
         keeper?.start()
         clockCheck?.watch()
         startFollowing()
@@ -237,8 +241,8 @@ package final class ClusterNode {
     /// Replaces the cells that are known without gossip. Events that wait for an account with another route are retried.
     package func use(_ cells: [NodeConfiguration.Cell]) {
         var changed = configuration
-        changed.cells = cells
-        configuredCells = cells
+        namedCells = cells
+        changed.cells = configuredCells
         let former = self.cells.routes
         self.cells.routes = changed.routes
         follower.use(seeds: seeds)
@@ -250,6 +254,18 @@ package final class ClusterNode {
         configuredSeeds = seeds
         keeper?.use(uplinkSeeds.map { PeerAddress(endpoint: $0, uri: nil) })
         follower.use(seeds: self.seeds)
+    }
+
+    /// Sends to promoted cells, and dials them, where they have responded.
+    package func follow(homes: [CellIdentity: PeerNode], cellsOfSeeds: [NodeEndpoint: CellIdentity]) {
+        guard isStarted, homes != promoted.homes || cellsOfSeeds != promoted.cellsOfSeeds else { return }
+        for (cell, home) in homes where home != promoted.homes[cell] {
+            log.notice("following a promoted cell", metadata: ["cell": "\(cell)", "address": "\(home.endpoint)"])
+            links.reconnectSoon(to: [home.endpoint])
+        }
+        (promoted.homes, promoted.cellsOfSeeds) = (homes, cellsOfSeeds)
+        use(namedCells)
+        dial(configuredSeeds)
     }
 
     /// Tells the other nodes that this node leaves; completes when they know, or after a short time.

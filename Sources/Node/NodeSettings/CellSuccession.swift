@@ -25,7 +25,7 @@ package struct CellSuccession: Codable, Equatable, Sendable {
     package static let maximumAddresses: Int = 16
     private static let maximumBytes: Int = 96 << 10
     /// As much as certificates are backdated.
-    private static let toleratedSkew: Duration = .seconds(3_600)
+    package static let toleratedSkew: Duration = .seconds(3_600)
 
     /// Creates one without a signature.
     package init(

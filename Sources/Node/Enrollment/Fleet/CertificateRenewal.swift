@@ -58,7 +58,8 @@ package final class CertificateRenewal {
         guard !isConnected, isExpired || ticksOffline % Self.ticksPerAttempt == 0 else { return }
         // The members may have been replaced since the configuration was written.
         let members = cluster.follower.cells.filter { "\($0.identity)" == registrar.cell }.flatMap(\.members)
-        let learned = members.map { NodeEndpoint(host: $0.endpoint.host, port: registrar.addresses[0].port) }
+        let hosts = members.map(\.endpoint.host) + (cluster.certificates.incarnations.hosts[registrar.cell] ?? [])
+        let learned = hosts.map { NodeEndpoint(host: $0, port: registrar.addresses[0].port) }
         let endpoints = registrar.addresses + Set(learned).subtracting(registrar.addresses).sorted()
         renew(at: endpoints.map { PeerAddress(endpoint: $0, uri: nil) }, over: links)
     }

@@ -16,6 +16,8 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
         /// True while an operator waits for the edge's diagnosis; see ``EdgeExaminations``.
         var wantsDiagnosis: Bool?
         var fleet: FleetOffer?
+        /// The digest of the successions that the cell passes on, if it has any.
+        var successions: String?
     }
 
     var version: String = Release.version

@@ -21,6 +21,9 @@ package final class EdgeReporter {
     /// Nil unless the edge accepts templates.
     package internal(set) var agent: EdgeAgent?
 
+    /// Called with the ``EdgeReport/Response/successions`` of each response, and with where it came from.
+    var onSuccessions: (String?, CellIdentity, NodeEndpoint) -> Void = { _, _, _ in }
+
     let cluster: ClusterNode
     private let relay: RevocationRelay
     private var cellsWithClones: Set<CellIdentity> = []
@@ -100,6 +103,7 @@ package final class EdgeReporter {
                 cluster.log.error("a clone runs as this edge too", metadata: ["cell": "\(cell)"])
             }
             settled[cell] = (report, response.revocations, 0)
+            onSuccessions(response.successions, cell, address.endpoint)
             if let renewal, renewal.isRegistrar(reply.identity) {
                 if response.wantsDiagnosis == true { selfCheck.sendDiagnosis(to: address) }
                 if response.hasCredentials { settled[cell] = nil }

@@ -19,6 +19,7 @@ package final class FleetNode {
     package let cluster: ClusterNode
     package let relay: RevocationRelay
     package let spreader: RevocationSpreader
+    package let successions: SuccessionKeeper
     package let side: SideWork
     package let examinations: EdgeExaminations
     /// Nil unless this node is an edge.
@@ -74,6 +75,7 @@ package final class FleetNode {
         (self.cluster, self.store, self.side, self.links) = (cluster, store, side, links)
         relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
         spreader = RevocationSpreader(cluster, relay, links: links)
+        successions = try SuccessionKeeper(cluster, store: store, side: side, proxy: selector)
         prompter = ReportPrompter(cluster.uplinks)
         isLoading = cluster.configuration.enrollment != nil
         examinations = EdgeExaminations(clock: cluster.router.clock, prompt: cluster.uplinks.requestReport)
@@ -91,6 +93,11 @@ package final class FleetNode {
             self?.spreader.spread()
             self?.prompter.prompt()
         }
+        successions.relay.onChange = { [weak self] in
+            self?.successions.wake()
+            self?.prompter.prompt()
+        }
+        reporter?.onSuccessions = successions.spreader.heard
         cluster.routes[RevocationRelay.path] = relay.answer
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
         cluster.routes[EdgeExaminations.path] = { [examinations, domain = cluster.configuration.trustDomain] in
@@ -101,10 +108,11 @@ package final class FleetNode {
         cluster.routes[EnrollmentRequest.path] = EnrollmentListener { [weak self] in self }.handle
     }
 
-    /// Puts the stored revocations in force. The node must not accept peers before.
+    /// Puts the stored revocations and successions in force. The node must not accept peers before.
     package func loadRevocations() -> EventLoopFuture<Void> {
-        read(RevocationRelay.prefix).assumeIsolated().flatMapThrowing { [self] in
+        read(RevocationRelay.prefix).and(read(SuccessionRows.prefix)).assumeIsolated().flatMapThrowing { [self] in
             try relay.load($0)
+            try successions.relay.load($1)
             reissueOwnCertificate()
         }.nonisolated()
     }
@@ -113,6 +121,7 @@ package final class FleetNode {
     package func start(members: @escaping () -> [AdvertisedMember], audit: AuditTrail?) -> EventLoopFuture<Void> {
         self.members = members
         schedule(after: .seconds(1))
+        successions.start(members: members)
         guard let settings = cluster.configuration.enrollment else { return side.eventLoop.makeSucceededVoidFuture() }
         let ids = members().map(\.id)
         let issuer = startIssuer(settings, audit: audit)
@@ -173,6 +182,7 @@ package final class FleetNode {
     package func stop() {
         nodes?.desk.stop()
         rollouts?.stop()
+        successions.stop()
         if let timer { cluster.router.clock.cancel(timer) }
         _ = links.close(within: .zero)
         _ = unverified?.close(within: .zero)
@@ -238,6 +248,7 @@ package final class FleetNode {
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
         let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
         var response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
+        response.successions = successions.relay.digest
         if cloned.contains(node) { response.isCloned = true }
         response.fleet = enrolledName(of: node).flatMap { rollouts?.offer(to: $0) }
         return response

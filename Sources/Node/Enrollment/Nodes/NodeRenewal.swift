@@ -132,9 +132,16 @@ package final class NodeRenewal {
             }
             do { round.body = try body.get() } catch { return fail("\(error)", isLasting: true) }
             let all =
-                [leader].compactMap { $0 } + learned + registrar.addresses + own
+                [leader].compactMap { $0 } + learned + registrar.addresses + promoted + own
             var seen: Set<NodeEndpoint> = []
             ask(all.filter { seen.insert($0).inserted }[...], round)
+        }
+    }
+
+    /// Where the issuing cell may be after a promotion.
+    private var promoted: [NodeEndpoint] {
+        (files.peers.incarnations.hosts[registrar.cell] ?? []).flatMap { host in
+            registrar.addresses.map { NodeEndpoint(host: host, port: $0.port) }
         }
     }
 

@@ -16,6 +16,7 @@ extension NodeCore {
     func openFleet(on eventLoop: any EventLoop) throws -> EventLoopFuture<Void> {
         fleet = try cluster.map { try FleetNode($0, store: store, proxy: configuration.proxy, eventLoop: eventLoop) }
         guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
+        fleet.successions.standby = configuration.offsite?.standby
         guard let reporter = fleet.reporter else { return fleet.loadRevocations() }
         let loaded = eventLoop.makePromise(of: Void.self)
         reporter.loadAgent(Reconciler(router, front: front, sources: parts.webhookSources), side: fleet.side) {
