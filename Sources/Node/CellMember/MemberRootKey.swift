@@ -15,8 +15,11 @@ struct MemberRootKey: Sendable {
     /// Follows the standby's store until the task is cancelled.
     func watch(_ standby: StandbyThread) async {
         async let monitoring: Void = setup.keys.monitor()
+        var rounds = 0
         while (try? await Task.sleep(for: Self.interval)) != nil {
             await standby.refreshStoreKey()
+            if rounds % 8 == 0 { await standby.refreshIncarnations(in: setup.certificates) }
+            rounds += 1
             report()
         }
         await monitoring

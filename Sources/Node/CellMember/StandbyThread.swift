@@ -8,6 +8,7 @@ import Replication
 import RootKeys
 import StorePorts
 import Synchronization
+import TLS
 
 /// The store of a standby on a thread of its own.
 final class StandbyThread: StandbyPort, @unchecked Sendable {
@@ -58,6 +59,14 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
     /// Tells the cache which wrapped key the store has, if it is open. A takeover reads it again, and fails for an error.
     func refreshStoreKey() async {
         try? await threads.runIfActive { [self] in if let store { try readStoreKey(store) } }
+    }
+
+    /// Makes the links of this member state and refuse what its store says, if that is open. A takeover reads it again.
+    func refreshIncarnations(in certificates: CertificateStore) async {
+        try? await threads.runIfActive { [self] in
+            guard let store else { return }
+            try certificates.use(SuccessionRows(store.configuration(prefix: SuccessionRows.prefix)).table)
+        }
     }
 
     private func readStoreKey(_ store: StandbyStore) throws(StoreError) {

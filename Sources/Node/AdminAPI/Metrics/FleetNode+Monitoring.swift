@@ -28,6 +28,10 @@ extension FleetNode {
                 Finding(.warning, "revocation", node, "a list of revoked edges: \(problem)", remedy: remedy)
             )
         }
+        if let problem = successions.relay.refusal ?? (successions.relay.isUnsaved ? "one is not stored yet" : nil) {
+            let remedy = "Check peers.roots, the clock and the disk of this node."
+            findings.append(Finding(.warning, "succession", node, "successions of cells: \(problem)", remedy: remedy))
+        }
         if let renewal = reporter?.renewal, let problem = renewal.problem {
             let remedy = "Run `busbar edge list` and `busbar doctor` at \(renewal.registrar.cell)."
             findings.append(

@@ -21,8 +21,8 @@ package final class EdgeReporter {
     /// Nil unless the edge accepts templates.
     package internal(set) var agent: EdgeAgent?
 
-    /// Called with the ``EdgeReport/Response/successions`` of each response, and with where it came from.
-    var onSuccessions: (String?, CellIdentity, NodeEndpoint) -> Void = { _, _, _ in }
+    /// Called with the ``EdgeReport/Response/successions`` of each response and its origin. Returns whether it is news.
+    var onSuccessions: (String?, CellIdentity, NodeEndpoint) -> Bool = { _, _, _ in false }
 
     let cluster: ClusterNode
     private let relay: RevocationRelay
@@ -103,7 +103,8 @@ package final class EdgeReporter {
                 cluster.log.error("a clone runs as this edge too", metadata: ["cell": "\(cell)"])
             }
             settled[cell] = (report, response.revocations, 0)
-            onSuccessions(response.successions, cell, address.endpoint)
+            // The next report repeats an exchange that fails.
+            if onSuccessions(response.successions, cell, address.endpoint) { settled[cell] = nil }
             if let renewal, renewal.isRegistrar(reply.identity) {
                 if response.wantsDiagnosis == true { selfCheck.sendDiagnosis(to: address) }
                 if response.hasCredentials { settled[cell] = nil }

@@ -82,15 +82,18 @@ final class SuccessionSpreader {
     private var searches: [(endpoint: NodeEndpoint, pause: Duration)] {
         around.cells.flatMap { cell, configured -> [(endpoint: NodeEndpoint, pause: Duration)] in
             guard let succession = relay.rows.others[cell.description] else { return [] }
-            let pause = around.connected.contains(cell) ? Self.slowInterval : Self.searchInterval
-            return ((succession.incarnation > .first ? configured : []) + succession.endpoints).map { ($0, pause) }
+            let isPromoted = succession.incarnation > .first
+            let isThere = around.connected.contains(cell) && (!isPromoted || found[cell] != nil)
+            let pause = isThere ? Self.slowInterval : Self.searchInterval
+            return ((isPromoted ? configured : []) + succession.endpoints).map { ($0, pause) }
         }
     }
 
-    /// Takes the digest with which a cell has responded to this edge's report.
-    func heard(_ digest: String?, from cell: CellIdentity, at endpoint: NodeEndpoint) {
-        guard let digest, heard[cell] != digest else { return }
+    /// Takes the digest with which a cell has responded to this edge's report. Returns whether it is news.
+    func heard(_ digest: String?, from cell: CellIdentity, at endpoint: NodeEndpoint) -> Bool {
+        guard let digest, heard[cell] != digest else { return false }
         ask(endpoint) { [self] in heard[cell] = digest }
+        return true
     }
 
     private func ask(_ endpoint: NodeEndpoint, onSettled: (() -> Void)? = nil) {
