@@ -118,7 +118,9 @@ private final class SuccessionScene: PeerLinkPort {
 
 @Suite struct SuccessionTests {
     private let second = Incarnation(epoch: 1, id: .max - 1)
-    private let (hub, at) = (SuccessionScene.hub, SuccessionScene.at)
+    private let hub = SuccessionScene.hub
+
+    private func at(_ host: String) -> NodeEndpoint { SuccessionScene.at(host) }
 
     private func altered(_ succession: CellSuccession, _ field: String, to value: Any?) throws -> CellSuccession {
         var object = try #require(JSONSerialization.jsonObject(with: Data(succession.bytes)) as? [String: Any])
@@ -163,7 +165,9 @@ private final class SuccessionScene: PeerLinkPort {
             let signature = Data(try signer.sign(text.utf8)).base64EncodedString()
             return try altered(altered(own, "cell", to: cell), "signature", to: signature)
         }
-        #expect(try scene.offer(signed(for: "\(hub)"), to: "old")?.contains("not signed by a node of that cell") == true)
+        #expect(
+            try scene.offer(signed(for: "\(hub)"), to: "old")?.contains("not signed by a node of that cell") == true
+        )
         #expect(try scene.offer(signed(for: own.cell), to: "old") == nil && scene.superseded.isEmpty)
     }
 

@@ -59,7 +59,9 @@ final class SuccessionSpreader {
     /// Starts the exchanges that are due.
     func spread(in around: Neighbourhood) {
         self.around = around
-        found = found.filter { around.cells[$0] != nil && relay.rows.others[$0.description]?.incarnation == $1.incarnation }
+        found = found.filter {
+            around.cells[$0] != nil && relay.rows.others[$0.description]?.incarnation == $1.incarnation
+        }
         var pauses: [(endpoint: NodeEndpoint, pause: Duration)] = searches
         let wanted = Set(around.endpoints + pauses.map(\.endpoint))
         contacts = contacts.filter { wanted.contains($0.key) || $0.value.isBusy }
@@ -67,7 +69,9 @@ final class SuccessionSpreader {
             let failures = contacts[endpoint]?.failures ?? 0
             pauses.append((endpoint, failures == 0 ? .zero : min(.seconds(1 << min(failures, 9)), Self.slowInterval)))
         }
-        if around.asksAround, hasPassed(Self.roundInterval, since: lastRound), let any = around.endpoints.randomElement() {
+        if around.asksAround, hasPassed(Self.roundInterval, since: lastRound),
+            let any = around.endpoints.randomElement()
+        {
             lastRound = clock.now
             pauses.append((any, .zero))
         }
