@@ -80,12 +80,20 @@ package final class SuccessionRelay {
     }
 
     private func use(_ next: SuccessionRows) {
-        for (cell, new) in next.others where new.incarnation > rows.others[cell]?.incarnation ?? .first {
-            log.notice("a cell was promoted", metadata: ["cell": "\(cell)", "incarnation": "\(new.incarnation)"])
-        }
         rows = next
         let lines = offered.map { "\($0.cell) \($0.incarnation) \($0.time)" }.sorted()
         digest = lines.isEmpty ? nil : String(JoinToken.digest(lines.joined(separator: "\n")).prefix(32))
+    }
+
+    private func logNews(since former: SuccessionRows) {
+        for (cell, new) in rows.others {
+            if new.incarnation > former.others[cell]?.incarnation ?? .first {
+                log.notice("a cell was promoted", metadata: ["cell": "\(cell)", "incarnation": "\(new.incarnation)"])
+            } else if new.standby != former.others[cell]?.standby ?? [] {
+                let metadata: Logger.Metadata = ["cell": "\(cell)", "standby": "\(new.standby.joined(separator: " "))"]
+                log.info("a cell names its standby addresses", metadata: metadata)
+            }
+        }
     }
 
     /// Changes the rows beside the shard, and completes when they are durable. They are in force even if the store fails.
@@ -106,6 +114,7 @@ package final class SuccessionRelay {
             } then: { [self] next, value in
                 let former = rows
                 use(next)
+                logNews(since: former)
                 save { [self] in
                     if let successor = next.successor, successor != former.successor { onSuperseded(successor) }
                     end { completion(value) }
