@@ -61,7 +61,9 @@ final class CellNode: Sendable {
         }.get()
         let gate = AdminGate(configuration, log: log)
         let entrance = try await setup.shard.submit {
-            NIOLoopBound(try CellEntrance(setup, driver, gate: gate, file: file), eventLoop: setup.shard)
+            let entrance = try CellEntrance(setup, driver, gate: gate, file: file)
+            entrance.peers.supersession = MemberSupersession(setup: setup, standby: standby)
+            return NIOLoopBound(entrance, eventLoop: setup.shard)
         }.get()
         let listeners = try await NodeListeners.open(
             setup.configuration,

@@ -20,6 +20,7 @@ final class CellPeerHandler: HTTPStreamHandler {
     var state: CellStateEndpoints?
     /// Tells other nodes who the members are.
     var rosters: (any HTTPRequestHandler)?
+    var supersession: MemberSupersession?
 
     private let setup: CellSetup
     private let driver: NIOLoopBound<CellDriver>
@@ -85,6 +86,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         case RelayedRequests.path: requests.answer(request, reply)
         case StateRequest.listsPath: state?.acceptLists(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
+        case SupersededProcess.path: supersession?.take(request.body, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)
         case RootKeyVerification.path: RootKeyVerification.respond(to: request.body, reply, setup: setup)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }

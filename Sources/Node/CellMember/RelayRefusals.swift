@@ -10,6 +10,7 @@ enum RelayRefusal {
     case busy
     case tooLarge
     case outcomeUnknown
+    case superseded(String)
 
     fileprivate var error: AWSError {
         switch self {
@@ -20,6 +21,7 @@ enum RelayRefusal {
                 .serviceUnavailable,
                 "Too many requests wait for the leader of this cell. Try again in a moment."
             )
+        case .superseded(let reason): AWSError(.serviceUnavailable, reason)
         case .tooLarge:
             AWSError(.requestTooLarge, "The request is longer than nodes of this cell take from each other.")
         case .outcomeUnknown:

@@ -20,6 +20,7 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
     private let threads = NIOThreadPool(numberOfThreads: 1)
     private let eventLoop: any EventLoop
     private let found: Mutex<[ConfigurationEntry]> = Mutex([])
+    private let known: Mutex<Incarnation?> = Mutex(nil)
 
     /// Completions run on the event loop.
     init(
@@ -50,6 +51,7 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
                 let rows = try store.stateRows()
                 found.withLock { $0 = rows }
                 try readStoreKey(store)
+                try readSuccessions(store)
                 try store.persistRows()
             }
         }
@@ -65,8 +67,19 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
     func refreshIncarnations(in certificates: CertificateStore) async {
         try? await threads.runIfActive { [self] in
             guard let store else { return }
-            try certificates.use(SuccessionRows(store.configuration(prefix: SuccessionRows.prefix)).table)
+            try certificates.use(readSuccessions(store).table)
         }
+    }
+
+    /// That of the store, also after a takeover. Nil until it has the data of a cell with offsite backups, which are encrypted.
+    var incarnation: Incarnation? { known.withLock { $0 } }
+
+    @discardableResult
+    private func readSuccessions(_ store: StandbyStore) throws(StoreError) -> SuccessionRows {
+        let rows = try SuccessionRows(store.configuration(prefix: SuccessionRows.prefix))
+        let isEncrypted = try !store.configuration(prefix: WrappedStoreKey.row).isEmpty
+        known.withLock { $0 = isEncrypted ? rows.incarnation : nil }
+        return rows
     }
 
     private func readStoreKey(_ store: StandbyStore) throws(StoreError) {

@@ -32,7 +32,7 @@ package enum DurableFile {
     }
 
     /// Makes the creation or the rename of a file durable.
-    static func syncDirectory(of path: String) throws(TextFile.Failure) {
+    package static func syncDirectory(of path: String) throws(TextFile.Failure) {
         let folder = open(URL(fileURLWithPath: path).deletingLastPathComponent().path, O_RDONLY | O_CLOEXEC)
         guard folder >= 0 else { throw failure(path) }
         defer { close(folder) }

@@ -19,6 +19,9 @@ struct ServeCommand: AsyncParsableCommand {
         try Supervisor.runIfRequested()
         CellRestart.restoreName()
         var loaded = try LastGoodConfiguration.load(config)
+        if let record = try Superseded(in: loaded.configuration.dataDirectory) {
+            return try await SupersededProcess.run(loaded.configuration, record)
+        }
         if loaded.configuration.cellMembers != nil { loaded.configuration.vocabulary = PolicyCommand.vocabulary() }
         var configuration = loaded.configuration
         // A member gets its identities from the cell. If it cannot use them, it is unfit to lead, but still votes.

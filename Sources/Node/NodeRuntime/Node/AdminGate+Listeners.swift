@@ -6,7 +6,9 @@ import SansIO
 
 extension AdminGate {
     /// The handler of the admin listener. `audit` returns nil while the node writes no audit log.
-    func protect(_ handler: any HTTPRequestHandler, audit: @escaping () -> OperatorChanges?) -> any HTTPRequestHandler {
+    package func protect(_ handler: any HTTPRequestHandler, audit: @escaping () -> OperatorChanges?)
+        -> any HTTPRequestHandler
+    {
         GatedHandler(handler) { [self] in admit($0, $1, audit: audit()) }
     }
 

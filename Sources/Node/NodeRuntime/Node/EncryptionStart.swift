@@ -20,7 +20,7 @@ struct EncryptionStart: Sendable {
 
     /// Runs before the router starts.
     func unlock() async throws {
-        let rows = try await perform { $0.store.configuration(keys: [WrappedStoreKey.row], completion: $1) }
+        let rows = try await core.perform { $0.store.configuration(keys: [WrappedStoreKey.row], completion: $1) }
         keys.follow(try rows[0].map { try WrappedStoreKey(decoding: $0.value) })
         if rows[0] == nil, configuration.encryption != nil { try await createKeyIfNew() }
         let key = try await askHolder { try await keys.key() }
@@ -44,7 +44,7 @@ struct EncryptionStart: Sendable {
         let deadline = ContinuousClock.now + Self.formatPatience
         while try await core.eventLoop.submit({ core.value.router.encryption.status.phase == .off }).get() {
             do {
-                return try await perform { $0.router.encryption.enable(completion: $1) }
+                return try await core.perform { $0.router.encryption.enable(completion: $1) }
             } catch  where configuration.cellMembers != nil && .now < deadline {
                 try await Task.sleep(for: .milliseconds(50))
             }
@@ -53,14 +53,15 @@ struct EncryptionStart: Sendable {
 
     /// The key is the store's first row, so a crash cannot make a new store look like an existing one.
     private func createKeyIfNew() async throws {
-        guard try await perform({ $0.store.configuration(from: "", before: nil, limit: 1, completion: $1) }).isEmpty
+        guard
+            try await core.perform({ $0.store.configuration(from: "", before: nil, limit: 1, completion: $1) }).isEmpty
         else {
             return log.notice("the store is not encrypted yet; `busbar encryption enable` converts it")
         }
         let key = try StoreKey.generate()
         let wrapped = try await askHolder { try await keys.wrap(key) }
         let row = ConfigurationChange(key: WrappedStoreKey.row, value: wrapped.encoded, expectedRevision: 0)
-        try await perform { $0.store.configure([row], completion: $1) }
+        try await core.perform { $0.store.configure([row], completion: $1) }
         keys.follow(wrapped, key: key)
         log.notice(
             "the new store and its backups are useless without the root key",
@@ -72,13 +73,5 @@ struct EncryptionStart: Sendable {
     private func askHolder<Value>(_ step: () async throws -> Value) async throws -> Value {
         guard configuration.cellMembers == nil else { return try await step() }
         return try await StoreKeyCache.waitingForHolder(log: log, step)
-    }
-
-    private func perform<Value: Sendable>(
-        _ operation: @escaping @Sendable (NodeCore, @escaping StoreCompletion<Value>) -> Void
-    ) async throws -> Value {
-        let promise = core.eventLoop.makePromise(of: Value.self)
-        core.eventLoop.execute { operation(core.value) { promise.completeWith($0.mapError { $0 }) } }
-        return try await promise.futureResult.get()
     }
 }

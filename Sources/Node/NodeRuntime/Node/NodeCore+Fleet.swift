@@ -17,6 +17,9 @@ extension NodeCore {
         fleet = try cluster.map { try FleetNode($0, store: store, proxy: configuration.proxy, eventLoop: eventLoop) }
         guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
         fleet.successions.standby = configuration.offsite?.standby
+        fleet.successions.relay.onSuperseded = { [data = configuration.dataDirectory, log = fleet.cluster.log] in
+            Superseded(by: $0).enter(in: data, log: log)
+        }
         guard let reporter = fleet.reporter else { return fleet.loadRevocations() }
         let loaded = eventLoop.makePromise(of: Void.self)
         reporter.loadAgent(Reconciler(router, front: front, sources: parts.webhookSources), side: fleet.side) {
