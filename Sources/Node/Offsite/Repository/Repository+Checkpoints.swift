@@ -43,6 +43,8 @@ extension Repository {
     ///   - point: the checkpoint has all changes up to its index, and a restore repeats those after it.
     ///   - end: the last change that the files may contain in part.
     ///   - report: called after each piece. It throws to cancel.
+    /// - Returns: what ``commit(_:)`` needs.
+    /// - Throws: ``RepositoryFailure`` if a file cannot be read.
     package func upload(
         _ files: [CheckpointContent],
         at point: RecoveryPoint,

@@ -7,9 +7,12 @@ extension Repository {
     /// and nothing is deleted once a higher incarnation exists. An interruption leaves every remaining checkpoint whole.
     ///
     /// - Parameters:
+    ///   - own: the incarnation of the caller.
+    ///   - cutoff: the beginning of the retention.
     ///   - key: the store key as it is wrapped now. Earlier forms go with the last checkpoint of their time.
     ///   - tick: called before each deletion. It throws to cancel.
     /// - Returns: the number of deleted objects.
+    /// - Throws: a failure of the bucket. Damaged objects only make it delete less.
     @discardableResult
     package func prune(
         _ own: Incarnation,

@@ -9,6 +9,8 @@ extension Repository {
     ///   - until: nil for the latest state. Otherwise the state of the incarnation that was the highest at that time, to the second.
     ///   - folder: gets exactly the files that were uploaded; **other files in it are deleted**. What an interrupted call has left is reused.
     ///   - report: called after each piece. It throws to cancel.
+    /// - Returns: the chain, whose changes are yet to be read.
+    /// - Throws: ``RepositoryDamage`` if no checkpoint is intact, ``RepositoryFailure`` if there is none for the time.
     package func restore(
         until: Timestamp?,
         to folder: String,
