@@ -1,4 +1,5 @@
 import Compression
+import NodeSettings
 import SansIO
 import TLS
 

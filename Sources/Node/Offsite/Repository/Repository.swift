@@ -1,3 +1,4 @@
+import NodeSettings
 import RootKeys
 import SansIO
 import TLS
