@@ -35,6 +35,10 @@ extension LightNodeTests {
             try await runWithCell("cell_last.py", within: 240)
         }
 
+        @Test func aPromotedCopySupersedesAllMembers() async throws {
+            try await runWithCell("promotion.py", within: 240)
+        }
+
         @Test func accountsAndKeysFollowTheCell() async throws {
             try await runWithCell("cell_tenants.py", within: 240)
         }

@@ -4,6 +4,7 @@ import Foundation
 import NodeRuntime
 import NodeSettings
 import NodeSupport
+import Offsite
 
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,6 +20,7 @@ struct ServeCommand: AsyncParsableCommand {
         try Supervisor.runIfRequested()
         CellRestart.restoreName()
         var loaded = try LastGoodConfiguration.load(config)
+        try Unpromoted.requireAbsent(in: loaded.configuration.dataDirectory)
         if let record = try Superseded(in: loaded.configuration.dataDirectory) {
             return try await SupersededProcess.run(loaded.configuration, record)
         }

@@ -6,6 +6,7 @@ import Logging
 import NodeRuntime
 import NodeSettings
 import NodeSupport
+import Offsite
 import SansIO
 
 struct ExportCommand: AsyncParsableCommand {
@@ -75,6 +76,7 @@ struct ExportCommand: AsyncParsableCommand {
     /// Makes the store complete: that of a member lacks the end of its log.
     private static func prepare(_ node: NodeConfiguration) throws {
         let data = node.dataDirectory
+        try Unpromoted.requireAbsent(in: data)
         guard FileManager.default.fileExists(atPath: data + "/rocksdb/CURRENT") else {
             throw failure("\(data) has no store that this user can read")
         }

@@ -1,0 +1,50 @@
+import Foundation
+
+/// Lets one command at a time work on a restored directory, and lets `promote` ask `restore --follow` to end.
+///
+/// Both are locks on files, so nothing remains of a command that is killed.
+package final class PromotionLock: Sendable {
+    private let descriptor: Int32
+
+    private static let workName: String = "restore.lock"
+    private static let requestName: String = "promote.lock"
+
+    /// Nil if another process has the lock.
+    private init?(_ path: String, _ mode: Int32) throws(PromotionFailure) {
+        let opened = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard opened >= 0 else {
+            throw PromotionFailure("\(path) cannot be opened: \(String(cString: strerror(errno)))")
+        }
+        guard flock(opened, mode | LOCK_NB) == 0 else {
+            close(opened)
+            return nil
+        }
+        descriptor = opened
+    }
+
+    deinit {
+        flock(descriptor, LOCK_UN)
+        close(descriptor)
+    }
+
+    /// What a restore keeps until it ends; nil while another restore or a promotion has it.
+    package static func work(in data: String) throws(PromotionFailure) -> PromotionLock? {
+        try PromotionLock("\(data)/\(workName)", LOCK_EX)
+    }
+
+    /// What `promote` keeps while it waits for ``work(in:)``; nil while another process has it.
+    package static func request(in data: String) throws(PromotionFailure) -> PromotionLock? {
+        try PromotionLock("\(data)/\(requestName)", LOCK_EX)
+    }
+
+    /// Whether a promotion waits. A follower then polls once more, closes the store, and ends.
+    package static func isRequested(in data: String) -> Bool {
+        do { return try PromotionLock("\(data)/\(requestName)", LOCK_SH) == nil } catch { return false }
+    }
+}
+
+package struct PromotionFailure: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) { self.description = description }
+}
