@@ -79,6 +79,50 @@ import Testing
         #expect(try RecoveryKit(configuration: file, now: .system).node == "hub-9")
     }
 
+    @Test func aKitMovesToAnotherHost() throws {
+        try install()
+        try remove("etc", "data")
+        func restore(_ host: String, _ more: String...) throws {
+            try KitCommand.Restore.parse([kitFile, "--alone", "--address", host] + more).run()
+        }
+        #expect(failure { try restore("10.1.0.1:7401") }.contains("a host name or an IP address"))
+        try restore("10.1.0.1")
+        try restore("10.1.0.1")
+        #expect(failure { try restore("10.1.0.2", "--replace") }.contains("is not empty"))
+        let lines = try TextFile.read(file).split(separator: "\n")
+        #expect(lines.count { $0.contains("127.0.0.1") } == 1, "only the admin listener stays")
+        let node = try ConfigurationFile.load(file)
+        #expect(node.cellMembers?.members.map(\.endpoint) == [NodeEndpoint(host: "10.1.0.1", port: 7401)])
+        #expect(node.cluster?.peers.registrar?.addresses == [NodeEndpoint(host: "10.1.0.1", port: 7410)])
+        let api = try X509Certificate.parse(TextFile.read(folder + "/data/api.pem"), name: "api")[0]
+        #expect(api.identity.dnsNames == ["api.example.com"] && api.ipAddresses == ["10.1.0.1"])
+    }
+
+    @Test(arguments: [
+        ("s3://backups --data d", "--kit or --config"), ("s3://backups --kit k --config c", "--kit or --config"),
+        ("s3://backups --config c --address a", "needs --kit"), ("s3://backups --kit k --log l", "--log is only"),
+        ("s3://backups --kit k --follow --promote", "excludes"), ("s3://backups --kit k --until noon", "RFC 3339"),
+        ("https://backups --kit k", "s3://BUCKET"), ("backups --config c --follow", "need the URL"),
+    ])
+    func aRestoreRefusesOptionsThatItWouldIgnore(arguments: String, reason: String) throws {
+        let error = try #require(throws: (any Error).self) {
+            try RestoreCommand.parse(arguments.split(separator: " ").map(String.init))
+        }
+        #expect(RestoreCommand.message(for: error).contains(reason))
+    }
+
+    @Test func aKitIsNotInstalledUnlessItOpensTheBackup() async throws {
+        try install()
+        try remove("etc", "data")
+        try FileManager.default.createDirectory(atPath: folder + "/bucket", withIntermediateDirectories: true)
+        for (url, reason) in [("s3://backups", "no section `offsite`"), ("file://\(folder)/bucket", "no backup")] {
+            let command = try RestoreCommand.parse([url, "--kit", kitFile])
+            let error = await #expect(throws: (any Error).self) { try await command.run() }
+            #expect(String(describing: error).contains(reason))
+        }
+        #expect(try contents().keys.sorted() == ["hub.kit"])
+    }
+
     @Test func aNewNodeHasNoProblemAndOnlyItsKitHasTheRootsKey() throws {
         let root = try #require(try install().authority)
         let (node, problems) = try ConfigurationFile.check(file)

@@ -3,6 +3,7 @@ import ArgumentParser
 import EmbeddedStore
 import Foundation
 import Glibc
+import NodeSettings
 import NodeSupport
 import RootKeys
 import StorePorts
@@ -80,13 +81,18 @@ struct BackupCommand: AsyncParsableCommand {
             abstract: "Read a backup and verify the checksums of its files and blocks."
         )
 
-        @Argument(help: "The directory of the backup.")
+        @Argument(help: "The directory of a backup, or the URL of a continuous one.")
         var backup: String
 
         @Option(help: "A configuration file. Also check that one of its root keys opens the backup.")
         var config: String?
 
+        @OptionGroup var offsite: OffsiteVerification
+
+        func validate() throws { try offsite.validate(backup, config: config) }
+
         func run() async throws {
+            guard !BucketURL.isURL(backup) else { return try offsite.run(BucketURL(backup), config: config) }
             let found = try BackupCommand.attempt { () throws(StoreError) in
                 let found = try Backup(at: backup)
                 try found.verify()

@@ -18,6 +18,27 @@ struct KitCommand: ParsableCommand {
             + "backups are useless without it."
     }
 
+    /// Writes the files of a kit, for a machine with `address` if that is given.
+    static func install(_ kit: inout RecoveryKit, at address: String?, replacing: Bool, alone: Bool) throws {
+        var isCertified = true
+        if let address {
+            isCertified = try kit.move(to: address, now: .system)
+            // A certificate for another address would stay in the data directory.
+            if FileManager.default.contents(atPath: kit.configuration.path) != kit.configuration.content {
+                try requireNoData(of: kit)
+            }
+        }
+        for line in try kit.install(replacing: replacing, founds: alone) { print(line) }
+        try kit.record()
+        guard let address, !isCertified else { return }
+        StandardStreams.say("The kit has no node CA. If a listener has TLS, its certificate may not name \(address).")
+    }
+
+    private static func requireNoData(of kit: RecoveryKit) throws {
+        guard (try? FileManager.default.contentsOfDirectory(atPath: kit.data))?.isEmpty == false else { return }
+        throw RecoveryKit.Failure("Nothing was written, because \(kit.data) is not empty; move it away")
+    }
+
     struct Write: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Write a kit with the present files of the node on this machine.",
@@ -108,8 +129,12 @@ struct KitCommand: ParsableCommand {
         @Option(help: "With --alone: a new name, with new keys and certificates, because the kit's node was revoked.")
         var node: String?
 
+        @Option(help: "With --alone: the host name or IP address of this machine, if the kit's node had another one.")
+        var address: String?
+
         func validate() throws {
             guard node == nil || alone else { throw ValidationError("--node needs --alone") }
+            guard address == nil || alone else { throw ValidationError("--address needs --alone") }
         }
 
         func run() throws {
@@ -117,13 +142,10 @@ struct KitCommand: ParsableCommand {
             let original = kit.node
             if alone { try kit.dropOtherMembers() }
             if let node {
-                guard (try? FileManager.default.contentsOfDirectory(atPath: kit.data))?.isEmpty != false else {
-                    throw RecoveryKit.Failure("Nothing was written, because \(kit.data) is not empty; move it away")
-                }
+                try KitCommand.requireNoData(of: kit)
                 try kit.rename(to: node, now: .system)
             }
-            for line in try kit.install(replacing: replace, founds: alone) { print(line) }
-            try kit.record()
+            try KitCommand.install(&kit, at: address, replacing: replace, alone: alone)
             let others = alone ? " and the other members" : ""
             print("Make sure that the original \(original)\(others) cannot start again. Then:")
             print("  sudo -u busbar busbar restore BACKUP --config \(kit.configuration.path)")

@@ -19,11 +19,14 @@ struct RestoreCommand: AsyncParsableCommand {
             beside the original.
 
             For point-in-time recovery, --log replays a cell's log on top of the backup.
+
+            A URL names a continuous backup. Its copy serves only after `busbar promote`, so it cannot disturb the \
+            original. After an interruption, run the command again.
             """
         )
     )
 
-    @Argument(help: "The directory of the backup.")
+    @Argument(help: "The directory of a backup, or the URL of a continuous one: s3://BUCKET/PREFIX or file:///PATH.")
     var backup: String
 
     @Option(help: "The data directory. It may have other files, but no store.")
@@ -35,26 +38,45 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(help: "The data directory of a stopped node of the cell, or the log in it (cell/log). It is only read.")
     var log: String?
 
-    @Option(help: "Replay the log until this time, such as 2026-12-22T10:04:00Z.")
+    @Option(help: "Replay the log or the continuous backup until this time, such as 2026-12-22T10:04:00Z.")
     var until: String?
 
+    @Option(help: "For a URL, instead of --config: a recovery kit to install. Its node becomes the only member.")
+    var kit: String?
+
+    @Option(help: "With --kit: the host name or IP address of this machine, if the kit's node had another one.")
+    var address: String?
+
+    @Flag(help: "For a URL: keep applying new changes until `busbar promote`.")
+    var follow: Bool = false
+
+    @Flag(help: "For a URL: promote the copy afterwards, which ends the original for good.")
+    var promote: Bool = false
+
     func validate() throws {
+        if let until, Timestamp(rfc3339: until) == nil {
+            throw ValidationError("--until must be an RFC 3339 time like 2026-12-22T10:04:00Z")
+        }
+        guard !BucketURL.isURL(backup) else { return try validateOffsite() }
+        guard kit == nil, address == nil, !follow, !promote else {
+            throw ValidationError("--kit, --address, --follow and --promote need the URL of a bucket")
+        }
         guard (data == nil) != (config == nil) else {
             throw ValidationError("Name the data directory by --data or --config")
         }
-        guard let until else { return }
-        guard log != nil else { throw ValidationError("--until needs the log of the cell: add --log") }
-        guard Timestamp(rfc3339: until) != nil else {
-            throw ValidationError("--until must be an RFC 3339 time like 2026-12-22T10:04:00Z")
-        }
+        guard until == nil || log != nil else { throw ValidationError("--until needs the log of the cell: add --log") }
+    }
+
+    static func requireNoCell(in directory: String) throws {
+        guard CellDirectory.exists(in: directory) else { return }
+        let text = "\(CellDirectory.path(in: directory)) belongs to the former data of a cell: move it away"
+        throw BackupCommand.Failure(description: text)
     }
 
     func run() async throws {
+        guard !BucketURL.isURL(backup) else { return try await runOffsite() }
         let directory = try data ?? Self.dataDirectory(in: config ?? "")
-        guard !CellDirectory.exists(in: directory) else {
-            let text = "\(CellDirectory.path(in: directory)) belongs to the former data of a cell: move it away"
-            throw BackupCommand.Failure(description: text)
-        }
+        try Self.requireNoCell(in: directory)
         let node = config.flatMap { try? TenantFiles($0).configuration }
         let identities = node?.cellMembers == nil ? nil : node?.identities?.file
         let time = until.flatMap { Timestamp(rfc3339: $0) }

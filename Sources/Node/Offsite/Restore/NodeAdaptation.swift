@@ -1,0 +1,99 @@
+import EmbeddedStore
+import EventModel
+import NodeSettings
+import Replication
+import RootKeys
+import StorePorts
+
+/// Makes a restored store and the files of a recovery kit, which may be much older, fit each other.
+package final class NodeAdaptation {
+    private let node: NodeConfiguration
+    private let wrapped: WrappedStoreKey
+    private let opens: (WrappedStoreKey) -> Bool
+    private let warn: (String) -> Void
+    /// The rows as they were last handled. A follower calls this after every poll.
+    private var seen: [String: [UInt8]] = [:]
+    private var usableKey: [UInt8]
+
+    /// `wrapped` is the form of the store key that has opened the bucket. `opens` tries the node's root keys.
+    package init(
+        _ node: NodeConfiguration,
+        wrapped: WrappedStoreKey,
+        opens: @escaping (WrappedStoreKey) -> Bool,
+        warn: @escaping (String) -> Void
+    ) {
+        (self.node, self.wrapped, self.opens, self.warn, usableKey) = (node, wrapped, opens, warn, wrapped.encoded)
+    }
+
+    /// Updates the files, and returns the changes for the store.
+    package func settle(_ store: StandbyStore) throws -> [ConfigurationChange] {
+        if node.cellMembers == nil { try updateIdentityFile(from: store) } else { try updateFiles(from: store) }
+        return try [rootKey(in: store), enrollment(in: store)].compactMap { $0 }
+    }
+
+    private func row(_ key: String, in store: StandbyStore) throws -> [UInt8]? {
+        try store.configuration(prefix: key).first { $0.key == key }?.value
+    }
+
+    private func isNews(_ key: String, _ value: [UInt8]?) -> Bool {
+        value.map { seen.updateValue($0, forKey: key) != $0 } ?? false
+    }
+
+    /// A failure is an error, because a single node would start with the former keys.
+    private func updateIdentityFile(from store: StandbyStore) throws {
+        guard let file = node.identities?.file, let text = try row(IdentityMirror.row, in: store),
+            (try? TextFile.read(file)) != String(decoding: text, as: UTF8.self)
+        else { return }
+        let identities: IdentityFile = try CanonicalJSON.decode(text)
+        guard (try? IdentityFile.load(file)) != identities else { return }
+        try IdentityFile.replace(file, with: identities, keeping: file + ".before-restore")
+    }
+
+    /// A restored cell takes its key ring from the file, and accepts edits only of the identities in its store.
+    private func updateFiles(from store: StandbyStore) throws {
+        let ringKey = "cell-state/entry/" + EntryKind.ringKey
+        if let path = node.cluster?.gossip?.keyRing, let text = try row(ringKey, in: store) {
+            let ring = try GossipKeyRing(String(decoding: text, as: UTF8.self))
+            if isNews(ringKey, text), (try? GossipKeyRing.load(path)) != ring {
+                do { try ring.save(path) } catch { warn("other cells may not accept the gossip key: \(error)") }
+            }
+        }
+        guard let file = node.identities?.file, let version = try row("identity/version", in: store),
+            IdentityFile.cellVersion(ofFile: file) != String(decoding: version, as: UTF8.self)
+        else { return }
+        do {
+            _ = try IdentityFile.restore(file, from: store.stateRows(), keeping: file + ".before-restore")
+        } catch {
+            guard isNews("identities", Array("\(error)".utf8)) else { return }
+            warn("the cell will ignore changes of tenants and keys until it has started: \(error)")
+        }
+    }
+
+    /// The store may be from before or after a rotation of the root key, and the kit from the other side.
+    private func rootKey(in store: StandbyStore) throws -> ConfigurationChange? {
+        guard let stored = try row(WrappedStoreKey.row, in: store), stored != usableKey else { return nil }
+        if opens(try WrappedStoreKey(decoding: stored)) {
+            usableKey = stored
+            return nil
+        }
+        if isNews(WrappedStoreKey.row, stored) {
+            warn("the original had another root key then; the copy uses \(wrapped.rootKey)")
+        }
+        return ConfigurationChange(key: WrappedStoreKey.row, value: wrapped.encoded)
+    }
+
+    /// The issuing cell would renew the API's certificate for the former hosts. Without a record, it adopts the installed one.
+    private func enrollment(in store: StandbyStore) throws -> ConfigurationChange? {
+        let key = "enrolled-node/\(node.cell)/\(node.node)"
+        guard var record = try row(key, in: store).flatMap({ try JSONValue(parsing: $0).object }) else { return nil }
+        if record["revoked"] != nil, isNews(key, []) {
+            warn(
+                "\(node.node) is revoked, and would not serve. Move the data away, run `busbar kit restore --alone "
+                    + "--replace --node NAME`, and restore with --config"
+            )
+        }
+        guard record["api"] != nil else { return nil }
+        record["api"] = nil
+        return ConfigurationChange(key: key, value: JSONValue.object(record).bytes)
+    }
+}

@@ -1,0 +1,163 @@
+import EmbeddedStore
+import EventModel
+import Foundation
+import NodeSettings
+import SansIO
+import StorePorts
+import TLS
+
+/// Restores a bucket's backup into a data directory, which then waits for ``Promotion``. Its methods block.
+///
+/// The marker names a point only while the store on disk has exactly that state, so a run can be killed at any time.
+package final class OffsiteRestore {
+    /// Gets the rows that adapt a consistent store to its machine, before each point is published.
+    package var settle: (StandbyStore) throws -> [ConfigurationChange] = { _ in [] }
+
+    let repository: Repository
+    let directory: RestoreDirectory
+    private let configuration: EmbeddedStoreConfiguration
+    private let say: (String) -> Void
+    private var current: RestoredStore?
+    private var lastReport: ContinuousClock.Instant = .now
+    /// Each warning is given once.
+    private var warnings: Set<String> = []
+
+    /// How often a long run reports and records its progress.
+    var reportInterval: Duration = .seconds(5)
+
+    /// `say` gets progress and warnings.
+    package init(
+        _ repository: Repository,
+        url: String,
+        store: EmbeddedStoreConfiguration,
+        say: @escaping (String) -> Void
+    ) throws {
+        (self.repository, configuration, self.say) = (repository, store, say)
+        directory = try RestoreDirectory(store.directory, url: url)
+    }
+
+    deinit { close() }
+
+    func close() {
+        current?.store.close()
+        current = nil
+    }
+
+    /// Restores the latest state. It continues an earlier restore, if the bucket still has the changes that follow it.
+    package func restoreLatest() throws -> RecoveryPoint {
+        defer { close() }
+        let restored = try catchUp(mayBeginAgain: true)
+        do {
+            try restored.chain.confirmEnd()
+        } catch {
+            try directory.publish(nil)
+            throw error
+        }
+        return try publish(restored)
+    }
+
+    /// Polls until a promotion waits, and once more then. A failure of the bucket is a warning, because it may pass.
+    /// `pause` waits between two polls, and `reached` gets each new recovery point.
+    package func follow(pause: () -> Void, reached: (RecoveryPoint) -> Void) throws {
+        defer { close() }
+        var (polls, isFailing): (Int, Bool) = (0, false)
+        while true {
+            let isLast = PromotionLock.isRequested(in: directory.path)
+            let before = directory.marker.point
+            do {
+                // The last poll must not adopt a rival's promotion. The search for checkpoints costs several listings.
+                let mayBeginAgain =
+                    try isLast
+                    ? repository.highestIncarnation() <= directory.marker.newest : isFailing || polls % 5 == 0
+                let restored = try catchUp(mayBeginAgain: mayBeginAgain)
+                if isLast { try restored.chain.confirmEnd() }
+                if isFailing { say("The bucket can be followed again.") }
+                if isFailing { (isFailing, warnings) = (false, []) }
+            } catch  where error is BucketFailure || error is RepositoryDamage || error is RepositoryFailure {
+                isFailing = true
+                warn("\(error)")
+            }
+            if let current, current.isConsistent, try publish(current) != before || polls == 0 {
+                reached(current.chain.point)
+            }
+            if isLast { return }
+            polls += 1
+            pause()
+        }
+    }
+
+    private func catchUp(mayBeginAgain: Bool) throws -> RestoredStore {
+        if let restored = try current ?? resume() {
+            let outcome = try Repository.attempt { try drain(restored, isResumable: true) }
+            // Only a checkpoint repairs a resumed store whose changes are gone.
+            let isStuck = !restored.isConsistent && restored.chain.checkpoint == nil
+            if try !isStuck && !(mayBeginAgain && restored.chain.isOvertaken()) {
+                try outcome.get()
+                return restored
+            }
+            if restored.isConsistent { try publish(restored) }
+        }
+        let restored = try begin(until: nil)
+        try directory.setProgress(restored.progress)
+        try drain(restored, isResumable: true)
+        return restored
+    }
+
+    private func resume() throws -> RestoredStore? {
+        guard let progress = directory.progress,
+            try progress.resumption.incarnation == repository.highestIncarnation()
+        else { return nil }
+        do {
+            let chain = repository.chain(after: progress.resumption)
+            current = try RestoredStore(configuration, chain, resuming: progress)
+            say("Continuing the restore from \(CivilTime(progress.resumption.time).iso8601).")
+        } catch let error as StoreError where error.code == .corrupt {
+            warn("the earlier restore is corrupt, and is replaced: \(error.message)")
+        }
+        return current
+    }
+
+    /// Replaces the store by a checkpoint. The former one can be promoted until the download is complete.
+    func begin(until: Timestamp?) throws -> RestoredStore {
+        let newest = try repository.highestIncarnation()
+        let chain = try repository.restore(until: until, to: directory.download) { progress in
+            guard isReportDue() || progress.doneBytes == progress.totalBytes else { return }
+            say("Checkpoint: \(progress.doneBytes / 1_000) of \(progress.totalBytes / 1_000) KB")
+        }
+        close()
+        try directory.installDownload(newest: newest)
+        let restored = try RestoredStore(configuration, chain, resuming: nil)
+        current = restored
+        return restored
+    }
+
+    /// Applies all changes that the bucket has for a store.
+    func drain(_ restored: RestoredStore, isResumable: Bool) throws {
+        defer { for damage in restored.chain.bypassed { warn("\(damage), and the restore does without it") } }
+        lastReport = .now
+        while try restored.advance(prepare: { try directory.publish(nil) }) {
+            guard isReportDue() else { continue }
+            say("Changes: up to \(CivilTime(restored.chain.point.time).iso8601)")
+            if isResumable, try restored.persist() { try directory.setProgress(restored.progress) }
+        }
+    }
+
+    @discardableResult
+    func publish(_ restored: RestoredStore, isResumable: Bool = true) throws -> RecoveryPoint {
+        guard restored.isConsistent else { throw RestoreFailure("the changes end before their checkpoint does") }
+        if directory.marker.point == nil { try restored.overwrite(settle(restored.store)) }
+        if try restored.persist(), isResumable { try directory.setProgress(restored.progress) }
+        try directory.publish(restored.chain.point)
+        return restored.chain.point
+    }
+
+    func warn(_ text: String) {
+        if warnings.insert(text).inserted { say("warning: \(text)") }
+    }
+
+    private func isReportDue() -> Bool {
+        guard .now - lastReport >= reportInterval else { return false }
+        lastReport = .now
+        return true
+    }
+}

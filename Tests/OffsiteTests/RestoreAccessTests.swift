@@ -1,0 +1,131 @@
+import EventModel
+import Foundation
+import MemoryPorts
+import RootKeys
+import SansIO
+import StorePorts
+import Testing
+
+@testable import NodeSettings
+@testable import Offsite
+
+/// Data goes back in time, and access does not.
+@Suite struct RestoreAccessTests {
+    let rig: RestoreRig
+    let a = "111111111111"
+    let b = "222222222222"
+    let c = "333333333333"
+
+    init() throws { rig = try RestoreRig() }
+
+    private func account(_ id: String) -> String { #"{"id":"\#(id)","keys":[],"principals":[]}"# }
+
+    private func file(_ ids: String...) -> String {
+        #"{"version":1,"accounts":[\#(ids.map(account).joined(separator: ","))]}"#
+    }
+
+    private func goBack(from earlier: [String: String?], over later: [String: String?], isMember: Bool = true) throws
+        -> (rows: [String: String], notes: String)
+    {
+        try rig.write(earlier, event: "kept")
+        let time = rig.now
+        try rig.restart()
+        try rig.write(later, event: "lost")
+        let past = try rig.restore().restore(until: time, isMember: isMember, reader: rig.reader)
+        let contents = try rig.contents()
+        #expect(past.point.time == time && past.accessTime == rig.now && contents.events == ["kept"])
+        return (contents.rows, past.notes.joined(separator: "\n"))
+    }
+
+    @Test func revocationsAndTheKeysThatReplacedOthersStay() throws {
+        let changed = [
+            "cell-state/entry/crl/peers/1", "edge/shop-7", "edge-crl/0000", "enrolled-node/hub/hub-2",
+            "grant/account/\(a)", "succession/of/west", "iam-identity/global/\(a)/ROLE", "iam-key/global/\(a)/OFF",
+            "iam-policy/global/\(a)/p", "kms-key/us-east-1/\(a)/disabled",
+        ]
+        let deleted = ["iam-key/global/\(a)/OLD", "iam-identity/global/\(a)/USER", "session-key/global/\(a)/ROLE"]
+        let (queue, webhook, new) = ("queue/q", "webhook-source/us-east-1/\(a)/git", "iam-key/global/\(a)/NEW")
+        let (before, after) = (#"{"v":1}"#, #"{"v":2}"#)
+        var later: [String: String?] = (changed + [queue, webhook, new]).reduce(into: [:]) { $0[$1] = after }
+        for key in deleted { later.updateValue(nil, forKey: key) }
+        let earlier: [String: String?] = (changed + deleted + [queue, webhook]).reduce(into: [:]) { $0[$1] = before }
+        let (rows, notes) = try goBack(from: earlier, over: later)
+        #expect(rows == (changed + [new]).reduce(into: [queue: before, webhook: before]) { $0[$1] = after })
+        #expect(notes.contains("stay deleted: \(a)/OLD") && notes.contains("former secrets: \(a)/git"))
+    }
+
+    @Test func dataUnderADeletedTenantKeyStaysErased() throws {
+        func key(_ name: String) -> String { "kms-key/us-east-1/\(a)/\(name)" }
+        func row(_ name: String) -> String { "data-key/us-east-1/\(a)/\(name)" }
+        func under(_ name: String, _ material: String) -> String {
+            #"{"customerKey":"arn:aws:kms:us-east-1:\#(a):key/\#(name)","material":"\#(material)"}"#
+        }
+        let (rows, notes) = try goBack(
+            from: [
+                key("old"): "{}", key("other"): "{}", row("erased"): under("old", "AA"),
+                row("gone"): under("old", "BB"),
+                row("rebound"): under("old", "CC"), row("intact"): under("other", "DD"),
+            ],
+            over: [
+                key("old"): nil, key("new"): "{}", row("erased"): under("old", ""), row("gone"): nil,
+                row("rebound"): under("new", "EE"), row("intact"): nil,
+            ]
+        )
+        #expect(rows[key("old")] == nil && rows[PurgeRequest.key] != nil && notes.contains("\(a)/old"))
+        let expected = [under("old", ""), under("old", ""), under("new", "EE"), under("other", "DD")]
+        #expect(["erased", "gone", "rebound", "intact"].map { rows[row($0)] } == expected)
+    }
+
+    @Test(arguments: [false, true]) func anAccountThatHasLeftIsNotHostedButCanBeRecovered(isMember: Bool) throws {
+        let (key, role, tenantKey) = ("iam-key/global/\(b)/K", "iam-identity/global/\(b)/R", "kms-key/eu/\(b)/k")
+        let identities: [[String: String?]] =
+            isMember
+            ? [
+                ["identity/account/\(a)": account(a), "identity/account/\(b)": account(b)],
+                ["identity/account/\(b)": nil, "identity/account/\(c)": account(c)],
+            ] : [[IdentityMirror.row: file(a, b)], [IdentityMirror.row: file(a, c)]]
+        let (leaving, copying) = (#"{"to":"west","phase":"leaving"}"#, #"{"to":"west","phase":"copying"}"#)
+        let (rows, notes) = try goBack(
+            from: identities[0].merging([key: "{}", role: "{}", tenantKey: "{}", "move/\(b)": copying]) { $1 },
+            over: identities[1].merging([
+                key: nil, role: nil, tenantKey: nil, "move/\(a)": leaving, "move/\(b)": #"{"purge":true}"#,
+            ]) { $1 },
+            isMember: isMember
+        )
+        #expect(identities[1].allSatisfy { rows[$0.key] == $0.value })
+        #expect([key, role, tenantKey, "move/\(a)", "move/\(b)"].map { rows[$0] } == [nil, "{}", "{}", leaving, nil])
+        #expect(notes.contains("are not hosted: \(b)") && notes.contains("have no data: \(c)"))
+    }
+
+    @Test func aSingleNodesIdentityFileFollowsItsChangesIntoTheCopy() throws {
+        let (shard, path, store) = (VirtualShard(), rig.folder + "/identities.json", try #require(rig.store))
+        let mirror = IdentityMirror(of: path, store: store, side: InlineWork(), clock: shard)
+        for text in [file(a, b), file(a), "{"] {
+            try DurableFile.write(text, to: path)
+            mirror.run()
+            try rig.write(["row": "follows the mirror's write"])
+        }
+        var node = NodeConfiguration()
+        node.identities = .init(file: rig.data + "/identities.json")
+        let restore = try rig.restore()
+        restore.settle = NodeAdaptation(node, wrapped: rig.wrapped, opens: { _ in true }, warn: { _ in }).settle
+        _ = try restore.restoreLatest()
+        #expect(try IdentityFile.load(rig.data + "/identities.json").accounts.map(\.id) == [a])
+    }
+
+    @Test func aKitFromBeforeARotationAndForAnotherHostFitsTheCopy() throws {
+        let rotated = String(decoding: rig.wrapped.encoded, as: UTF8.self).replacing("first", with: "second")
+        try rig.write(["encryption/root": rotated, "enrolled-node/hub/hub-1": #"{"api":{},"revoked":5}"#])
+        var (node, warnings) = (NodeConfiguration(), "")
+        (node.cell, node.node) = ("hub", "hub-1")
+        let restore = try rig.restore()
+        restore.settle =
+            NodeAdaptation(node, wrapped: rig.wrapped, opens: { $0.rootKey == "first" }, warn: { warnings += $0 })
+            .settle
+        _ = try restore.restoreLatest()
+        let rows = try rig.contents().rows
+        #expect(rows["encryption/root"].map { Array($0.utf8) } == rig.wrapped.encoded)
+        #expect(rows["enrolled-node/hub/hub-1"] == #"{"revoked":5}"#)
+        #expect(warnings.contains("another root key") && warnings.contains("hub-1 is revoked"))
+    }
+}
