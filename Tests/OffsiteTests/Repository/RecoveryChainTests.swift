@@ -143,6 +143,32 @@ struct RecoveryChainTests {
         #expect(try rig.reached() == rig.point)
     }
 
+    @Test func aClockThatWasSetBackHidesNoDamage() throws {
+        try rig.run(9)
+        rig.restart()
+        rig.point.time = rig.time(3)
+        let manifest = try rig.checkpoint().name.text
+        try rig.spoil(manifest, .altered)
+        #expect(try rig.damage() == RepositoryDamage(manifest, .altered, lastRestorable: rig.time(9)))
+        #expect(try rig.reached(until: rig.time(9)).index == 18)
+    }
+
+    @Test func aSecondWriterIsReported() throws {
+        try rig.run(2)
+        let (original, first) = (rig.point, try #require(rig.names("/checkpoints/").first))
+        rig.restart()
+        let second = try rig.checkpoint().name.text
+        try rig.run(1)
+        #expect(try rig.restore().chain.bypassed.isEmpty)
+        rig.point = original
+        try rig.run(9)
+        let warning = RepositoryDamage(first, .displaced(by: second, reaching: rig.time(11)))
+        #expect(try rig.restore().chain.bypassed == [warning])
+        #expect(try rig.restore(until: rig.time(4)).chain.bypassed.isEmpty)
+        try rig.spoil(second, .missing)
+        #expect(try rig.reached() == rig.point)
+    }
+
     @Test func aTimeSelectsTheIncarnationThatServedThen() throws {
         try rig.run(6)
         let (branch, former) = (try rig.reached(until: rig.time(2)), rig.point)

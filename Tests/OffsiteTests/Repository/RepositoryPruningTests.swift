@@ -79,6 +79,15 @@ struct RepositoryPruningTests {
         #expect(try rig.reached() == rig.point)
     }
 
+    @Test func aCheckpointThatEndsAfterTheBranchReplacesNoOther() throws {
+        let branch = rig.point
+        try rig.checkpoint(ahead: 2)
+        try rig.run(1)
+        try rig.promote(Incarnation(epoch: 1, id: 1), from: branch)
+        try rig.prune(before: 100)
+        #expect(try rig.reached() == branch)
+    }
+
     @Test func aFormerRootKeyGoesWithItsLastCheckpoint() throws {
         rig.wrapped = RepositoryRig.wrapped(by: "second")
         try rig.repository.put(rig.wrapped, of: .first, now: rig.time(6))

@@ -56,11 +56,11 @@ package struct DirectoryBucket: Bucket {
             var page = BucketPage(entries: [])
             var pending = [Self.parents(of: prefix).last.map { $0 + "/" } ?? ""]
             while let directory = pending.popLast() {
-                for name in try names(in: directory, of: root).map({ directory + $0 })
-                where name.hasPrefix(prefix) && BucketLimits.isName(name) {
-                    // A status costs a round trip on a network's file system.
+                for name in try names(in: directory, of: root).map({ directory + $0 }) {
+                    // This comes first, because a follower's poll passes over the changes of the whole retention.
                     if let after, name < after, !after.hasPrefix(name) { continue }
-                    guard let facts = try status(of: name, in: root) else { continue }
+                    guard name.hasPrefix(prefix), BucketLimits.isName(name), let facts = try status(of: name, in: root)
+                    else { continue }
                     if facts.st_mode & S_IFMT == S_IFDIR { pending.append(name + "/") }
                     if facts.st_mode & S_IFMT == S_IFREG { page.entries.append(.init(name: name, size: facts.st_size)) }
                 }

@@ -47,6 +47,11 @@ package struct CheckpointName: Hashable, Sendable {
 
     var point: RecoveryPoint { RecoveryPoint(incarnation: incarnation, stream: stream, index: after, time: time) }
 
+    /// Whether a child's branch can be reached from here. What the parent has written later belongs to another history.
+    func precedes(_ branch: RecoveryPoint) -> Bool {
+        time <= branch.time && (stream != branch.stream || end <= branch.index)
+    }
+
     static func folder(_ incarnation: Incarnation) -> String { ObjectName.folder("checkpoints", of: incarnation) }
 }
 

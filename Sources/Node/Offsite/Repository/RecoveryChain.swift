@@ -16,8 +16,8 @@ package final class RecoveryChain {
     /// The checkpoint that it has begun with; nil if it was resumed.
     package let checkpoint: CheckpointName?
 
-    /// What proves that the store had a later state, with the time of that state.
-    var proofs: [(damage: RepositoryDamage, time: Timestamp)] = []
+    /// What was passed over in the search, with the state that it would have given, if that is known.
+    var proofs: [(damage: RepositoryDamage, state: RecoveryPoint?)] = []
     /// Newer checkpoints that have proved useless.
     var rejected: Set<CheckpointName> = []
     /// The incarnations whose streams could have later changes.
@@ -135,7 +135,11 @@ package final class RecoveryChain {
     /// - Throws: ``RepositoryDamage`` with the last time that can be restored.
     package func confirmEnd() throws {
         guard !hasReachedUntil else { return }
-        var found = proofs.filter { $0.time > point.time }.map(\.damage)
+        // Only the times of one stream can be compared: another may have had another clock.
+        var found = proofs.filter { _, state in
+            guard let state, (state.incarnation, state.stream) == (point.incarnation, point.stream) else { return true }
+            return state.time > point.time
+        }.map(\.damage)
         if limit < .max, !isComplete { found.append(missing(upTo: limit)) }
         for owner in owners {
             let checkpoints = try repository.checkpoints(of: owner)

@@ -47,6 +47,8 @@ package struct RepositoryDamage: Error, Equatable, CustomStringConvertible {
         case missingChanges(ClosedRange<UInt64>)
         /// The changes in the object belong to a stream without a checkpoint.
         case missingCheckpoint
+        /// The checkpoint is intact, and its changes reach a later time than those of a newer one.
+        case displaced(by: String, reaching: Timestamp)
     }
 
     /// The name in the bucket. For missing changes, it is the prefix of their stream.
@@ -70,6 +72,9 @@ package struct RepositoryDamage: Error, Equatable, CustomStringConvertible {
                 "\(object)\(Hexadecimal.text(range.upperBound))-* is missing: no object has the changes "
                     + "\(range.lowerBound) to \(range.upperBound)"
             case .missingCheckpoint: "the checkpoint for \(object) is missing, or its upload has not finished"
+            case .displaced(let newer, let time):
+                "a second copy of the store has written to this URL, or a clock was set back: \(object) leads to "
+                    + "\(CivilTime(time).iso8601), but \(newer), which ends earlier, has displaced it"
             }
         guard let lastRestorable else { return finding }
         return "\(finding); the last time that can be restored without it is \(CivilTime(lastRestorable).iso8601)"

@@ -48,7 +48,7 @@ extension Repository {
                 }
             } else {
                 limit = min(limit, record.branch.time)
-                let found = try expired(in: parent, before: limit)
+                let found = try expired(in: parent, before: limit, branch: record.branch)
                 names += found.names
                 isReplaced = found.base != nil
             }
@@ -62,14 +62,14 @@ extension Repository {
             || PieceName(name, of: owner) != nil
     }
 
-    /// `base` is the newest restorable checkpoint up to the cutoff. Without one, all checkpoints stay.
-    private func expired(in owner: Incarnation, before cutoff: Timestamp) throws
+    /// `base` is the newest restorable checkpoint up to the cutoff and a child's branch. Without one, all checkpoints stay.
+    private func expired(in owner: Incarnation, before cutoff: Timestamp, branch: RecoveryPoint? = nil) throws
         -> (names: [String], base: CheckpointName?)
     {
         let all = try checkpoints(of: owner)
         guard let newest = all.last else { return ([], nil) }
         // A clock that was set back must not make a checkpoint expire those before it.
-        let old = all.prefix { $0.time <= cutoff }
+        let old = all.prefix { $0.time <= cutoff && branch.map($0.precedes) ?? true }
         let whole = Set(old.isEmpty ? [] : try wholePieces(of: owner))
         let position = try old.lastIndex { try isRestorable($0, whole) }
         let kept = all[(position ?? 0)...]

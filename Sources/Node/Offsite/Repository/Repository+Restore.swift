@@ -43,7 +43,7 @@ extension Repository {
 private struct ChainSearch {
     private let repository: Repository
     private let until: Timestamp?
-    private var proofs: [(damage: RepositoryDamage, time: Timestamp)] = []
+    private var proofs: [(damage: RepositoryDamage, state: RecoveryPoint?)] = []
     private var bypassed: [RepositoryDamage] = []
     private var rejected: Set<CheckpointName> = []
     /// The oldest checkpoint that is too new.
@@ -71,7 +71,7 @@ private struct ChainSearch {
                 chain.owners = descendants + (branch == nil ? [owner] : [])
                 return chain
             }
-            if case .failure(let damage)? = record { proofs.append((damage, .distantFuture)) }
+            if case .failure(let damage)? = record { proofs.append((damage, nil)) }
             descendants.append(owner)
             branch = (try? record?.get())?.branch
         }
@@ -93,20 +93,29 @@ private struct ChainSearch {
         _ fetch: (CheckpointName) throws -> Void
     ) throws -> RecoveryChain? {
         for name in checkpoints.reversed() where name.time.seconds <= (until ?? .distantFuture).seconds {
-            // What the parent has written after the branch belongs to another history.
+            guard branch.map(name.precedes) ?? true else { continue }
             let limit = branch.flatMap { $0.stream == name.stream ? $0.index : nil } ?? .max
-            guard name.time <= branch?.time ?? .distantFuture, name.end <= limit else { continue }
             var outcome = try Repository.attempt { try repository.requireChanges(of: name) }
             if case .success = outcome {
                 outcome = try Repository.attempt { try fetch(name) }
                 if case .failure = outcome { rejected.insert(name) }
             }
             guard case .failure(let damage) = outcome else {
+                if branch == nil, let rival = try rival(of: name, among: checkpoints) { bypassed.append(rival) }
                 return RecoveryChain(repository, from: name.point, checkpoint: name, until: until, limit: limit)
             }
-            proofs.append((damage, name.time))
+            proofs.append((damage, name.point))
             if !bypassed.contains(damage) { bypassed.append(damage) }
         }
         return nil
+    }
+
+    /// The previous stream, if it has outlasted that of a checkpoint. The names cannot tell which of them is the right one.
+    private func rival(of name: CheckpointName, among checkpoints: [CheckpointName]) throws -> RepositoryDamage? {
+        guard let other = checkpoints.prefix(while: { $0 != name }).last(where: { $0.stream != name.stream })
+        else { return nil }
+        let time = min(try repository.reach(from: other.point).point.time, until ?? .distantFuture)
+        guard time > name.time, try time > repository.reach(from: name.point).point.time else { return nil }
+        return RepositoryDamage(other.text, .displaced(by: name.text, reaching: time))
     }
 }
