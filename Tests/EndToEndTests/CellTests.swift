@@ -35,6 +35,10 @@ extension LightNodeTests {
             try await runWithCell("cell_last.py", within: 240)
         }
 
+        @Test func aRestoreGivesTheReportedRecoveryPoint() async throws {
+            try await runWithCell("offsite_upload.py", within: 360)
+        }
+
         @Test func aPromotedCopySupersedesAllMembers() async throws {
             try await runWithCell("promotion.py", within: 240)
         }

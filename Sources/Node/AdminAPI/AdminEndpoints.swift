@@ -43,6 +43,8 @@ package final class AdminEndpoints: HTTPRequestHandler {
     package var certificates: [CertificateStore] = []
     package var fleet: FleetNode?
     package var encryption: NodeEncryption? { didSet { encryption?.serve(routes) } }
+    /// Nil without an offsite backup.
+    package var offsite: (() -> OffsiteReport)?
     private let gateway: NodeGateway?
     package let drain: DrainEndpoint
     package let backup: BackupEndpoint
@@ -92,6 +94,10 @@ package final class AdminEndpoints: HTTPRequestHandler {
         routes.serve(\.quotas) { $1.send(router.ledger.report(on: router.catalog.state.accounts)) }
         routes.serve(\.certificates) { [unowned self] in $1.send(CertificateReport.json(certificates)) }
         routes.serve(\.map) { [unowned self] in $1.send(map($0)) }
+        routes.serve(\.offsite) { [unowned self] _, reply in
+            guard let offsite else { return reply.refuse("the node was started without `offsite`", status: 404) }
+            reply.send(offsite().view)
+        }
         reloads.serve(routes)
         StoreEndpoints(integrity: store.integrity).serve(routes)
         PolicyEndpoints(node: node).serve(routes)
@@ -200,6 +206,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         if let cluster { page.add(cluster) }
         fleet?.addMetrics(to: &page)
         encryption?.addMetrics(to: &page)
+        offsite?().addMetrics(to: &page)
         if let cellStatus { page.add(cellStatus()) }
         if let gateway { page.add(gateway) }
         page.add(reloads.last)

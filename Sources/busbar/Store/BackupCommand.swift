@@ -23,23 +23,35 @@ struct BackupCommand: AsyncParsableCommand {
     struct Make: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "make",
-            abstract: "Copy the data of a running node to a new directory.",
+            abstract: "Copy the data of a running node to a new directory, or show its offsite backup.",
             discussion: CommandScope.cell.help(
                 """
                 The node keeps serving. It writes the directory on its own host, and renames it into place when \
                 complete. In a cell, the leader writes it, on its own machine. The backup of an encrypted store is \
-                useless without its root key.
+                useless without its root key. With --status, the exit status is 1 unless the offsite backup is current.
                 """
             )
         )
 
         @Argument(help: "The directory of the backup: it must be empty, or not exist in an existing directory.")
-        var directory: String
+        var directory: String?
+
+        @Flag(help: "Make no backup, but show the recovery point of the offsite backup, its gaps and its problems.")
+        var status: Bool = false
+
+        @Flag(help: "Print the status as JSON.")
+        var json: Bool = false
 
         @OptionGroup var node: AdminOptions
 
+        func validate() throws {
+            guard status == (directory == nil) else { throw ValidationError("Give either a directory or --status.") }
+            guard status || !json else { throw ValidationError("--json needs --status.") }
+        }
+
         func run() async throws {
             let client = try node.client()
+            guard let directory else { return try OffsiteStatus.show(client.call(\.offsite), asJSON: json) }
             let path = URL(fileURLWithPath: directory).standardizedFileURL.path
             var view = try client.call(\.backup, .with { $0.directory = path })
             let id = view.id

@@ -42,6 +42,7 @@ package final class ConsoleFront: HTTPSenderDirectory {
             "sessionMinutes": .integer(settings.sessionMinutes),
             "hasMembers": .bool(servesOperators && configuration.cellMembers != nil),
             "hasCluster": .bool(servesOperators && configuration.cluster != nil),
+            "hasOffsite": .bool(servesOperators && configuration.offsite != nil),
         ]
     }
 

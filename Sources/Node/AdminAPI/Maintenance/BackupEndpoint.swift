@@ -65,7 +65,7 @@ package final class BackupEndpoint {
 
     /// What belongs to a backup besides the store: the identity file, if it is in the data directory. Its secrets are encrypted.
     /// Files with secrets that are not, such as the key ring and the sealing key, are left out.
-    static func others(_ configuration: NodeConfiguration) -> [String] {
+    package static func others(_ configuration: NodeConfiguration) -> [String] {
         guard let file = configuration.identities?.file else { return [] }
         // A member has no file before the first tenant, and its store has the identities anyway.
         guard configuration.cellMembers == nil || FileManager.default.fileExists(atPath: file) else { return [] }

@@ -53,6 +53,30 @@ package struct BackupView: AdminView {
     package var error: String?
 }
 
+package struct OffsiteView: AdminView {
+    package enum State: String, Decodable, Sendable { case starting, current, failing, behind }
+
+    package struct Upload: JSONFields {
+        package var doneBytes, totalBytes: Int
+    }
+
+    package struct Gap: JSONFields {
+        package var from, to: String?
+
+        package var span: String { "from \(from ?? "the start") until \(to ?? "the next checkpoint")" }
+    }
+
+    package var url: String
+    package var state: State
+    package var recoveryPoint: String?
+    package var lagMilliseconds: Int
+    package var checkpoint: String?
+    package var upload: Upload?
+    package var gaps: Int
+    package var lastGap: Gap?
+    package var problems: [String]
+}
+
 package struct ScrubInput: AdminBody {
     package static let usage: String = usage("{}")
     package static let isClosed: Bool = true

@@ -61,6 +61,7 @@ package struct AdminRoutes: Sendable {
     package let scrub: Route<ScrubInput, StoreView> = .init("POST /store/scrub", .operator, audit: .change)
     package let backup: Route<BackupInput, BackupView> = .init("POST /backup", .operator, audit: .change)
     package let backupStatus: Page<BackupView> = .init("GET /backup", .viewer, audit: .never)
+    package let offsite: Page<OffsiteView> = .init("GET /backup/offsite", .viewer, audit: .never)
     package let encryption: Page<EncryptionView> = .init("GET /encryption", .viewer, audit: .never)
     package let checkRootKey: Page<EncryptionView> = .init("GET /encryption/check", .viewer, audit: .never)
     package let encrypt: Route<ForceInput, EncryptionView> = .init("POST /encryption/enable", .operator, audit: .change)

@@ -18,6 +18,7 @@ import NIOCore
 import NodeCluster
 import NodeSettings
 import NodeSupport
+import Offsite
 import Partners
 import Queues
 import Replication
@@ -53,6 +54,8 @@ package final class NodeCore {
     private var decider: PolicyDecider { router.decider }
     /// Runs the functions that have an HTTP URL; nil without any, and before the start.
     private var functions: FunctionURLs?
+    /// Nil without an offsite backup, and before the start.
+    var uploader: Uploader?
 
     /// Opens the store and creates the drivers. Blocks the event loop while the store opens; nothing else runs on the loop yet.
     ///
@@ -270,10 +273,10 @@ package final class NodeCore {
         router.stop()
         fleet?.stop()
         functions?.stop()
-        let end = { [audit, router, history = environment.historyFiles] in
+        let end = { [self, audit, router, history = environment.historyFiles] in
             router.history?.flush()
             history?.close()
-            audit.map { $0.close { promise.succeed(()) } } ?? promise.succeed(())
+            audit.map { $0.close { self.stopOffsite(promise) } } ?? stopOffsite(promise)
         }
         let closeStore = { [calls = environment.calls, store, router] in
             calls.close { router.metrics.finish { store.close(completion: end) } }

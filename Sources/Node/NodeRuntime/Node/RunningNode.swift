@@ -157,6 +157,10 @@ package final class RunningNode: Sendable {
         eventLoop.execute { core.value.start(started) }
         try await started.futureResult.get()
         try await encryption.enable()
+        guard let offsite = configuration.offsite else { return core }
+        let rows = try await core.perform { $0.store.configuration(prefix: SuccessionRows.prefix, completion: $1) }
+        let incarnation = try SuccessionRows(rows).incarnation
+        try await eventLoop.submit { core.value.startOffsite(offsite, as: incarnation, keys: keys, log: log) }.get()
         return core
     }
 

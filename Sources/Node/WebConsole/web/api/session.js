@@ -8,6 +8,7 @@ export const settings = {
   operators: false,
   hasMembers: false,
   hasCluster: false,
+  hasOffsite: false,
   regions: ["us-east-1"],
   sessionMinutes: 0,
   time: 0,

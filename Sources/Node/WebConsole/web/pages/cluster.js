@@ -2,10 +2,10 @@
 import { admin } from "../api/client.js";
 import { settings } from "../api/session.js";
 import { h } from "../ui/dom.js";
-import { number, relative, sentence } from "../ui/format.js";
+import { bytes, date, duration, number, relative, sentence } from "../ui/format.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
-import { badge, card, empty, heading, muted } from "../ui/widgets.js";
+import { badge, card, empty, facts, heading, muted, notice, padded } from "../ui/widgets.js";
 import { problemsCard, Rates, ratePauses, workloadStats } from "./workload.js";
 
 /** @param {string} uri */
@@ -35,6 +35,27 @@ async function members() {
       { title: "Lag in entries", isNumber: true, cell: (row) => number(row.missingEntries) },
     ]),
     muted(cell.summary),
+  );
+}
+
+async function offsite() {
+  const { url, state, recoveryPoint, lagMilliseconds, checkpoint, upload, lastGap, problems } =
+    await admin("/backup/offsite");
+  const tone = state === "current" ? "good" : state === "behind" ? "bad" : "warn";
+  const gapEnd = lastGap?.to ? date(lastGap.to) : "the next checkpoint";
+  return card(
+    ["Offsite backup", badge(tone, sentence(state))],
+    padded(
+      problems.map((/** @type {string} */ problem) => notice("warn", sentence(problem))),
+      facts({
+        "At risk now": recoveryPoint ? `The changes of the last ${duration(lagMilliseconds / 1000)}` : "Everything",
+        "Recovery point": recoveryPoint ? relative(recoveryPoint) : "None is known",
+        "Last checkpoint": checkpoint && relative(checkpoint),
+        "Next checkpoint": upload && `${bytes(upload.doneBytes)} of ${bytes(upload.totalBytes)}`,
+        "Last gap": lastGap && `From ${lastGap.from ? date(lastGap.from) : "the start"} until ${gapEnd}`,
+      }),
+    ),
+    muted(url),
   );
 }
 
@@ -94,6 +115,7 @@ export async function clusterPage({ signal }) {
     heading("Cluster", "The load and the members of this cell, and its links to others."),
     workload,
     settings.hasMembers ? live(signal, members) : card("This cell", alone),
+    settings.hasOffsite && live(signal, offsite),
     settings.hasCluster && live(signal, cells, 15),
   ];
 }

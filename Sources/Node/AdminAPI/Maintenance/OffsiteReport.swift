@@ -1,0 +1,79 @@
+import EventModel
+import NodeSettings
+import Offsite
+import SansIO
+
+/// The offsite backup in the status, in `busbar doctor` and in the metrics.
+package struct OffsiteReport {
+    /// How far beyond the interval the backup may be behind before that is an error.
+    private static let tolerance: Duration = .seconds(60)
+    /// How long the doctor mentions a gap that has ended.
+    private static let gapMemory: Duration = .seconds(86_400)
+    private static let remedy: String =
+        "Check the bucket, its credentials and the link. Uploads continue by themselves."
+
+    private let status: UploadStatus
+    private let settings: OffsiteSettings
+    private let now: Timestamp
+
+    package init(_ status: UploadStatus, _ settings: OffsiteSettings, now: Timestamp) {
+        (self.status, self.settings, self.now) = (status, settings, now)
+    }
+
+    private var lag: Duration { status.lag(at: now) }
+    private var isBehind: Bool { lag > settings.interval + Self.tolerance }
+
+    private var problems: [String] {
+        UploadStatus.Job.allCases.compactMap { job in status.failures[job].map { "\(job.rawValue) fails: \($0)" } }
+    }
+
+    private static func text(_ time: Timestamp) -> String { CivilTime(time).iso8601Milliseconds }
+
+    package var view: OffsiteView {
+        OffsiteView(
+            url: settings.bucket.url.description,
+            state: isBehind
+                ? .behind : !problems.isEmpty ? .failing : status.recoveryPoint == nil ? .starting : .current,
+            recoveryPoint: status.recoveryPoint.map { Self.text($0.time) },
+            lagMilliseconds: Int(lag / .milliseconds(1)),
+            checkpoint: status.checkpoint.map { Self.text($0.time) },
+            upload: status.progress.map { .init(doneBytes: $0.doneBytes, totalBytes: $0.totalBytes) },
+            gaps: status.gaps,
+            lastGap: status.lastGap.map { .init(from: $0.from.map(Self.text), to: $0.to.map(Self.text)) },
+            problems: problems
+        )
+    }
+
+    package func findings(of cell: String) -> [Finding] {
+        var findings = problems.map { Finding(.warning, "offsite", cell, $0, remedy: Self.remedy) }
+        if isBehind || status.recoveryPoint == nil {
+            let problem =
+                status.recoveryPoint.map { "the loss of the site would cost all changes since \(Self.text($0.time))" }
+                ?? "the bucket is not known to have a backup that can be restored"
+            let remedy = "`busbar backup --status` shows the progress, and what fails."
+            findings.append(Finding(isBehind ? .error : .warning, "offsite", cell, problem, remedy: remedy))
+        }
+        if let gap = view.lastGap, now - (status.lastGap?.to ?? now) < Self.gapMemory {
+            let remedy = "A new checkpoint ends it. If gaps repeat, the bucket or the link is too slow for the load."
+            findings.append(Finding(.warning, "offsiteGap", cell, "the backup has a gap \(gap.span)", remedy: remedy))
+        }
+        return findings
+    }
+
+    func addMetrics(to page: inout MetricsPage) {
+        page.single("busbar_offsite_lag_seconds", lag.components.seconds)
+        page.single("busbar_offsite_restorable", status.recoveryPoint == nil ? 0 : 1)
+        page.single("busbar_offsite_failing", status.failures.isEmpty ? 0 : 1)
+        page.single("busbar_offsite_gaps_total", status.gaps)
+        page.single("busbar_offsite_checkpoints_total", status.checkpoints)
+        page.single("busbar_offsite_uploaded_bytes_total", status.uploadedBytes)
+        page.family("busbar_offsite_requests_total")
+        for request in UploadStatus.Request.allCases {
+            page.sample(
+                "busbar_offsite_requests_total",
+                [("operation", request.rawValue)],
+                status.requests[request] ?? 0
+            )
+        }
+    }
+}

@@ -1,0 +1,173 @@
+import EmbeddedStore
+import Logging
+import RootKeys
+import SansIO
+import StorePorts
+import Synchronization
+import TLS
+
+/// When the uploader does what.
+package struct UploadPolicy: Sendable {
+    package var interval: Duration
+    package var retention: Duration
+    /// Changes are uploaded before the interval ends once they have this size.
+    package var batchBytes: Int = 7 << 20
+    /// A checkpoint is due when the changes since the last one exceed its size and this one.
+    package var checkpointFloorBytes: Int = 64 << 20
+    /// But not sooner than this after the last one, because each reads the whole store.
+    package var checkpointPause: Duration = .seconds(300)
+
+    package init(interval: Duration, retention: Duration) { (self.interval, self.retention) = (interval, retention) }
+}
+
+/// The surroundings of the uploader. Its threads call them.
+package struct UploadPorts: Sendable {
+    package var source: any ChangeSource
+    /// Whether the changes outlast the process, so that it is a gap if the stream in the bucket cannot be continued.
+    package var isOfCell: Bool
+    /// Called again after a failure.
+    package var open: @Sendable () throws -> any Bucket
+    /// Nil while the store is not encrypted.
+    package var key: @Sendable () -> (plain: StoreKey, wrapped: WrappedStoreKey)?
+    package var clock: @Sendable () -> Timestamp
+    /// Gets the record of a higher incarnation. The uploader then ends.
+    package var onSuperseded: @Sendable (IncarnationRecord) -> Void
+    /// Differs after a change of the files that only checkpoints have, such as the identity file of a single node.
+    package var otherFilesVersion: @Sendable () -> String = { "" }
+
+    package init(
+        source: any ChangeSource,
+        isOfCell: Bool,
+        open: @escaping @Sendable () throws -> any Bucket,
+        key: @escaping @Sendable () -> (plain: StoreKey, wrapped: WrappedStoreKey)?,
+        clock: @escaping @Sendable () -> Timestamp,
+        onSuperseded: @escaping @Sendable (IncarnationRecord) -> Void
+    ) {
+        (self.source, self.isOfCell, self.open) = (source, isOfCell, open)
+        (self.key, self.clock, self.onSuperseded) = (key, clock, onSuperseded)
+    }
+}
+
+/// What each job of the uploader needs.
+final class UploadContext: Sendable {
+    let incarnation: Incarnation
+    let policy: UploadPolicy
+    let ports: UploadPorts
+    let log: Logger
+    private let state: Mutex<UploadState>
+    private let opened: Mutex<Repository?> = Mutex(nil)
+
+    init(_ incarnation: Incarnation, _ policy: UploadPolicy, _ ports: UploadPorts, log: Logger) {
+        (self.incarnation, self.policy, self.ports, self.log) = (incarnation, policy, ports, log)
+        state = Mutex(UploadState(startedAt: ports.clock()))
+    }
+
+    var current: UploadState { state.withLock { $0 } }
+
+    @discardableResult
+    func update<Value: Sendable>(_ change: (inout UploadState) -> Value) -> Value {
+        let (value, hasNewGap) = state.withLock { state in
+            let gaps = state.status.gaps
+            return (change(&state), state.status.gaps > gaps)
+        }
+        if hasNewGap { log.warning("the offsite backup has a gap, and needs a new checkpoint") }
+        return value
+    }
+
+    /// For a change that may advance the recovery point, which must not pass a change of a file that the bucket lacks.
+    @discardableResult
+    func advance<Value: Sendable>(_ change: (inout UploadState) -> Value) -> Value {
+        let version = ports.otherFilesVersion()
+        return update { state in
+            state.otherFiles.present = version
+            return change(&state)
+        }
+    }
+
+    /// True also without a time, and after the clock was set back that far, which would otherwise delay the work.
+    func hasPassed(_ duration: Duration, since time: Timestamp?) -> Bool {
+        time.map { .milliseconds(abs(ports.clock().milliseconds - $0.milliseconds)) >= duration } ?? true
+    }
+
+    func key() throws -> (plain: StoreKey, wrapped: WrappedStoreKey) {
+        guard let key = ports.key() else {
+            throw RepositoryFailure("the store is not encrypted: run `busbar encryption enable`")
+        }
+        return key
+    }
+
+    func repository() throws -> Repository {
+        try opened.withLock { opened in
+            if let opened { return opened }
+            let key = try key().plain
+            let bucket = CountingBucket(bucket: try ports.open()) { [weak self] request, bytes in
+                self?.update { state in
+                    state.status.requests[request, default: 0] += 1
+                    state.status.uploadedBytes += bytes
+                }
+            }
+            let repository = try Repository(bucket: bucket, key: key)
+            opened = repository
+            return repository
+        }
+    }
+
+    func closeBucket() { opened.withLock { $0 }?.bucket.close() }
+
+    /// It also refuses the URL of another store, so it precedes all other writes.
+    func storeKey() throws {
+        let wrapped = try key().wrapped
+        try repository().put(wrapped, of: incarnation, now: ports.clock())
+        update { $0.storedKey = wrapped }
+    }
+
+    /// Cancels long work once the uploader has ended.
+    func requireRunning() throws {
+        if current.isOver { throw StoreError(.closed, "the uploader has ended") }
+    }
+
+    /// Records the outcome of a job, and logs only when it begins or ceases to fail.
+    func note(_ job: UploadStatus.Job, failure error: (any Error)?) {
+        guard (error as? StoreError)?.code != .closed, !current.isOver else { return }
+        let reason = error.map { ($0 as? StoreError)?.message ?? "\($0)" }
+        let former = update { state in
+            defer { state.status.failures[job] = reason }
+            return state.status.failures[job]
+        }
+        if let reason, former == nil {
+            log.error("the offsite backup fails", metadata: ["job": "\(job.rawValue)", "reason": "\(reason)"])
+        } else if reason == nil, former != nil {
+            log.notice("the offsite backup works again", metadata: ["job": "\(job.rawValue)"])
+        }
+    }
+}
+
+/// Reports each call, with the bytes that it has stored.
+private struct CountingBucket: Bucket {
+    let bucket: any Bucket
+    let count: @Sendable (UploadStatus.Request, _ bytes: Int) -> Void
+
+    func put(_ name: String, _ content: [UInt8]) throws(BucketFailure) {
+        var stored = 0
+        defer { count(.put, stored) }
+        try bucket.put(name, content)
+        stored = content.count
+    }
+
+    func get(_ name: String) throws(BucketFailure) -> [UInt8]? {
+        count(.get, 0)
+        return try bucket.get(name)
+    }
+
+    func page(prefix: String, after: String?, continuation: String?) throws(BucketFailure) -> BucketPage {
+        count(.list, 0)
+        return try bucket.page(prefix: prefix, after: after, continuation: continuation)
+    }
+
+    func delete(_ name: String) throws(BucketFailure) {
+        count(.delete, 0)
+        try bucket.delete(name)
+    }
+
+    func close() { bucket.close() }
+}

@@ -1,0 +1,101 @@
+import RootKeys
+import SansIO
+
+/// What the threads of the uploader share. Only its methods move the recovery point.
+struct UploadState: Sendable {
+    /// The upload of a stream from one place on.
+    struct Stream: Sendable {
+        /// Distinguishes two uploads of the same stream.
+        var number: Int
+        /// The bucket has all changes from that place up to here.
+        var uploaded: RecoveryPoint
+        /// Whether the newest checkpoint in the bucket leads to `uploaded`.
+        var isRestorable: Bool = false
+        /// Whether no more changes are read, so that only a new checkpoint helps.
+        var hasEnded: Bool = false
+    }
+
+    var status: UploadStatus
+    private(set) var stream: Stream?
+    /// A checkpoint waits for the changes up to this one.
+    var awaitedIndex: UInt64 = 0
+    /// The size of the newest checkpoint, and that of the changes since.
+    private(set) var sizes: (checkpoint: Int, changes: Int) = (0, 0)
+    /// The wrapped key that the bucket is known to have.
+    var storedKey: WrappedStoreKey?
+    /// See ``UploadPorts/otherFilesVersion``.
+    var otherFiles: (present: String, uploaded: String) = ("", "")
+    var isStopping: Bool = false
+
+    init(startedAt time: Timestamp) { status = UploadStatus(startedAt: time) }
+
+    var isOver: Bool { isStopping || status.isSuperseded }
+
+    var lacksOtherFiles: Bool { otherFiles.present != otherFiles.uploaded }
+
+    /// Uploads the changes after a point, unless its stream is being uploaded already.
+    mutating func follow(_ point: RecoveryPoint) {
+        if let stream, stream.uploaded.stream == point.stream, !stream.hasEnded { return }
+        endStream()
+        stream = Stream(number: (stream?.number ?? 0) + 1, uploaded: point)
+    }
+
+    mutating func endStream() {
+        guard stream?.hasEnded == false else { return }
+        stream?.hasEnded = true
+        noteGap()
+    }
+
+    mutating func noteGap() {
+        status.gaps += 1
+        if let open = status.lastGap, open.to == nil { return }
+        status.lastGap = UploadStatus.Gap(from: status.recoveryPoint?.time)
+    }
+
+    mutating func noteUploaded(_ batch: ChangeBatch, bytes: Int, of number: Int) {
+        guard var current = stream, current.number == number else { return }
+        (current.uploaded.index, current.uploaded.time) = (batch.last, batch.time)
+        stream = current
+        if !batch.changes.isEmpty { sizes.changes += bytes }
+        guard current.isRestorable, !lacksOtherFiles else { return }
+        report(current.uploaded)
+        if current.hasEnded, status.lastGap?.to == nil { status.lastGap?.from = batch.time }
+    }
+
+    /// The store had nothing at this time that is not uploaded.
+    mutating func noteIdle(at time: Timestamp, of number: Int) {
+        if stream?.number == number, stream?.isRestorable == true, !lacksOtherFiles { status.currentAt = time }
+    }
+
+    /// Takes what a listing has shown, which began when `expected` was uploaded. Returns whether the bucket has all of that. If not, the
+    /// stream ends.
+    mutating func adopt(_ tail: RepositoryTail?, expecting expected: RecoveryPoint?) -> Bool {
+        let tail = tail.flatMap { $0.point.index >= $0.checkpoint.end ? $0 : nil }
+        status.checkpoint = tail?.checkpoint
+        sizes = (tail?.checkpointBytes ?? 0, tail?.changeBytes ?? 0)
+        guard let tail, let expected, let current = stream, tail.point.stream == expected.stream,
+            tail.point.index >= expected.index
+        else {
+            stream?.isRestorable = false
+            report(tail?.point)
+            endStream()
+            return false
+        }
+        stream?.isRestorable = true
+        if !lacksOtherFiles, status.recoveryPoint != current.uploaded { report(current.uploaded) }
+        if !current.hasEnded, status.lastGap?.to == nil { status.lastGap?.to = tail.checkpoint.time }
+        return true
+    }
+
+    /// A restore now gives the state of the successor.
+    mutating func noteSuperseded() {
+        status.isSuperseded = true
+        (stream, status.recoveryPoint, status.failures) = (nil, nil, [:])
+    }
+
+    private mutating func report(_ point: RecoveryPoint?) {
+        guard !status.isSuperseded else { return }
+        status.recoveryPoint = point
+        if let point { status.currentAt = point.time }
+    }
+}

@@ -1,0 +1,30 @@
+import AdminAPI
+import EventModel
+import NodeSupport
+
+/// `busbar backup --status`.
+enum OffsiteStatus {
+    static func show(_ view: OffsiteView, asJSON: Bool) throws {
+        print(asJSON ? JSONValue.object(view.json).text : lines(view).joined(separator: "\n"))
+        guard view.state != .current else { return }
+        throw BackupCommand.Failure(description: "The offsite backup is \(view.state.rawValue).")
+    }
+
+    private static func lines(_ view: OffsiteView) -> [String] {
+        var lines = ["Offsite backup to \(view.url): \(view.state.rawValue)"]
+        if let point = view.recoveryPoint {
+            lines.append("Recovery point: \(point)")
+            lines.append("At risk now: the changes of the last \((view.lagMilliseconds + 999) / 1_000) s")
+        } else {
+            lines.append("Recovery point: none is known, so everything may be at risk")
+        }
+        if let checkpoint = view.checkpoint { lines.append("Last checkpoint: \(checkpoint)") }
+        if let upload = view.upload {
+            lines.append(
+                "Uploading a checkpoint: \(upload.doneBytes / 1_000_000) of \(upload.totalBytes / 1_000_000) MB"
+            )
+        }
+        if let gap = view.lastGap { lines.append("Gaps: \(view.gaps), the last \(gap.span)") }
+        return lines + view.problems.map { "Problem: \($0)" }
+    }
+}

@@ -1,0 +1,217 @@
+import EmbeddedStore
+import Foundation
+import Logging
+import RootKeys
+import SansIO
+import StorePorts
+import Synchronization
+import TLS
+import Testing
+
+@testable import Offsite
+
+/// A real store that counts in one row, its uploader, and a bucket in memory. The test moves the clock and takes each step.
+///
+/// Unchecked, so that the bucket's faults can use it. They run on the test's thread.
+final class UploadScene: @unchecked Sendable {
+    final class Shared: Sendable {
+        let time = Mutex(Timestamp(milliseconds: 1_000_000_000_000))
+        let key = Mutex<WrappedStoreKey?>(UploadScene.wrapped(by: "first"))
+        let successors = Mutex<[Incarnation]>([])
+        /// The log of a cell, which commits at once. It has lost the first `trimmed` entries.
+        let log = Mutex<(entries: [[UInt8]], trimmed: Int, queue: CommitQueue?)>(([], 0, nil))
+        let hasLease = Mutex(true)
+        let identityFile = Mutex("")
+    }
+
+    static let key = StoreKey(bytes: [UInt8](repeating: 7, count: 32))
+
+    let bucket = MemoryBucket(pageSize: 20)
+    let shared = Shared()
+    let repository: Repository
+    private(set) var uploader: Uploader!
+    /// When each count was acknowledged.
+    private(set) var written: [Timestamp] = []
+
+    private let folder = NSTemporaryDirectory() + "busbar-upload-" + UUID().uuidString
+    private let isInCell: Bool
+    private var policy = UploadPolicy(interval: .seconds(2), retention: .seconds(2 * 86_400))
+    private let turns = BlockingTurns()
+    private var store: EmbeddedStore?
+    private var lastMark = Timestamp.zero
+    private var writer: UInt64 = 0
+
+    var now: Timestamp { shared.time.withLock { $0 } }
+    var status: UploadStatus { uploader.status }
+
+    init(isInCell: Bool = false, _ change: (inout UploadPolicy) -> Void = { _ in }) throws {
+        self.isInCell = isInCell
+        repository = try Repository(bucket: bucket, key: Self.key)
+        change(&policy)
+        try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
+        try restart()
+    }
+
+    deinit {
+        close()
+        try? FileManager.default.removeItem(atPath: folder)
+    }
+
+    static func wrapped(by rootKey: String) -> WrappedStoreKey? {
+        let text = #"{"keyId":"k","holder":"file","rootKey":"\#(rootKey)","ciphertext":"c","time":"t"}"#
+        return try? WrappedStoreKey(decoding: Array(text.utf8))
+    }
+
+    func close() {
+        guard let store else { return }
+        _ = try? turns.wait { done in store.close { done(.success(())) } }
+        self.store = nil
+    }
+
+    /// A new process, or the next leader. The former uploader gets no further step.
+    func restart() throws {
+        close()
+        var configuration = EmbeddedStoreConfiguration(directory: folder + "/data")
+        (configuration.minimumFreeBytes, configuration.journalSegmentBytes) = (0, 1 << 16)
+        let store = try EmbeddedStore.open(
+            configuration: configuration,
+            changes: isInCell ? lead() : nil,
+            executor: turns.add
+        )
+        self.store = store
+        _ = try turns.wait { store.recover(visit: { _ in }, completion: $0) }
+        let clock: @Sendable () -> Timestamp = { [shared] in shared.time.withLock { $0 } }
+        var ports = UploadPorts(
+            source: StoreSource(
+                StoreFeed(of: store, bufferBytes: 200_000, clock: clock),
+                origin: BackupManifest.Origin(cell: "hub", node: "hub-1", version: "1")
+            ),
+            isOfCell: isInCell,
+            open: { [bucket] in bucket },
+            key: { [shared] in shared.key.withLock { $0 }.map { (Self.key, $0) } },
+            clock: clock,
+            onSuperseded: { [shared] record in shared.successors.withLock { $0.append(record.incarnation) } }
+        )
+        ports.otherFilesVersion = { [shared] in shared.identityFile.withLock { $0 } }
+        writer += 1
+        let log = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        uploader = Uploader(.first, policy: policy, ports: ports, writer: writer, log: log)
+    }
+
+    private func lead() -> CommitQueue {
+        let read: CommitQueue.Reader = { [shared] index, _ in
+            let (entries, trimmed, _) = shared.log.withLock { $0 }
+            guard (trimmed...entries.count).contains(Int(index)) else { return nil }
+            let changes = Array(entries.dropFirst(Int(index)).prefix(50))
+            let isComplete = Int(index) + changes.count == entries.count && shared.hasLease.withLock { $0 }
+            return ChangeRun(first: index + 1, changes: changes, isComplete: isComplete)
+        }
+        let applied = UInt64(shared.log.withLock { $0.entries.count })
+        let queue = CommitQueue(appliedIndex: applied, read: read) { [shared] changes, number in
+            shared.log.withLock { log in
+                log.entries += changes
+                log.queue?.accepted(number, index: UInt64(log.entries.count))
+                log.queue?.committed(upTo: UInt64(log.entries.count))
+            }
+        }
+        shared.log.withLock { $0.queue = queue }
+        mark()
+        return queue
+    }
+
+    private func mark() {
+        let mark = StoreMark(time: now, format: StoreMark.newestFormat)
+        lastMark = mark.time
+        shared.log.withLock { log in
+            log.entries.append(mark.entry)
+            log.queue?.marked(mark, at: UInt64(log.entries.count))
+        }
+    }
+
+    func pass(_ duration: Duration) { shared.time.withLock { $0 = $0 + duration } }
+
+    /// Counts up, with bytes that do not compress.
+    func write(bytes: Int = 10) throws {
+        pass(.milliseconds(1))
+        if isInCell, now - lastMark >= .seconds(1) { mark() }
+        var number = UInt64(written.count)
+        let noise = (0..<bytes).map { _ in
+            number = number &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+            return UInt8(number >> 56)
+        }
+        let rows = [
+            ConfigurationChange(key: "count", value: Array(String(written.count + 1).utf8)),
+            ConfigurationChange(key: "noise", value: noise),
+        ]
+        let store = try #require(store)
+        try turns.wait { store.configure(rows, completion: $0) }
+        written.append(now)
+        pass(.milliseconds(1))
+    }
+
+    /// Changes more than the buffer or the log keeps.
+    func overflow() throws {
+        for _ in 0..<(isInCell ? 1 : 3) { try write(bytes: 90_000) }
+        guard isInCell else { return }
+        shared.log.withLock { $0.trimmed = $0.entries.count }
+        mark()
+    }
+
+    /// Lets an interval pass, and each job do what is due.
+    func settle() {
+        pass(.seconds(2))
+        for _ in 0..<3 {
+            uploader.stepChanges()
+            uploader.stepCheckpoints()
+        }
+        uploader.stepWatch()
+    }
+
+    func fail(_ fault: MemoryBucket.Fault?) { bucket.setFaults { _ in fault } }
+
+    /// What a restore gives, up to a missing object. It does not use the bucket with the faults.
+    func restore(until: Timestamp? = nil) throws -> (count: Int, point: RecoveryPoint, isWhole: Bool) {
+        let copy = MemoryBucket()
+        copy.objects = bucket.objects
+        let place = "\(folder)/\(UUID().uuidString)"
+        let chain = try Repository(bucket: copy, key: Self.key).restore(until: until, to: place)
+        var changes: [StoredChange] = []
+        let outcome = try Repository.attempt {
+            while let next = try chain.next() { changes += next }
+            try chain.confirmEnd()
+        }
+        try Backup(at: place).restore(to: place + ".data") { store throws(StoreError) in
+            for change in changes { try store.apply(change.bytes) }
+        }
+        let row = try ReadOnlyRows.configuration("count", in: place + ".data")
+        return (
+            row.flatMap { Int(String(decoding: $0.value, as: UTF8.self)) } ?? 0, chain.point,
+            (try? outcome.get()) != nil
+        )
+    }
+
+    /// A restore gives all that the status promises.
+    func expectHonest(_ comment: Comment? = nil, sourceLocation: SourceLocation = #_sourceLocation) throws {
+        let status = status
+        guard let point = status.recoveryPoint else { return }
+        let restored = try restore()
+        #expect(restored.point.time >= point.time, comment, sourceLocation: sourceLocation)
+        let promised = written.count { $0 <= max(point.time, status.currentAt) }
+        #expect(restored.count >= promised, comment, sourceLocation: sourceLocation)
+    }
+
+    /// Nothing would be lost, and the status says so.
+    func expectCurrent(_ comment: Comment? = nil, sourceLocation: SourceLocation = #_sourceLocation) throws {
+        let restored = try restore()
+        #expect(restored.count == written.count && restored.isWhole, comment, sourceLocation: sourceLocation)
+        #expect(status.failures == [:] && status.lag(at: now) == .zero, comment, sourceLocation: sourceLocation)
+        let point = try #require(status.recoveryPoint, comment, sourceLocation: sourceLocation)
+        #expect(
+            point.index == restored.point.index && point.time <= restored.point.time,
+            comment,
+            sourceLocation: sourceLocation
+        )
+    }
+
+    func names(in folder: String) -> [String] { bucket.objects.keys.filter { $0.contains(folder + "/") }.sorted() }
+}
