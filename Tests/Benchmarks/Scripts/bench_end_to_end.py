@@ -3,6 +3,7 @@
 Each measurement starts fresh servers. The order of the servers alternates, and results are medians of the rounds.
 `ratio` is the rate of the first server divided by this one's in the same round, with a 90 % confidence interval.
 The server `ordered` is `busbar` with an ordered rule and 1,000 keys: --servers ordered busbar.
+The server `offsite` is `busbar` with a continuous backup to a directory on the same disk: --servers offsite busbar.
 """
 
 import argparse
@@ -23,6 +24,7 @@ from end_to_end_servers import (
     REGION,
     SECRET,
     Servers,
+    offsite_status,
     start_busbar,
     start_nats,
 )
@@ -50,7 +52,7 @@ CASES: dict[str, Case] = {
     "cell-five-queues": Case(nodes=3, queues=5),
     "cell-backlog": Case(nodes=3, backlog=100_000),
 }
-SERVERS: list[str] = ["busbar", "ordered", "unencrypted", "baseline", "nats", "nats-fsync"]
+SERVERS: list[str] = ["busbar", "ordered", "offsite", "unencrypted", "baseline", "nats", "nats-fsync"]
 
 
 def cpu_microseconds(servers: Servers) -> collections.Counter[str]:
@@ -77,6 +79,11 @@ def measure(server: str, case: Case, options: argparse.Namespace) -> Figures:
             start_nats(servers, options.nats, case.nodes, case.queues, syncs=server == "nats-fsync")
         elif server == "baseline":
             start_busbar(servers, options.baseline, case.nodes, case.queues, False, {})
+        elif server == "offsite":
+            (Path(folder) / "bucket").mkdir()
+            section = {"offsite": {"url": (Path(folder) / "bucket").resolve().as_uri()}}
+            start_busbar(servers, options.busbar, case.nodes, case.queues, True, options.settings | section)
+            servers.wait_until(lambda: offsite_status(servers).get("recoveryPoint"))
         else:
             start_busbar(servers, options.busbar, case.nodes, case.queues, server != "unencrypted", options.settings, server == "ordered")
         shape = {"port": servers.port, "batch": case.batch, "queues": case.queues, "rate": case.rate, "retryable": int(options.retryable)}
@@ -85,6 +92,12 @@ def measure(server: str, case: Case, options: argparse.Namespace) -> Figures:
         before = cpu_microseconds(servers)
         figures = run_load(options.load, protocol, **shape, **length)
         threads = cpu_microseconds(servers) - before
+        if server == "offsite":
+            # A backup that drops changes or fails would cost little.
+            backup = offsite_status(servers)
+            if backup["gaps"] or backup["problems"]:
+                raise SystemExit(f"the backup did not keep up: {backup}")
+            figures["offsite_lag_s"] = backup["lagMilliseconds"] / 1000
         status = Path(f"/proc/{servers.processes[servers.leader].pid}/status").read_text()
     events = figures.pop("events")
     figures["server_us"] = threads.total() / events
@@ -101,6 +114,8 @@ def report(case: str, server: str, rounds: list[Figures], first: list[Figures], 
         print(json.dumps({"case": case, "server": server, "rates": rates, "ratio": ratio, "interval": [low, high], **medians}), flush=True)
         return
     threads = ", ".join(f"{name[7:]} {time:.1f}" for name, time in medians.items() if name.startswith("thread ") and time >= 0.1)
+    if "offsite_lag_s" in medians:
+        threads += f"; the backup is {medians['offsite_lag_s']:.1f} s behind"
     print(
         f"| {case} | {server} | {medians['events_per_second']:,.0f} ({min(rates):,.0f} to {max(rates):,.0f}) "
         f"| {ratio:.2f} ({low:.2f} to {high:.2f}) | {medians['p50_ms']:.1f}, {medians['p99_ms']:.1f} | {medians['peak_mb']:.0f} "
@@ -114,7 +129,7 @@ def main() -> None:
     for name in ("--busbar", "--nats", "--load", "--directory"):
         parser.add_argument(name, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--cases", nargs="+", choices=CASES, default=[name for name, case in CASES.items() if not case.backlog])
-    parser.add_argument("--servers", nargs="+", choices=SERVERS, default=[name for name in SERVERS if name not in ("baseline", "ordered")])
+    parser.add_argument("--servers", nargs="+", choices=SERVERS, default=["busbar", "unencrypted", "nats", "nats-fsync"])
     parser.add_argument("--baseline", metavar="PROGRAM", help="another build of Busbar to measure, without encryption")
     parser.add_argument("--settings", type=json.loads, default={}, help="a JSON object that is added to Busbar's configuration")
     parser.add_argument("--retryable", action="store_true", help="send the headers by which SDKs mark the attempts of a call")

@@ -36,6 +36,7 @@ class Servers:
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.leader: str = "n0"
         self.port: int = 0
+        self.admin_port: int = 0
 
     def start(self, name: str, command: list[str], configuration: dict[str, Any]) -> None:
         file = self.folder / f"{name}.json"
@@ -86,7 +87,7 @@ def start_busbar(
             return count == 1 or json.load(response).get("spareMembers", 0) > 0
 
     servers.leader = servers.wait_until(lambda: next(filter(leads, ports), None))
-    servers.port = ports[servers.leader][0]
+    servers.port, servers.admin_port = ports[servers.leader][:2]
     session = boto3.Session(KEY, SECRET, region_name=REGION)
     sqs, events = (session.client(name, endpoint_url=f"http://127.0.0.1:{servers.port}") for name in ("sqs", "events"))
     statement = {"Effect": "Allow", "Principal": {"Service": "events.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": "*"}
@@ -95,6 +96,11 @@ def start_busbar(
     for queue in (f"q{number}" for number in range(queues)):
         sqs.create_queue(QueueName=queue, Attributes={"Policy": json.dumps({"Version": "2012-10-17", "Statement": [statement]})})
         events.put_targets(Rule="orders", Targets=[{"Id": queue, "Arn": f"arn:aws:sqs:{REGION}:{ACCOUNT}:{queue}"}])
+
+
+def offsite_status(servers: Servers) -> Any:
+    with urllib.request.urlopen(f"http://127.0.0.1:{servers.admin_port}/backup/offsite", timeout=5) as response:
+        return json.load(response)
 
 
 def call_jetstream(port: int, subject: str, request: dict[str, Any]) -> Any:
