@@ -102,7 +102,7 @@ import Testing
         let mirror = IdentityMirror(of: path, store: store, side: InlineWork(), clock: shard)
         for text in [file(a, b), file(a), "{"] {
             try DurableFile.write(text, to: path)
-            mirror.run()
+            mirror.update()
             try rig.write(["row": "follows the mirror's write"])
         }
         var node = NodeConfiguration()

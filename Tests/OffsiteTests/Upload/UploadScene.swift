@@ -21,7 +21,6 @@ final class UploadScene: @unchecked Sendable {
         /// The log of a cell, which commits at once. It has lost the first `trimmed` entries.
         let log = Mutex<(entries: [[UInt8]], trimmed: Int, queue: CommitQueue?)>(([], 0, nil))
         let hasLease = Mutex(true)
-        let identityFile = Mutex("")
     }
 
     static let key = StoreKey(bytes: [UInt8](repeating: 7, count: 32))
@@ -81,7 +80,7 @@ final class UploadScene: @unchecked Sendable {
         self.store = store
         _ = try turns.wait { store.recover(visit: { _ in }, completion: $0) }
         let clock: @Sendable () -> Timestamp = { [shared] in shared.time.withLock { $0 } }
-        var ports = UploadPorts(
+        let ports = UploadPorts(
             source: StoreSource(
                 StoreFeed(of: store, bufferBytes: 200_000, clock: clock),
                 origin: BackupManifest.Origin(cell: "hub", node: "hub-1", version: "1")
@@ -92,7 +91,6 @@ final class UploadScene: @unchecked Sendable {
             clock: clock,
             onSuperseded: { [shared] record in shared.successors.withLock { $0.append(record.incarnation) } }
         )
-        ports.otherFilesVersion = { [shared] in shared.identityFile.withLock { $0 } }
         writer += 1
         let log = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         uploader = Uploader(.first, policy: policy, ports: ports, writer: writer, log: log)

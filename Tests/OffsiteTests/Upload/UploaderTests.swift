@@ -185,20 +185,6 @@ import Testing
         #expect(scene.names(in: "keys").count == 1)
     }
 
-    @Test func theRecoveryPointWaitsForAChangedIdentityFile() throws {
-        let scene = try running()
-        let before = scene.status
-        scene.shared.identityFile.withLock { $0 = "without a deleted key" }
-        try scene.write()
-        scene.settle()
-        #expect(scene.status.recoveryPoint == before.recoveryPoint && scene.status.currentAt == before.currentAt)
-        #expect(try scene.restore().count == scene.written.count, "changes are uploaded all the same")
-        scene.pass(.seconds(10))
-        scene.settle()
-        try scene.expectCurrent()
-        #expect(scene.status.checkpoints == 2 && scene.status.gaps == 0)
-    }
-
     @Test func oldCheckpointsAndKeysExpire() throws {
         let scene = try running()
         let first = scene.names(in: "checkpoints") + scene.names(in: "keys")

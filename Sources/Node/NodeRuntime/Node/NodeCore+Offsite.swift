@@ -1,12 +1,12 @@
 import AdminAPI
 import EmbeddedStore
-import Glibc
 import Logging
 import NIOCore
 import NodeSettings
 import NodeSupport
 import Offsite
 import RootKeys
+import Router
 import SansIO
 import TLS
 
@@ -21,7 +21,7 @@ extension NodeCore {
             origin: BackupManifest.Origin(cell: configuration.cell, node: configuration.node, version: Release.version),
             others: { [configuration] in BackupEndpoint.others(configuration) }
         )
-        var ports = UploadPorts(
+        let ports = UploadPorts(
             source: source,
             isOfCell: configuration.cellMembers != nil,
             open: { try settings.bucket.open(attempts: 6) },
@@ -39,21 +39,15 @@ extension NodeCore {
             }
         )
         // A cell has its identities in the store.
-        if !ports.isOfCell {
-            let paths = BackupEndpoint.others(configuration).map { "\(configuration.dataDirectory)/\($0)" }
-            ports.otherFilesVersion = { paths.map(Self.version(of:)).joined(separator: " ") }
+        if !ports.isOfCell, let file = configuration.identities?.file {
+            identityMirror = IdentityMirror(of: file, store: store, side: side, clock: router.clock)
+            identityMirror?.start()
         }
         let policy = UploadPolicy(interval: settings.interval, retention: settings.retention)
         let uploader = Uploader(incarnation, policy: policy, ports: ports, writer: .random(in: .min ... .max), log: log)
         self.uploader = uploader
         admin.offsite = { OffsiteReport(uploader.status, settings, now: .system) }
         uploader.start()
-    }
-
-    private static func version(of path: String) -> String {
-        var facts = stat()
-        guard stat(path, &facts) == 0 else { return "missing" }
-        return "\(facts.st_ino)-\(facts.st_size)-\(facts.st_mtim.tv_sec)-\(facts.st_mtim.tv_nsec)"
     }
 
     /// Call it after the store has closed.

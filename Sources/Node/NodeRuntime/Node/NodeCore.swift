@@ -56,6 +56,8 @@ package final class NodeCore {
     private var functions: FunctionURLs?
     /// Nil without an offsite backup, and before the start.
     var uploader: Uploader?
+    var identityMirror: IdentityMirror?
+    let side: SideWork
 
     /// Opens the store and creates the drivers. Blocks the event loop while the store opens; nothing else runs on the loop yet.
     ///
@@ -93,6 +95,7 @@ package final class NodeCore {
         }
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
         let side = SideWork(eventLoop: eventLoop)
+        self.side = side
         let reloads = ReloadEndpoint(side: side)
         var ports: ClusterPorts?
         if let cluster = configuration.cluster, let certificates {
@@ -158,6 +161,7 @@ package final class NodeCore {
         parts.webIdentities.issuers = configuration.issuers
         parts.webhookSources.grants.all = configuration.serviceEvents
         parts.partners.registry = configuration.partners
+        identityMirror?.update()
     }
 
     /// The handler of the API listeners.

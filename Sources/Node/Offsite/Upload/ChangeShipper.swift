@@ -86,14 +86,14 @@ struct ChangeShipper: Sendable {
             return false
         }
         batch.time = now
-        if batch.changes.isEmpty { context.advance { $0.noteIdle(at: now, of: number) } }
+        if batch.changes.isEmpty { context.update { $0.noteIdle(at: now, of: number) } }
         return true
     }
 
     private mutating func upload() throws {
         let began = context.ports.clock()
         let bytes = try context.repository().put(batch, of: context.incarnation, writer: writer)
-        context.advance { $0.noteUploaded(batch, bytes: bytes, of: number) }
+        context.update { $0.noteUploaded(batch, bytes: bytes, of: number) }
         (batch.after, batch.changes, batchBytes, lastUpload) = (batch.last, [], 0, began)
     }
 }

@@ -8,8 +8,6 @@ struct CheckpointKeeper: Sendable {
     private static let longestCheckpointAge: Duration = .seconds(86_400)
     private static let auditInterval: Duration = .seconds(3_600)
     private static let pruningInterval: Duration = .seconds(6 * 3_600)
-    /// A script that adds many tenants must not cause a checkpoint for each.
-    private static let otherFilesPause: Duration = .seconds(10)
     /// Of the first audit and pruning, which a leader should reach even if it never lasts for hours.
     private static let firstDelay: Duration = .seconds(60)
 
@@ -18,7 +16,6 @@ struct CheckpointKeeper: Sendable {
     private var hasJoined: Bool = false
     /// It waits for the changes that make it consistent.
     private var uploaded: UploadedCheckpoint?
-    private var otherFilesVersion: String = ""
     private var failures: Int = 0
     /// Whether the current attempt has read the store, which is too costly to repeat every few seconds.
     private var hasReadStore: Bool = false
@@ -76,7 +73,6 @@ struct CheckpointKeeper: Sendable {
         let (state, policy) = (context.current, context.policy)
         guard let stream = state.stream, stream.isRestorable, !stream.hasEnded, let last = state.status.checkpoint
         else { return true }
-        if state.lacksOtherFiles { return context.hasPassed(Self.otherFilesPause, since: last.time) }
         guard stream.uploaded.index > last.end else { return false }
         let isOutgrown = state.sizes.changes > max(state.sizes.checkpoint, policy.checkpointFloorBytes)
         return context.hasPassed(isOutgrown ? policy.checkpointPause : Self.longestCheckpointAge, since: last.time)
@@ -85,7 +81,7 @@ struct CheckpointKeeper: Sendable {
     private mutating func uploadCheckpoint() throws {
         // This fails first while the bucket is away.
         try context.storeKey()
-        (hasReadStore, otherFilesVersion) = (true, context.ports.otherFilesVersion())
+        hasReadStore = true
         let (context, incarnation) = (context, context.incarnation)
         let checkpoint = try context.ports.source.checkpoint { stream, start in
             let point = RecoveryPoint(incarnation: incarnation, stream: stream, index: start, time: .zero)
@@ -126,7 +122,6 @@ struct CheckpointKeeper: Sendable {
         try context.requireRunning()
         guard isConsistent else { throw RepositoryFailure("changes were dropped before the checkpoint was complete") }
         try context.repository().commit(checkpoint)
-        context.update { $0.otherFiles.uploaded = otherFilesVersion }
         guard try compareWithBucket() else {
             throw RepositoryFailure("the bucket does not list all objects that were uploaded, or has a second writer")
         }
@@ -150,7 +145,7 @@ struct CheckpointKeeper: Sendable {
     private func compareWithBucket() throws -> Bool {
         let expected = context.current.stream?.uploaded
         let tail = try context.repository().tail(of: context.incarnation)
-        return context.advance { $0.adopt(tail, expecting: expected) }
+        return context.update { $0.adopt(tail, expecting: expected) }
     }
 
     private mutating func prune() {

@@ -32,8 +32,6 @@ package struct UploadPorts: Sendable {
     package var clock: @Sendable () -> Timestamp
     /// Gets the record of a higher incarnation. The uploader then ends.
     package var onSuperseded: @Sendable (IncarnationRecord) -> Void
-    /// Differs after a change of the files that only checkpoints have, such as the identity file of a single node.
-    package var otherFilesVersion: @Sendable () -> String = { "" }
 
     package init(
         source: any ChangeSource,
@@ -72,16 +70,6 @@ final class UploadContext: Sendable {
         }
         if hasNewGap { log.warning("the offsite backup has a gap, and needs a new checkpoint") }
         return value
-    }
-
-    /// For a change that may advance the recovery point, which must not pass a change of a file that the bucket lacks.
-    @discardableResult
-    func advance<Value: Sendable>(_ change: (inout UploadState) -> Value) -> Value {
-        let version = ports.otherFilesVersion()
-        return update { state in
-            state.otherFiles.present = version
-            return change(&state)
-        }
     }
 
     /// True also without a time, and after the clock was set back that far, which would otherwise delay the work.

@@ -23,15 +23,11 @@ struct UploadState: Sendable {
     private(set) var sizes: (checkpoint: Int, changes: Int) = (0, 0)
     /// The wrapped key that the bucket is known to have.
     var storedKey: WrappedStoreKey?
-    /// See ``UploadPorts/otherFilesVersion``.
-    var otherFiles: (present: String, uploaded: String) = ("", "")
     var isStopping: Bool = false
 
     init(startedAt time: Timestamp) { status = UploadStatus(startedAt: time) }
 
     var isOver: Bool { isStopping || status.isSuperseded }
-
-    var lacksOtherFiles: Bool { otherFiles.present != otherFiles.uploaded }
 
     /// Uploads the changes after a point, unless its stream is being uploaded already.
     mutating func follow(_ point: RecoveryPoint) {
@@ -57,14 +53,14 @@ struct UploadState: Sendable {
         (current.uploaded.index, current.uploaded.time) = (batch.last, batch.time)
         stream = current
         if !batch.changes.isEmpty { sizes.changes += bytes }
-        guard current.isRestorable, !lacksOtherFiles else { return }
+        guard current.isRestorable else { return }
         report(current.uploaded)
         if current.hasEnded, status.lastGap?.to == nil { status.lastGap?.from = batch.time }
     }
 
     /// The store had nothing at this time that is not uploaded.
     mutating func noteIdle(at time: Timestamp, of number: Int) {
-        if stream?.number == number, stream?.isRestorable == true, !lacksOtherFiles { status.currentAt = time }
+        if stream?.number == number, stream?.isRestorable == true { status.currentAt = time }
     }
 
     /// Takes what a listing has shown, which began when `expected` was uploaded. Returns whether the bucket has all of that. If not, the
@@ -82,7 +78,7 @@ struct UploadState: Sendable {
             return false
         }
         stream?.isRestorable = true
-        if !lacksOtherFiles, status.recoveryPoint != current.uploaded { report(current.uploaded) }
+        if status.recoveryPoint != current.uploaded { report(current.uploaded) }
         if !current.hasEnded, status.lastGap?.to == nil { status.lastGap?.to = tail.checkpoint.time }
         return true
     }
