@@ -19,6 +19,7 @@ def parse():
     length.add_argument("--steps", type=int, help="end after so many steps instead")
     parser.add_argument("--seed", type=int, default=secrets.randbelow(1_000_000))
     parser.add_argument("--actions", type=lambda text: text.split(","), default=list(soak_plan.KINDS))
+    parser.add_argument("--bucket", nargs="+", default=["fake"], metavar="KIND", help="fake, minio [PROGRAM] or seaweedfs [PROGRAM]")
     options = parser.parse_args()
     known = [*soak_plan.KINDS, *(f"{kind}:{variant}" for kind, variants in soak_plan.KINDS.items() for variant in variants)]
     if unknown := set(options.actions) - set(known):

@@ -165,6 +165,31 @@ def restore(operator, step):
         operator.key_is_revoked(leaked)
 
 
+@action("disaster")
+def lose_site(operator, step):
+    """All machines of a cell are destroyed under load. It comes back at other addresses, and nobody else is told."""
+    world, load, offsite = operator.world, operator.load, operator.world.offsite
+    cell = "east" if step.variant == "single" else "west"
+    operator.disturb()
+    follower = offsite.follow(cell) if step.variant == "followed" else None
+    load.consuming.clear()
+    time.sleep(2 * SECONDS_OF_TRAFFIC)
+    reported = offsite.recovery_point(cell)
+    lost, stopped = time.time(), time.monotonic()
+    offsite.destroy(cell)
+    began = time.monotonic()
+    point = offsite.promote(cell, follower)
+    check(point >= reported, "the cell reported the recovery point", reported, "but its copy has", point)
+    load.ledger.excuse([account for account, site in world.hosts.items() if site == cell], stopped - (lost - point), began)
+    promoted = time.monotonic()
+    for machine in world.site(cell):
+        machine.launch()
+    wait(f"{cell} serves", lambda: world.at(cell).responds("/readyz"))
+    print(f"  {lost - point:.1f} s are lost. Restore and promotion took {promoted - began:.1f} s, the start {time.monotonic() - promoted:.1f} s.")
+    load.consuming.set()
+    operator.recover()
+
+
 @action("recreate", "bus")
 def recreate_buses(operator, _):
     """In the order of Terraform, while other accounts forward to them."""

@@ -8,6 +8,7 @@ CELLS, EDGES, MEMBERS = ("west", "east"), ("shop", "mill"), ("west-1", "west-2",
 KINDS = {
     "move": ("rover", "nomad"),
     "restore": ("moved", "leaked", "single"),
+    "disaster": ("cell", "followed", "single"),
     "differ": ("networks", "regions", "encryption"),
     "add-twice": CELLS,
     "recreate": ("bus", "destination", "pipe", "mapping"),
@@ -21,7 +22,7 @@ KINDS = {
     "upgrade": (),
 }
 # These actions stop machines themselves, or expect an exact response. Faults during them hit only the edge `mill`.
-DELICATE = {"restore", "differ", "add-twice", "recreate", "replace", "restart", "certificate", "webhook-secret", "tenant-key", "bad", "full-queue", "offline"}
+DELICATE = {"restore", "disaster", "differ", "add-twice", "recreate", "replace", "restart", "certificate", "webhook-secret", "tenant-key", "bad", "full-queue", "offline"}
 VICTIMS = ("leader", "leader", "standby", "east", "door", *EDGES)
 
 

@@ -29,6 +29,10 @@ def take_steps(options, operator, done):
 
     def add_flows():
         is_upgraded = not any(is_last_release(machine.program) for machine in world.machines.values())
+        if is_upgraded and not world.offsite.is_on:
+            world.offsite.configure()
+            for cell in soak_plan.CELLS:
+                soak_actions.perform(operator, soak_plan.Step("maintain", "restart", cell, member, None))
         load.add([flow for flow in flows if flow not in load.flows and (is_upgraded or not flow.is_new)])
 
     add_flows()
@@ -57,7 +61,7 @@ def run(options):
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print(f"Seed {options.seed}. The logs are in {WORK}.")
     began, done = time.monotonic(), []
-    world = World(first_program(options.actions))
+    world = World(first_program(options.actions), options.bucket)
     load = Load(world)
     audit = Audit(world, load)
     try:

@@ -15,6 +15,7 @@ import harness
 import namespaces
 from soak_fleet import Fleet
 from soak_machines import API, CERTS, ENROLLMENT, Edge, Machine, wait
+from soak_offsite import Offsite
 from soak_plan import EDGES, MEMBERS
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -49,7 +50,7 @@ class Client:
 class World:
     """`west` has three members, `east` one, and `door` is the gateway. `north` is a spare cell whose settings may differ."""
 
-    def __init__(self, program):
+    def __init__(self, program, bucket):
         cores = [("west", name) for name in MEMBERS] + [(name, name) for name in ("east", "door", "north")]
         self.machines = {name: Machine(number, cell, name, program) for number, (cell, name) in enumerate(cores, 1)}
         self.machines |= {name: Edge(number, name, name, program) for number, name in enumerate(EDGES, 11)}
@@ -58,6 +59,7 @@ class World:
         self.hosts = {ACCOUNTS[name]: name for name in ("west", "east", "north", *EDGES)}
         self.hosts |= {ACCOUNTS["rover"]: "west", ACCOUNTS["nomad"]: "east"}
         self.keys, self.fleet = {}, Fleet(self, ACCOUNTS)
+        self.offsite = Offsite(self, *bucket)
         # Functions that try something revoked, by its description.
         self.revoked = {}
 
@@ -103,6 +105,9 @@ class World:
             self.issue(machine)
             machine.extra = self.settings(machine)
             machine.wipe(ring)
+        if not is_last_release(self.members[0].program):
+            self.offsite.configure()
+        for machine in cores:
             machine._write_configuration()
         script = [ROOT / "certs/make-edge-authority", "ca.pem", "ca.key", cluster.DOMAIN, ".", *(ACCOUNTS[name] for name in EDGES)]
         subprocess.run(script, cwd=CERTS, check=True, capture_output=True)
