@@ -5,7 +5,7 @@ import NodeSupport
 import SansIO
 
 /// Why a member has no answer for a client.
-enum RelayRefusal {
+enum RelayRefusal: Equatable {
     case noActive
     case busy
     case tooLarge
