@@ -97,6 +97,16 @@ import Testing
         #expect(notes.contains("are not hosted: \(b)") && notes.contains("have no data: \(c)"))
     }
 
+    @Test func theRemovalOfATenantDoesNotReviveItsDeletedKey() throws {
+        let (key, row) = ("kms-key/eu/\(a)/k", "data-key/eu/\(a)/1")
+        let erased = #"{"customerKey":"arn:aws:kms:eu:\#(a):key/k","material":""}"#
+        let (rows, _) = try goBack(
+            from: ["identity/account/\(a)": account(a), key: "{}", row: erased.replacing(#":"""#, with: #":"AA""#)],
+            over: ["identity/account/\(a)": nil, key: nil, row: erased]
+        )
+        #expect(rows[key] == nil && rows[row] == erased)
+    }
+
     @Test func aSingleNodesIdentityFileFollowsItsChangesIntoTheCopy() throws {
         let (shard, path, store) = (VirtualShard(), rig.folder + "/identities.json", try #require(rig.store))
         let mirror = IdentityMirror(of: path, store: store, side: InlineWork(), clock: shard)

@@ -161,7 +161,6 @@ package final class NodeCore {
         parts.webIdentities.issuers = configuration.issuers
         parts.webhookSources.grants.all = configuration.serviceEvents
         parts.partners.registry = configuration.partners
-        identityMirror?.update()
     }
 
     /// The handler of the API listeners.
@@ -210,6 +209,7 @@ package final class NodeCore {
         (parts.quotaSources.general, parts.quotaSources.own) = tables.quotaSources
         router.ledger.hasSeveralAccounts = tables.accounts.count > 1
         cluster?.accountsChanged()
+        identityMirror?.update()
         for fault in decider.directory.faults {
             log.error("a policy cannot be read; whom it is for is refused everything", metadata: ["fault": "\(fault)"])
         }

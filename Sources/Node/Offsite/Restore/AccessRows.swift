@@ -37,7 +37,9 @@ struct AccessRows {
         -> (changes: [ConfigurationChange], notes: [String])
     {
         let keys = Set(rows.keys).union(earlier.rows.keys).sorted()
-        let purged = gone.subtracting(rows.keys.filter { Self.has(Self.ofAccounts, $0) }.map(Self.account))
+        // The row of an erased data key outlasts the deletion of its customer key, but not a purge.
+        let remaining = rows.keys.filter { Self.has(Self.ofAccounts + [Self.dataKeys], $0) }
+        let purged = gone.subtracting(remaining.map(Self.account))
         var next = earlier.rows
         for key in keys {
             if Self.has(Self.ofCell, key) || Self.has(Self.ofAccounts, key) && !purged.contains(Self.account(key)) {
