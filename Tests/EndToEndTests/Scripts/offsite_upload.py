@@ -9,6 +9,8 @@ from typing import Any
 
 from by_hand import ACCOUNT, CELL
 
+# isort: split
+
 import buckets
 import cell_members
 import cluster
@@ -17,7 +19,7 @@ from harness import check, equal, part, until
 
 
 def busbar(status: int, *arguments: str) -> str:
-    result = subprocess.run([cluster.BUSBAR, *arguments], capture_output=True, text=True, timeout=120)
+    result = subprocess.run([cluster.BUSBAR, *arguments], capture_output=True, text=True, timeout=120, check=False)
     equal(result.returncode, status, f"{arguments}: {result.stdout}{result.stderr}")
     return result.stdout + result.stderr
 
