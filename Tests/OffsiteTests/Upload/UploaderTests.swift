@@ -168,6 +168,8 @@ import Testing
         scene.uploader.stepCheckpoints()
         scene.uploader.stepChanges()
         #expect(scene.status.recoveryPoint == point)
+        let restored = try scene.restore(until: point.time)
+        #expect(restored.isWhole && restored.count == 2)
         scene.settle()
         try scene.expectCurrent()
         #expect(scene.status.gaps == 0)

@@ -177,7 +177,10 @@ extension Repository {
     /// The last changes of a tail that can be restored, by which a leader recognizes the stream in its log.
     fileprivate func lastChanges(of tail: RepositoryTail) throws -> ChangeRun? {
         guard tail.point.index >= tail.checkpoint.end else { return nil }
-        let name = try changes(beyond: tail.checkpoint.point).map(\.name)
+        // Changes wait for this, so it does not list those of the whole day again.
+        var end = tail.point
+        end.time = .zero
+        let name = try changes(beyond: end).map(\.name)
             .last { $0.part == 0 && $0.after < $0.last && $0.last == tail.point.index }
         guard let name, case .success(let batch) = try Self.attempt({ try batch(name) }) else { return nil }
         return ChangeRun(first: batch.after + 1, changes: batch.changes.map(\.bytes), isComplete: false)
