@@ -51,9 +51,12 @@ final class SourceUnderTest {
         let mark = try #require(backup.manifest.log?.mark)
         let changes = read.changes.dropFirst(Int(mark.index - read.first))
         #expect(changes.first.flatMap { StoreMark($0) }?.time == mark.time)
-        try backup.restore(to: restored.path) { store throws(StoreError) in
-            for change in changes.prefix(limit) { try store.apply(change) }
-        }
+        try backup.restore(to: restored.path)
+        // With small segments, because the tests copy the directory.
+        let store = try StandbyStore.open(configuration: .small(restored.path))
+        defer { store.close() }
+        for change in changes.prefix(limit) { try store.apply(change) }
+        try store.persist()
         return restored
     }
 
