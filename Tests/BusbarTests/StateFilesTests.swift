@@ -300,7 +300,7 @@ import Transport
         try standby.configure(section("b"))
         try standby.restart()
         try standby.configure(section("a"))
-        standby.files.configuration = try ConfigurationFile.load(standby.files.file)
+        standby.files.configuration = try LoadedConfiguration(standby.files.file, environment: [:]).configuration
         #expect(try follow(standby).problems == problem)
         try standby.restart()
         #expect(try follow(standby).problems.isEmpty)

@@ -54,7 +54,7 @@ extension ClientTests {
                 let store = try ChildProcess(Tools.python(), [script] + arguments, environment: ["BUSBAR_WORK": folder])
                 defer {
                     store.signal(SIGTERM)
-                    _ = try? store.wait(within: 60)
+                    #expect(throws: Never.self) { try store.wait(within: 60) }
                 }
                 let section = try store.waitFor("section", within: 240) { $0.hasSuffix("\n") ? String($0) : nil }
                 try DurableFile.write("encryption: {}\noffsite: \(section)", to: folder + "/node.yaml")
@@ -79,7 +79,8 @@ extension ClientTests {
                     #expect(isExpected, "'\(prefix)' after \(after ?? "nothing"): \(found.count) of \(expected.count)")
                 }
             }
-            let large = Array(repeatElement(Array(UInt8(0)...250), count: 36_000).joined())
+            var large = Array(UInt8(0)...250)
+            while large.count < 8_000_000 { large += large }
             for (name, content) in [("empty", []), ("large", large)] {
                 try bucket.put(name, content)
                 let isEqual = try bucket.get(name) == content

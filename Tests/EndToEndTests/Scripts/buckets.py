@@ -312,5 +312,7 @@ KINDS = {"directory": Directory, "fake": Fake, "minio": MinIO, "seaweedfs": Seaw
 
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    # A child of the test program inherits the blocked signals of its threads.
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
     print(json.dumps(KINDS[sys.argv[1]](*sys.argv[2:]).section()), flush=True)
     threading.Event().wait()

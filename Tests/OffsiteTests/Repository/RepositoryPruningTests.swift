@@ -74,7 +74,8 @@ struct RepositoryPruningTests {
         try rig.run(1)
         try rig.checkpoint()
         try rig.prune(before: 100)
-        #expect(rig.names("0000000000000000-0000000000000000").isEmpty)
+        let first = ObjectName.text([0, 0])
+        #expect(rig.names(first + "/").isEmpty && rig.names("keys/" + first).isEmpty)
         #expect(rig.names("0000000000000001-0000000000000001") == sibling)
         #expect(try rig.reached() == rig.point)
     }
