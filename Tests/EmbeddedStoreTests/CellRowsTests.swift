@@ -18,6 +18,29 @@ struct CellRowsTests {
         try StoreContents(copying: directory).messages[0].count
     }
 
+    @Test func aFlushBehindAnAutomaticOneWaitsForItsOwnRows() throws {
+        let directory = TestDirectory()
+        let database = try RocksDatabase.open(
+            path: directory.path + "/rocksdb",
+            memtableBytes: 1 << 16,
+            cacheBytes: 1 << 20,
+            mayCreate: true,
+            hasLog: false
+        )
+        defer { withExtendedLifetime((database, directory)) {} }
+        let writer = RowWriter(database)
+        for round: UInt64 in 1...8 {
+            for family in RowFamily.allCases { writer.batch.put(family, RowKey(round, 1), [1]) }
+            writer.batch.put(.count, RowKey(round, 2), noise(1, 20_000))
+            try writer.write()
+            // This write starts a flush of all families, so the next flush has only one.
+            writer.batch.put(.due, RowKey(round, 3), [1])
+            try writer.write()
+            try database.completeFiles()
+            #expect(database.space.files().filter { $0.family == .due }.map(\.last).max() == RowKey(round, 3))
+        }
+    }
+
     @Test func rowsReachTheFilesWhenAMemberPersistsOrCloses() throws {
         let active = try StoreUnderTest(changes: log.makeQueue())
         let standby = try StandbyUnderTest(log)
