@@ -115,12 +115,13 @@ import Testing
         try install()
         try remove("etc", "data")
         try FileManager.default.createDirectory(atPath: folder + "/bucket", withIntermediateDirectories: true)
+        try DurableFile.write("", to: folder + "/bucket/.busbar-bucket")
         for (url, reason) in [("s3://backups", "no section `offsite`"), ("file://\(folder)/bucket", "no backup")] {
             let command = try RestoreCommand.parse([url, "--kit", kitFile])
             let error = await #expect(throws: (any Error).self) { try await command.run() }
             #expect(String(describing: error).contains(reason))
         }
-        #expect(try contents().keys.sorted() == ["hub.kit"])
+        #expect(try contents().keys.sorted() == ["bucket/.busbar-bucket", "hub.kit"])
     }
 
     @Test func aNewNodeHasNoProblemAndOnlyItsKitHasTheRootsKey() throws {

@@ -74,6 +74,8 @@ moved = {host: f"--address {host.place.host}" if IS_CELL else "" for host in (st
 part("a node with a continuous backup, and its kit")
 if IS_CELL:
     original.run(f"sudo busbar init --address {original.place.host}")
+else:
+    original.run("sudo busbar tenant add 123456789012")
 file, secret = original.etc / f"busbar/{UNIT}.yaml", original.etc / "busbar/bucket.secret"
 secret.write_text(buckets.SECRET)
 shutil.chown(secret, USER)
@@ -109,7 +111,7 @@ follower, log = follow()
 check("Continuing" in log.read_text(), log.read_text())
 
 part("a mistake, and then revocations")
-original.run(f"sudo busbar tenant remove {B} --config {CONFIG}")
+original.run(f"sudo busbar tenant remove {B} --yes --config {CONFIG}")
 if IS_CELL:
     original.run("sudo busbar cluster keys rotate --admin http://127.0.0.1:9090")
 with original.place:
