@@ -5,7 +5,7 @@ import NodeSupport
 /// `busbar backup --status`.
 enum OffsiteStatus {
     static func show(_ view: OffsiteView, asJSON: Bool) throws {
-        print(asJSON ? JSONValue.object(view.json).text : lines(view).joined(separator: "\n"))
+        for line in asJSON ? [JSONValue.object(view.json).text] : lines(view) { print(line) }
         guard view.state != .current else { return }
         throw BackupCommand.Failure(description: "The offsite backup is \(view.state.rawValue).")
     }

@@ -27,7 +27,8 @@ package struct OffsiteReport {
         UploadStatus.Job.allCases.compactMap { job in status.failures[job].map { "\(job.rawValue) fails: \($0)" } }
     }
 
-    private static func text(_ time: Timestamp) -> String { CivilTime(time).iso8601Milliseconds }
+    /// Rounded down to the second, as a restore names its times, so that a recovery point is never later than those.
+    private static func text(_ time: Timestamp) -> String { CivilTime(time).iso8601 }
 
     package var view: OffsiteView {
         OffsiteView(

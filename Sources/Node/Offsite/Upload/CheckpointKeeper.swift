@@ -96,7 +96,8 @@ struct CheckpointKeeper: Sendable {
             incarnation: incarnation,
             stream: checkpoint.stream,
             index: checkpoint.start,
-            time: files.time
+            // Never ahead of the clock that dates the changes.
+            time: min(files.time, context.ports.clock())
         )
         let outcome = Result {
             try context.repository().upload(CheckpointContent.all(in: files.folder), at: point, end: files.place.end) {
