@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import pathlib
 import re
 import subprocess
 from typing import Any
@@ -46,6 +47,7 @@ def export(member: cell_members.Member, *arguments: str) -> list[Any]:
 
 part("a cell that keeps orders, and forwards them to a cell that is down")
 os.mkdir(BUCKET)
+pathlib.Path(BUCKET, ".busbar-bucket").touch()
 cell = cell_members.Cell()
 heir = cluster.Node(CELL, cell.members[0].name, [ACCOUNT])
 heir.directory = os.path.join(harness.WORK, "heir")
