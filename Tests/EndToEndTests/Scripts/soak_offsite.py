@@ -1,7 +1,13 @@
 """The continuous backups of the soak test, and the loss of a whole site."""
 
+import contextlib
 import json
 import re
+import select
+import socket
+import ssl
+import subprocess
+import threading
 import time
 from datetime import datetime
 
@@ -16,6 +22,37 @@ from soak_machines import ENVIRONMENT, WORK, succeeded, wait
 DISTANCE = 20
 
 
+class Front:
+    """Serves a store over TLS, as the doctor demands. `settings` are those of the section `offsite` that lead here."""
+
+    def __init__(self, store):
+        certificate, key = WORK / "bucket.pem", WORK / "bucket.key"
+        options = f"-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bucket -addext subjectAltName=IP:{store.host}"
+        subprocess.run(["openssl", "req", *options.split(), "-out", certificate, "-keyout", key], check=True, capture_output=True)
+        self._store, self._context = store, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self._context.load_cert_chain(certificate, key)
+        self._listener = socket.create_server((store.host, 0))
+        self.settings = {"endpoint": f"https://{store.host}:{self._listener.getsockname()[1]}", "roots": str(certificate)}
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self):
+        while True:
+            threading.Thread(target=self._relay, args=self._listener.accept()[:1], daemon=True).start()
+
+    def _relay(self, plain):
+        with (
+            contextlib.suppress(OSError),
+            self._context.wrap_socket(plain, server_side=True) as client,
+            socket.create_connection((self._store.host, self._store.port)) as store,
+        ):
+            while True:
+                for source in select.select([client, store], [], [])[0]:
+                    # More than a TLS record has, so that nothing stays buffered.
+                    if not (data := source.recv(1 << 16)):
+                        return
+                    (store if source is client else client).sendall(data)
+
+
 class Offsite:
     """`west` backs up to an S3 store, and `east` to a directory. Each disaster takes a cell to its other site."""
 
@@ -23,6 +60,7 @@ class Offsite:
         self._world, self.is_on = world, False
         store = buckets.Fake(1_000, namespaces.HUB) if kind == "fake" else buckets.KINDS[kind](program, namespaces.HUB)
         self.buckets = {"west": store, "east": buckets.Directory()}
+        self._front = Front(store)
         machines = [machine for cell in self.buckets for machine in world.site(cell)]
         self._spare = {machine: namespaces.Place(int(machine.place.host.rpartition(".")[2]) + DISTANCE) for machine in machines}
 
@@ -32,6 +70,7 @@ class Offsite:
             first = self._world.at(cell)
             for machine in self._world.site(cell):
                 machine.extra["offsite"] = bucket.section(standby=[first.place.host, self._spare[first].host])
+                machine.extra["offsite"] |= self._front.settings if cell == "west" else {}
         self.is_on = True
 
     def recovery_point(self, cell):
