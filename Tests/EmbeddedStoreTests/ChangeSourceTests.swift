@@ -31,10 +31,15 @@ struct ChangeSourceTests {
 
     /// Leaves a row in every family, a resident message, and a reservation of sequences.
     private func writeEveryKind(to test: StoreUnderTest) throws {
-        try #require(test.comesToTakeAppends())
         _ = test.embedded?.takeSequences(Int(Journal.sequenceBlock / 2) + 1)
         let records = [IntakeRecord(acceptedAt: .at(1), event: noise(1, 3_000), targets: [9])]
-        try test.send(.delivering(records, try test.append(records), target: 9, to: 9))
+        var sequences: [UInt64]?
+        // A tiny journal is full until deliveries have spilled.
+        _ = eventually {
+            sequences = try? test.append(records)
+            return sequences != nil
+        }
+        try test.send(.delivering(records, try #require(sequences), target: 9, to: 9))
         try test.park([.sample(1 << 40, 8, due: 5)])
         try test.send(QueueSend(queue: 8, messages: (1...3).map { .sample($0) }, settling: [], durable: true))
         _ = try test.receive(8, now: 2, limit: 1, hiddenUntil: 9)
