@@ -27,7 +27,10 @@ extension ClusterNode {
     /// All addresses of other nodes in the configuration.
     var seeds: [PeerAddress] {
         let open = (uplinkSeeds + (configuration.gossip?.seeds ?? [])).map { PeerAddress(endpoint: $0, uri: nil) }
-        return open + configuredCells.flatMap(\.nodes).map { PeerAddress(endpoint: $0.endpoint, uri: $0.identity.uri) }
+        let listed = configuredCells.flatMap(\.nodes).map { PeerAddress(endpoint: $0.endpoint, uri: $0.identity.uri) }
+        // The seeds of gossip still name the former addresses of a promoted cell.
+        let homes = configuration.gossip == nil ? [] : promoted.homes.sorted { $0.key < $1.key }.map(\.value.address)
+        return open + listed + homes
     }
 
     private func cellChanged(_ identity: CellIdentity, from former: RemoteCell?) {

@@ -62,7 +62,7 @@ package final class ClusterNode {
     package private(set) var namedCells: [NodeConfiguration.Cell]
     /// The same, at the addresses that they have after promotions.
     package var configuredCells: [NodeConfiguration.Cell] { promoted.relocate(namedCells) }
-    private var promoted: PromotedCells = PromotedCells()
+    private(set) var promoted: PromotedCells = PromotedCells()
     /// The accounts of the cells that this node dials, if it is an edge.
     package let dialledAccounts: UplinkRoutes
     package var keeper: UplinkKeeper? { peers.keeper }
