@@ -29,7 +29,7 @@ extension ClientTests {
             try await Self.withStore([kind, try #require(kind == "minio" ? Tools.minio : Tools.seaweedFS)]) {
                 settings in
                 // A page has 1,000 names.
-                try Self.checkContract(settings.open(), objects: 1_010)
+                try Self.checkContract(settings.open(), objects: 1_010, listsSubfolders: kind != "seaweedfs")
                 try Self.checkWrongSettings(settings)
             }
         }
@@ -62,16 +62,18 @@ extension ClientTests {
             }
         }
 
-        private static func checkContract(_ bucket: any Bucket, objects: Int) throws {
+        private static func checkContract(_ bucket: any Bucket, objects: Int, listsSubfolders: Bool = true) throws {
             #expect(try bucket.list(prefix: "").isEmpty && bucket.get("a/none") == nil)
             let many = (0..<objects).map { "e/changes/s/\(10_000 + $0)-x" }
             // In a store with directories, `a/` comes before `a-b`, but not as text.
             let names = (many + ["a-b/c", "a.b", "a/b", "a/c/d", "a0", "e/changes/s-2/1", "e/changes/t/1"]).sorted()
             for name in names + ["a/b"] { try bucket.put(name, Array(name.utf8)) }
             #expect(try bucket.list(prefix: "") == names.map { BucketEntry(name: $0, size: $0.utf8.count) })
-            for prefix in ["a", "a/", "a/b", "e/changes/s", "e/changes/s/", "e/changes/s/1000", "none/", "a0/"] {
+            let flat = ["a/b", "e/changes/s/", "e/changes/s/1", "e/changes/s/1000", "none/", "a0/"]
+            for prefix in flat + (listsSubfolders ? ["a", "a/", "e/changes/s"] : []) {
                 for after in [
-                    nil, "a", "a-b/c", "a/b", "e/changes/s/", "e/changes/s/10003", many[4], "e/changes/s-2/1", "z",
+                    nil, "a", "a-b/c", "a/b", "e/changes/s/", "e/changes/s/10003", many[3] + "-g", many[4],
+                    "e/changes/s-2/1", "z",
                 ] {
                     let expected = names.filter { $0.hasPrefix(prefix) && $0 > after ?? "" }
                     let found = try bucket.list(prefix: prefix, after: after).map(\.name)

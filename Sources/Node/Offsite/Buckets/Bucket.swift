@@ -17,6 +17,8 @@ package protocol Bucket: Sendable {
 
 extension Bucket {
     /// The objects whose names begin with `prefix` and are greater than `after`, sorted by name.
+    ///
+    /// The prefix must cover no subfolders. SeaweedFS orders those in its own way, and then omits names after `after` or a page.
     package func list(prefix: String, after: String? = nil) throws(BucketFailure) -> [BucketEntry] {
         var (sizes, seen): ([String: Int], Set<String>) = ([:], [])
         var continuation: String?
