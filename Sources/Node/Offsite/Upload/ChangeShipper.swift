@@ -78,7 +78,8 @@ struct ChangeShipper: Sendable {
             batch.last += 1
             batch.changes.append(StoredChange(index: batch.last, bytes: change))
             batchBytes += change.count
-            if let mark = StoreMark(change) { batch.time = mark.time }
+            // The changes of the mark's own millisecond follow it, and may not fit.
+            if let mark = StoreMark(change) { batch.time = mark.time + .milliseconds(-1) }
         }
         guard run.isComplete else {
             // The next change has not fitted, or this member has lost its lease. Neither is a reason to wait.
