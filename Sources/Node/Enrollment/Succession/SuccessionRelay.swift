@@ -97,8 +97,6 @@ package final class SuccessionRelay {
     }
 
     /// Changes the rows beside the shard, and completes when they are durable. They are in force even if the store fails.
-    ///
-    /// - Parameter change: returns its result for `completion`.
     func update<Value: Sendable>(
         _ change: @escaping @Sendable (inout SuccessionRows) -> Value,
         completion: @escaping (Value) -> Void = { _ in }
