@@ -143,6 +143,7 @@ final class UploadScene: @unchecked Sendable {
         ]
         let store = try #require(store)
         try turns.wait { store.configure(rows, completion: $0) }
+        pass(.milliseconds(1))
         written.append(now)
         pass(.milliseconds(1))
     }

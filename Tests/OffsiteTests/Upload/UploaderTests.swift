@@ -75,7 +75,7 @@ import Testing
         try scene.expectHonest()
         #expect(scene.uploader.stepChanges() == .zero)
         #expect(try scene.restore().count == scene.written.count - 2)
-        scene.settle()
+        for _ in 0..<2 { scene.settle() }
         try scene.expectCurrent()
     }
 
