@@ -10,6 +10,7 @@ from typing import Any
 
 from by_hand import ACCOUNT, CELL
 
+# isort: split
 import cell_members
 import cluster
 import harness
@@ -23,7 +24,7 @@ URL = f"file://{BUCKET}"
 def busbar(status: int, node: cluster.Node, *arguments: str) -> str:
     """Runs a command with a node's configuration. It must end with the status; returns what it printed."""
     command = [cluster.BUSBAR, *arguments, "--config", node._write_configuration()]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    result = subprocess.run(command, check=False, capture_output=True, text=True, timeout=120)
     equal(result.returncode, status, f"{arguments}: {result.stdout}{result.stderr}")
     return result.stdout + result.stderr
 
@@ -70,7 +71,7 @@ def has_first_event() -> bool:
     # The recovery point of an idle cell stands still.
     sqs.tag_queue(QueueUrl="kept", Tags={"at": str(datetime.datetime.now(datetime.UTC))})
     command = [cluster.BUSBAR, "backup", "--status", "--json", "--admin", leader.admin_url]
-    point = json.loads(subprocess.run(command, capture_output=True, timeout=60).stdout).get("recoveryPoint")
+    point = json.loads(subprocess.run(command, check=False, capture_output=True, timeout=60).stdout).get("recoveryPoint")
     return bool(point) and datetime.datetime.fromisoformat(point) > FIRST
 
 

@@ -95,9 +95,7 @@ package struct UnsentExport {
             let targets = keys.compactMap { revisions[$0] }
             var stored = fresh[sequence].map { (event: $0.event, time: $0.acceptedAt) }
             if stored == nil { stored = try await next(sequence, for: keys[0]).map { ($0.event, $0.acceptedAt) } }
-            let line = stored.flatMap {
-                UnsentLine.event($0.event, on: targets[0].bus, accepted: $0.time, targets: targets.map(\.target.arn))
-            }
+            let line = stored.flatMap { UnsentLine.event($0.event, accepted: $0.time, targets: targets) }
             try add(line, to: \.events)
         }
     }

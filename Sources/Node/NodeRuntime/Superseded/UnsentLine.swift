@@ -7,9 +7,10 @@ import SansIO
 /// One line of `busbar export`: the call that puts an event or sends a message again (docs/operations/promotion.md).
 enum UnsentLine {
     /// Nil if the stored bytes are no event of a bus, such as the input of a schedule, or an event whose key was deleted.
-    static func event(_ stored: [UInt8], on bus: BusAddress, accepted: Timestamp, targets: [String]) -> [UInt8]?
-    {
-        guard let event = StoredEvent(decoding: stored), let envelope = CatalogCoding.object(event.envelope),
+    static func event(_ stored: [UInt8], accepted: Timestamp, targets: [TargetRevision]) -> [UInt8]? {
+        // The input of a schedule or a function may look like an event, but never was on the bus that its revision names.
+        guard let bus = targets.first?.bus, targets.allSatisfy({ $0.scheduleGroup == nil && !$0.isInvocation }),
+            let event = StoredEvent(decoding: stored), let envelope = CatalogCoding.object(event.envelope),
             let source = envelope["source"], let type = envelope["detail-type"], let detail = envelope["detail"]
         else { return nil }
         var entry: JSONObject = [
@@ -20,7 +21,7 @@ enum UnsentLine {
         if !event.traceHeader.isEmpty { entry["TraceHeader"] = .string(event.traceHeader) }
         var line = head("events", "put-events", bus.account, bus.region, accepted)
         line["id"] = envelope["id"]
-        line["targets"] = .array(targets.map(JSONValue.string))
+        line["targets"] = .array(targets.map { .string($0.target.arn) })
         line["input"] = .object(["Entries": .array([.object(entry)])])
         return JSONValue.object(line).bytes + [0x0A]
     }
