@@ -156,9 +156,7 @@ struct JoinCommand: AsyncParsableCommand {
     }
 
     static func execute(_ command: [String]) throws {
-        let process = try Process.run(URL(fileURLWithPath: "/usr/bin/env"), arguments: command)
-        process.waitUntilExit()
-        guard process.terminationStatus == 0 else {
+        guard ChildCommand.succeeds(command) else {
             throw JoinFailure(
                 "`\(command.joined(separator: " "))` failed. The files are complete: start the node, a member within an hour"
             )

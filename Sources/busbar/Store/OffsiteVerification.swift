@@ -55,7 +55,7 @@ struct OffsiteVerification: ParsableArguments {
         }
         for gap in report.gaps { print("Gap, which a checkpoint has closed: \(gap)") }
         for damage in report.damage { print("Damaged: \(damage)") }
-        guard report.damage.isEmpty else { throw RestoreFailure("\(backup.url) is damaged") }
+        guard report.damage.isEmpty else { throw RestoreFailure("\(backup.url) is corrupt") }
         guard !report.spans.isEmpty else { throw RestoreFailure("\(backup.url) has no complete checkpoint yet") }
         print("\(backup.url) is whole. Checkpoints: \(report.checkpoints)")
         guard rehearse else { return }

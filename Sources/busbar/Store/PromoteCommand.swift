@@ -48,7 +48,7 @@ struct PromoteCommand: AsyncParsableCommand {
         let text = command.joined(separator: " ")
         guard start else { return print("Start the node with `\(text)`, or `busbar serve --config \(config)`.") }
         _ = StandardStreams.flush()
-        guard (try? JoinCommand.execute(command)) != nil else {
+        guard ChildCommand.succeeds(command) else {
             throw PromotionFailure("`\(text)` failed. The promotion is complete: start the node")
         }
     }

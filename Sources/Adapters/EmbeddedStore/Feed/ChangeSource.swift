@@ -40,3 +40,8 @@ package struct SourceCheckpoint: Sendable {
     /// The number before the checkpoint's mark.
     package var start: UInt64 { files.place.mark.index - 1 }
 }
+
+extension ChangeRun {
+    /// A change without any effect. It stands for an entry of a cell's log that is no change.
+    public static let filler: [UInt8] = RowChanges().bytes
+}

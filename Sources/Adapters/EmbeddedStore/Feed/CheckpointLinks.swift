@@ -19,7 +19,7 @@ final class CheckpointLinks: Sendable {
     private let shared: Monitor<Shared> = Monitor(Shared())
 
     /// The parent of all such folders. Opening a store removes it.
-    static func parent(in data: String) -> String { data + "/offsite.links" }
+    static func parent(in data: String) -> String { data + DataDirectory.checkpointLinks }
 
     init(of feed: StoreFeed) throws(StoreError) {
         self.feed = feed

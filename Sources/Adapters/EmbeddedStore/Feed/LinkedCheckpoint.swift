@@ -28,7 +28,9 @@ package final class LinkedCheckpoint: Sendable {
         do throws(StoreError) {
             let moment = try feed.takeMoment(linkingInto: links.path + "/rocksdb")
             try links.watch(moment.journal)
-            guard let log = moment.log else { throw StoreError(.full, "the log of the cell has no room for a mark") }
+            guard let log = moment.log else {
+                throw StoreError(.full, "the log of the cell has no capacity for a mark")
+            }
             try begun(log.mark)
             let copier = FileCopier(files: feed.journal.files) { links.loss != nil }
             var files = try Self.complete(moment, in: links.path, of: feed, copier)

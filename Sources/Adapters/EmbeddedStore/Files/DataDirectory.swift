@@ -34,7 +34,7 @@ final class DataDirectory {
             }
         }
         lock = try DirectoryLock(path)
-        DirectoryEntry.removeTree(CheckpointLinks.parent(in: path))
+        DirectoryEntry.removeTree(path + Self.checkpointLinks)
         try CheckpointInstallation(of: path, files: files).finish()
         if checksFormat { try Self.checkFormat(path, files) }
     }
@@ -83,4 +83,9 @@ final class DataDirectory {
             )
         }
     }
+}
+
+extension DataDirectory {
+    /// The folder with the hard links of checkpoints that are being uploaded.
+    static let checkpointLinks: String = "/offsite.links"
 }

@@ -252,7 +252,7 @@ extension SuccessionRows {
         } else if others.count < SuccessionRelay.maximumCells || new.identity?.authority == trustDomain {
             others[new.cell] = new
         } else {
-            throw JoinFailure("there is no room for the succession of \(new.cell)")
+            throw JoinFailure("there is no capacity for the succession of \(new.cell)")
         }
     }
 }

@@ -9,9 +9,6 @@ public struct ChangeRun: Equatable, Sendable {
     /// Whether the run ends with the last change that was acknowledged when the read began, or with a later one.
     public var isComplete: Bool
 
-    /// A change without any effect. It stands for an entry of a cell's log that is no change.
-    public static let filler: [UInt8] = RowChanges().bytes
-
     /// The number of the last change; the one before ``first`` if there is none.
     public var last: UInt64 { first + UInt64(changes.count) - 1 }
 
