@@ -97,7 +97,8 @@ struct OffsiteConfigurationTests {
     @Test func theKitAndAJoiningNodeGetItsFiles() throws {
         try load("url: 's3://backups', region: eu-1, roots: bucket.pem, \(Self.key)")
         let expected = Set(["root.key", "bucket.secret", "bucket.pem"].map { "\(folder)/\($0)" })
-        #expect(Set(try RecoveryKit(configuration: file, now: Timestamp(milliseconds: 0)).files.map(\.path)) == expected)
+        let kit = try RecoveryKit(configuration: file, now: Timestamp(milliseconds: 0))
+        #expect(Set(kit.files.map(\.path)) == expected)
         #expect(Set(try JoinBundle(file: file, environment: [:]).files.keys) == expected)
     }
 }

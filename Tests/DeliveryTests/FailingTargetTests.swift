@@ -55,7 +55,8 @@ import Testing
     @Test func aTargetThatFailsEveryEventIsStillSpared() {
         let scene = sceneWithPoison(2_000)
         scene.shard.advance(by: .seconds(600))
-        #expect(scene.dispatcher.attempted.count < 650 * DeliverySettings().probes, "\(scene.dispatcher.attempted.count)")
+        let attempts = scene.dispatcher.attempted.count
+        #expect(attempts < 650 * DeliverySettings().probes)
     }
 
     @Test func targetsThatAreBackNeedNotWait() {

@@ -174,12 +174,9 @@ extension QueueDriver {
                 noteSent(messages.lazy.map { $0.byteCount }, to: state)
             }
             let outcome = result.map { repeated in
-                var sent = sent
-                for message in repeated {
-                    let id = MessageID(high: message.id.high, low: message.id.low)
-                    sent[message.index] = SentMessage(id: id, place: message.first)
+                repeated.reduce(into: sent) {
+                    $0[$1.index] = SentMessage(id: MessageID(high: $1.id.high, low: $1.id.low), place: $1.first)
                 }
-                return sent
             }
             completion(outcome.mapError { .store($0) })
         }
@@ -264,15 +261,17 @@ extension QueueDriver {
             usage.store(-added)
             if case .success = result { state.pace.add(available) }
             wake(state)
-            if case .success(let repeated) = result {
-                statistics.sent += UInt64(batch.count - repeated.count)
-                statistics.delivered += UInt64(batch.count)
-                statistics.deliveryMilliseconds += UInt64(age)
-                // A lazy sequence would evaluate a key path at run time, which is slow.
-                noteSent(batch.lazy.map { $0.payload.count }, to: state)
-            }
+            if case .success(let repeated) = result { count(batch, repeated: repeated.count, age: age, in: state) }
             completion(result.map { _ in }.mapError { .store($0) })
         }
+    }
+
+    private func count(_ batch: [QueueDelivery], repeated: Int, age: Int64, in state: QueueState) {
+        statistics.sent += UInt64(batch.count - repeated)
+        statistics.delivered += UInt64(batch.count)
+        statistics.deliveryMilliseconds += UInt64(age)
+        // A lazy sequence would evaluate a key path at run time, which is slow.
+        noteSent(batch.lazy.map { $0.payload.count }, to: state)
     }
 
     private func message(

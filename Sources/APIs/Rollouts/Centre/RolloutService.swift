@@ -171,7 +171,7 @@ package final class RolloutService {
 
     private func runNext() {
         isBusy = !jobs.isEmpty
-        if isBusy { clock.afterReading(jobs.removeFirst()) }
+        if isBusy { clock.yield(for: .node, then: jobs.removeFirst()) }
     }
 
     private func update<Value: Sendable>(

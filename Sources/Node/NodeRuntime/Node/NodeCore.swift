@@ -83,8 +83,7 @@ package final class NodeCore {
         eventLoop: any EventLoop,
         log: Logger
     ) throws {
-        self.configuration = configuration
-        self.log = log
+        (self.configuration, self.log) = (configuration, log)
         clock = EventLoopClock(eventLoop: eventLoop)
         let cellClock: any ClockPort = if let board { LeaderClock(clock, board: board) } else { clock }
         let loopClock = NIOLoopBound(clock, eventLoop: eventLoop)

@@ -35,8 +35,6 @@ package struct Repository: Sendable {
     }
 }
 
-// MARK: Keys
-
 extension Repository {
     /// Finds the store key, for a machine that has only root keys. `unwrap` is ``RootKeyRing/unwrap(_:)``.
     package static func storeKey(in bucket: any Bucket, unwrap: (WrappedStoreKey) throws -> StoreKey) throws -> StoreKey
