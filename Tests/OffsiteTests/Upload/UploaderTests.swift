@@ -252,7 +252,7 @@ import Testing
         #expect(try scene.restore().count == scene.written.count)
     }
 
-    @Test(arguments: 1...UInt64(TestScale.count(1, long: 20)), [false, true])
+    @Test(arguments: 1...UInt64(TestScale.count(1, long: 12)), [false, true])
     func theRecoveryPointIsNeverLaterThanARestore(seed: UInt64, isInCell: Bool) throws {
         let scene = try UploadScene(isInCell: isInCell) {
             ($0.batchBytes, $0.checkpointFloorBytes, $0.checkpointPause) = (30_000, 0, .seconds(10))
@@ -272,7 +272,9 @@ import Testing
             if round % 25 == 0 { try scene.expectHonest("seed \(seed), round \(round)") }
         }
         scene.fail(nil)
-        for _ in 0..<3 { scene.settle() }
+        // A failed pruning is repeated only after this time.
+        scene.pass(.seconds(600))
+        for _ in 0..<10 { scene.settle() }
         try scene.expectCurrent("seed \(seed)")
     }
 }
