@@ -81,6 +81,7 @@ def measure(server: str, case: Case, options: argparse.Namespace) -> Figures:
             start_busbar(servers, options.baseline, case.nodes, case.queues, False, {})
         elif server == "offsite":
             (Path(folder) / "bucket").mkdir()
+            (Path(folder) / "bucket/.busbar-bucket").touch()
             section = {"offsite": {"url": (Path(folder) / "bucket").resolve().as_uri()}}
             start_busbar(servers, options.busbar, case.nodes, case.queues, True, options.settings | section)
             servers.wait_until(lambda: offsite_status(servers).get("recoveryPoint"))
