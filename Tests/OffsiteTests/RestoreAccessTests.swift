@@ -31,7 +31,7 @@ import Testing
         let time = rig.now
         try rig.restart()
         try rig.write(later, event: "lost")
-        let past = try rig.restore().restore(until: time, isMember: isMember, reader: rig.reader)
+        let past = try rig.restore(isMember: isMember).restore(until: time)
         let contents = try rig.contents()
         #expect(past.point.time == time && past.accessTime == rig.now && contents.events == ["kept"])
         return (contents.rows, past.notes.joined(separator: "\n"))

@@ -105,8 +105,13 @@ final class RestoreRig {
         return try #require(Set(bucket.objects.keys).subtracting(before).first)
     }
 
-    func restore(url: String = RestoreRig.url) throws -> OffsiteRestore {
-        try OffsiteRestore(repository, url: url, store: configuration(data)) { [unowned self] in said.append($0) }
+    func restore(url: String = RestoreRig.url, into directory: String? = nil, isMember: Bool = false) throws
+        -> OffsiteRestore
+    {
+        let store = configuration(directory ?? data)
+        return try OffsiteRestore(repository, url: url, store: store, isMember: isMember, reader: reader) {
+            [unowned self] in said.append($0)
+        }
     }
 
     /// The time at which the copy could be promoted.

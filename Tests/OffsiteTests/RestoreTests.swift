@@ -80,9 +80,9 @@ import Testing
         #expect(damage.lastRestorable == last && damage.description.contains(fault) && name.hasPrefix(damage.object))
         #expect(try rig.published() == nil)
         #expect(throws: RepositoryDamage.self) {
-            try rig.restore().restore(until: rig.now, isMember: false, reader: rig.reader)
+            try rig.restore().restore(until: rig.now)
         }
-        let past = try rig.restore().restore(until: last, isMember: false, reader: rig.reader)
+        let past = try rig.restore().restore(until: last)
         #expect(try past.accessTime == last && rig.published() == last && rig.contents().events == ["one"])
         #expect(rig.said.contains { $0.contains("later revocations may be unknown") })
     }
@@ -124,12 +124,12 @@ import Testing
 
     @Test func otherDataIsNeverReplaced() throws {
         let original = rig.configuration(rig.folder + "/original")
-        let refusal = rig.failure { try OffsiteRestore(rig.repository, url: RestoreRig.url, store: original) { _ in } }
+        let refusal = rig.failure { try rig.restore(into: original.directory) }
         #expect(try refusal.contains("already has a store") && Unpromoted(in: original.directory) == nil)
         try rig.write(event: "one")
         _ = try rig.restore().restoreLatest()
         #expect(rig.failure { try rig.restore(url: "s3://backups/west") }.contains("has a restore of"))
-        let early = rig.failure { try rig.restore().restore(until: .zero, isMember: false, reader: rig.reader) }
+        let early = rig.failure { try rig.restore().restore(until: .zero) }
         #expect(try early.contains("before the oldest checkpoint") && rig.published() == rig.now)
         var marker = try #require(try Unpromoted(in: rig.data))
         marker.promotingTo = Incarnation(epoch: 1, id: 1)

@@ -106,6 +106,14 @@ package struct CellDirectory: Sendable {
         if let place = damagedLog(in: data) { try? write("", to: place + "/store-replaced") }
     }
 
+    /// Notes that the member has left its cell without being known as its leader, so another one may have more.
+    package static func noteStandby(in data: String) throws { try write("", to: path(in: data) + "/was-standby") }
+
+    /// Whether ``noteStandby(in:)`` was called for the directory that is now at `place`.
+    package static func wasStandby(at place: String) -> Bool {
+        FileManager.default.fileExists(atPath: place + "/was-standby")
+    }
+
     /// Gives the directory another name, in place of an earlier one with that name. Returns the new path.
     @discardableResult
     package static func move(in data: String, to name: String) throws -> String {

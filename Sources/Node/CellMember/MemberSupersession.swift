@@ -15,6 +15,8 @@ struct MemberSupersession {
         guard let successor = CellSuccession(bytes: body) else { return reply.send(HTTPResponse(status: 400)) }
         guard let own = standby.incarnation else { return reply.send(HTTPResponse(status: 503)) }
         guard successor.incarnation > own else { return reply.send(HTTPResponse(status: 204)) }
+        // The node must stop even if its disk fails.
+        try? CellDirectory.noteStandby(in: setup.configuration.dataDirectory)
         Superseded(by: successor).enter(in: setup.configuration.dataDirectory, log: setup.log)
     }
 }

@@ -69,8 +69,20 @@ struct ExportCommand: AsyncParsableCommand {
                 "Left out, because they are inputs of schedules or functions, or their key was deleted: \(report.others)."
             )
         }
+        if let text = Self.lagWarning(node.dataDirectory) { StandardStreams.say("warning: \(text)") }
         for line in report.failures { StandardStreams.say("error: \(line)") }
         if !report.failures.isEmpty { throw ExitCode(1) }
+    }
+
+    /// The store has the member's whole log, but only the leader's log is sure to have all that was acknowledged.
+    private static func lagWarning(_ data: String) -> String? {
+        let place = data + "/cell.former"
+        guard CellDirectory.wasStandby(at: place) else { return nil }
+        let end = (try? CellHistory(at: place)).map { " Its log ends at entry \($0.lastIndex)." } ?? ""
+        return
+            "the file may lack acknowledged events and messages, because this node was a standby, or was cut off from "
+            + "its cell.\(end) Export on the other members too, and use the file of the last leader, which gives no such "
+            + "warning, or else that of the member whose log ends last."
     }
 
     /// Makes the store complete: that of a member lacks the end of its log.

@@ -33,7 +33,11 @@ struct GoAloneCommand: AsyncParsableCommand {
             )
         }
         var files = try StateFiles(loaded)
-        for line in try Self.leaveCell(node.store, updateFiles: { try files.leave($0) }) { print(line) }
+        let lines = try Self.leaveCell(node.store) { state in
+            try CellDirectory.noteStandby(in: node.dataDirectory)
+            return try files.leave(state)
+        }
+        for line in lines { print(line) }
     }
 
     private static func failure(_ text: String) -> BackupCommand.Failure { BackupCommand.Failure(description: text) }

@@ -1,7 +1,9 @@
 import Compression
+import EmbeddedStore
 import Encryption
 import Foundation
 import NodeSettings
+import NodeSupport
 import Offsite
 import RootKeys
 import TLS
@@ -45,6 +47,29 @@ final class OffsiteBackup {
     }
 
     deinit { bucket.close() }
+
+    /// Locks the store's directory for a restore that fits the copy to this machine.
+    func restore(into store: EmbeddedStoreConfiguration, lock: PromotionLock? = nil) throws -> OffsiteRestore {
+        let isMember = node.cellMembers != nil
+        let restore = try OffsiteRestore(
+            repository,
+            url: "\(url)",
+            store: store,
+            isMember: isMember,
+            reader: reader,
+            lock: lock
+        ) {
+            StandardStreams.say($0)
+        }
+        restore.settle =
+            NodeAdaptation(
+                node,
+                wrapped: wrapped,
+                opens: { [config] in (try? RootKeyCheck.open($0, with: config)) != nil },
+                warn: { StandardStreams.say("warning: \($0)") }
+            ).settle
+        return restore
+    }
 
     var reader: OfflineReader {
         OfflineReader(storeKey: key.bytes, cipher: OpenSSLCipher(), compressor: ZstdCompressor())

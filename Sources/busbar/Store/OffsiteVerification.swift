@@ -82,9 +82,8 @@ struct OffsiteVerification: ParsableArguments {
     }
 
     private static func restore(_ backup: OffsiteBackup, to store: EmbeddedStoreConfiguration) throws -> RecoveryPoint {
-        let restore = try OffsiteRestore(backup.repository, url: "\(backup.url)", store: store) {
-            StandardStreams.say($0)
-        }
+        let restore = try backup.restore(into: store)
+        // A rehearsal changes no file of this machine.
         restore.settle = { _ in [ConfigurationChange(key: WrappedStoreKey.row, value: backup.wrapped.encoded)] }
         return try restore.restoreLatest()
     }

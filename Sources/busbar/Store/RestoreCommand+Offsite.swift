@@ -67,31 +67,20 @@ extension RestoreCommand {
         FileDescriptorLimit.raise()
         let owner = try DataOwner(of: data)
         defer { owner.end() }
-        let restore = try OffsiteRestore(backup.repository, url: "\(backup.url)", store: store) {
-            StandardStreams.say($0)
-        }
-        restore.settle =
-            NodeAdaptation(
-                backup.node,
-                wrapped: backup.wrapped,
-                opens: { (try? RootKeyCheck.open($0, with: backup.config)) != nil },
-                warn: { StandardStreams.say("warning: \($0)") }
-            ).settle
+        let restore = try backup.restore(into: store)
         CellDirectory.noteReplacedStore(in: data)
         try InviterFile.remove(in: data)
         guard !follow else { return try Self.follow(restore, backup, data: data) }
         let isMember = backup.node.cellMembers != nil
-        let past = try until.flatMap { Timestamp(rfc3339: $0) }.map {
-            try restore.restore(until: $0, isMember: isMember, reader: backup.reader)
-        }
+        let past = try until.flatMap { Timestamp(rfc3339: $0) }.map(restore.restore(until:))
         let point = try past?.point ?? restore.restoreLatest()
         print("Restored \(backup.url) to \(data). The recovery point is \(CivilTime(point.time).iso8601).")
-        if let past, past.accessTime > point.time {
-            print("Accounts, IAM, tenant keys and revocations are those of \(CivilTime(past.accessTime).iso8601).")
+        let known = restore.accessTime ?? point.time
+        if known > point.time {
+            print("Accounts, IAM, tenant keys and revocations are those of \(CivilTime(known).iso8601).")
         }
         for line in past?.notes ?? [] { print(line) }
         print("The backup cannot know the following. Repeat them before clients connect:")
-        let known = past?.accessTime ?? point.time
         for line in Self.unknown(after: known, past: point.time, isMember: isMember) { print("  - \(line)") }
     }
 

@@ -90,7 +90,8 @@ MESSAGE = {
 sqs.send_message(QueueUrl="own.fifo", **MESSAGE)
 
 part("after the promotion, every member refuses")
-found = re.search(r"recovery point is (\S+)\.", busbar(0, heir, "promote"))
+# A copy that catches up would leave nothing to export.
+found = re.search(r"recovery point is (\S+)\.", busbar(0, heir, "promote", "--as-is"))
 assert found
 # A new leader looks at the bucket at once. The former one has no quorum when it returns, so only the others can tell it.
 leader.kill()
@@ -114,6 +115,9 @@ everything = export(leader)
 equal([line["operation"] for line in everything], ["put-events"] * 3 + ["send-message"] * 2)
 equal(everything[1]["targets"], [bus_arn(BOOKS, "default")])
 equal(export(leader, "--since", "2999-01-01T00:00:00Z"), [])
+# Only a leader learns from the bucket, and the others are told as standbys.
+warned = ["was a standby" in busbar(0, member, "export", f"{UNSENT}.{member.name}") for member in (leader, *others)]
+check(warned[0] and not all(warned), str(warned))
 events, sqs = heir.client("events", ACCOUNT), heir.client("sqs", ACCOUNT)
 cluster.route(events, ACCOUNT, "default", "late", queue_arn(ACCOUNT, "kept"))
 for line in export(leader, "--since", found[1]):

@@ -1,6 +1,7 @@
 import Foundation
 import NodeSettings
 import NodeSupport
+import SansIO
 import TLS
 
 /// The marker of a data directory that was restored from a bucket. No node serves while it is there, and only ``Promotion`` removes it.
@@ -16,6 +17,18 @@ package struct Unpromoted: JSONRecord, Equatable, Sendable {
         set { reached = newValue?.text }
     }
     private var reached: String?
+    /// The time that `--until` has asked for.
+    var until: Timestamp? {
+        get { untilMilliseconds.map(Timestamp.init(milliseconds:)) }
+        set { untilMilliseconds = newValue?.milliseconds }
+    }
+    private var untilMilliseconds: Int64?
+    /// The state that has supplied the ``AccessRows``; nil if the store follows its own changes.
+    var access: RecoveryPoint? {
+        get { accessReached.flatMap(RecoveryPoint.init(text:)) }
+        set { accessReached = newValue?.text }
+    }
+    private var accessReached: String?
     /// The incarnation that an interrupted promotion has chosen. A restore must not change the store any more.
     package internal(set) var promotingTo: Incarnation?
 

@@ -22,6 +22,8 @@ package final class RecoveryChain {
     var rejected: Set<CheckpointName> = []
     /// The incarnations whose streams could have later changes.
     var owners: [Incarnation]
+    /// Whether it stands in for a later incarnation without a usable checkpoint.
+    var isOfAncestor: Bool = false
 
     private let repository: Repository
     private let until: Timestamp?
@@ -157,6 +159,20 @@ package final class RecoveryChain {
         guard var damage = found.first else { return }
         damage.lastRestorable = point.time
         throw damage
+    }
+
+    /// Whether the bucket has a later state than the point. It reads on, so after true the chain fits no store any more.
+    ///
+    /// - Throws: ``RepositoryDamage`` if there is one that cannot be read.
+    func findsLaterState() throws -> Bool {
+        let outcome = try Repository.attempt {
+            while let changes = try next() {
+                if !changes.isEmpty { return true }
+            }
+            try confirmEnd()
+            return false
+        }
+        return try outcome == .success(true) || isOvertaken() || outcome.get()
     }
 
     /// Whether there is a newer checkpoint that these changes do not lead to: after a gap, a restart of a single node, or a

@@ -7,16 +7,19 @@ extension Repository {
     ///
     /// - Parameters:
     ///   - until: nil for the latest state. Otherwise the state of the incarnation that was the highest at that time, to the second.
+    ///   - stopsAtBranch: false to get the latest state of the highest incarnation that has a checkpoint, also where a later one
+    ///     has branched off earlier.
     ///   - folder: gets exactly the files that were uploaded; **other files in it are deleted**. What an interrupted call has left is reused.
     ///   - report: called after each piece. It throws to cancel.
     /// - Returns: the chain, whose changes are yet to be read.
     /// - Throws: ``RepositoryDamage`` if no checkpoint is intact, ``RepositoryFailure`` if there is none for the time.
     package func restore(
         until: Timestamp?,
+        stopsAtBranch: Bool = true,
         to folder: String,
         report: (CheckpointProgress) throws -> Void = { _ in }
     ) throws -> RecoveryChain {
-        var search = ChainSearch(self, until: until)
+        var search = ChainSearch(self, until: until, stopsAtBranch: stopsAtBranch)
         return try search.run { try download($0, to: folder, report: report) }
     }
 
@@ -43,13 +46,16 @@ extension Repository {
 private struct ChainSearch {
     private let repository: Repository
     private let until: Timestamp?
+    private let stopsAtBranch: Bool
     private var proofs: [(damage: RepositoryDamage, state: RecoveryPoint?)] = []
     private var bypassed: [RepositoryDamage] = []
     private var rejected: Set<CheckpointName> = []
     /// The oldest checkpoint that is too new.
     private var earliest: Timestamp?
 
-    init(_ repository: Repository, until: Timestamp?) { (self.repository, self.until) = (repository, until) }
+    init(_ repository: Repository, until: Timestamp?, stopsAtBranch: Bool) {
+        (self.repository, self.until, self.stopsAtBranch) = (repository, until, stopsAtBranch)
+    }
 
     mutating func run(_ fetch: (CheckpointName) throws -> Void) throws -> RecoveryChain {
         var branch: RecoveryPoint?
@@ -69,11 +75,12 @@ private struct ChainSearch {
             if let chain = try chain(among: checkpoints, before: branch, fetch) {
                 (chain.proofs, chain.bypassed, chain.rejected) = (proofs, bypassed, rejected)
                 chain.owners = descendants + (branch == nil ? [owner] : [])
+                chain.isOfAncestor = !descendants.isEmpty
                 return chain
             }
             if case .failure(let damage)? = record { proofs.append((damage, nil)) }
             descendants.append(owner)
-            branch = (try? record?.get())?.branch
+            if stopsAtBranch { branch = (try? record?.get())?.branch }
         }
         if let damage = proofs.first?.damage { throw damage }
         if let until, let earliest {

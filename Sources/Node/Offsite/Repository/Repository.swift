@@ -69,6 +69,13 @@ extension Repository {
         throw RepositoryFailure("there is no backup at this URL: it has no object in \(KeyName.folder)")
     }
 
+    /// The store key as the latest rotation has wrapped it. A promoted copy may have uploaded an earlier form since.
+    package func latestKey() throws -> WrappedStoreKey? {
+        try Self.keyNames(in: bucket).filter { $0.store == sealer.store }.sorted { $0.time > $1.time }
+            .map { name in try Self.attempt { try Self.wrappedKey(name, in: bucket) } }
+            .compactMap { try? $0.get() }.max { $0.time < $1.time }
+    }
+
     static func keyNames(in bucket: any Bucket) throws -> [KeyName] {
         try bucket.list(prefix: KeyName.folder).compactMap { KeyName($0.name) }
     }

@@ -18,32 +18,48 @@ extension OffsiteRestore {
 
     private struct Probe: Error {}
 
-    /// Restores the data of an earlier time with the ``AccessRows`` of the latest state. One state follows the other in the
-    /// directory, so it needs the space of one. `isMember` is false for a single node.
-    package func restore(until time: Timestamp, isMember: Bool, reader: OfflineReader) throws -> PastState {
+    /// Restores the data of an earlier time with the ``AccessRows`` of the latest state.
+    package func restore(until time: Timestamp) throws -> PastState {
         defer { close() }
         try requireCheckpoint(before: time)
-        let latest = try begin(until: nil)
+        goal = time
+        let (past, notes) = try restoreWithLatestAccess()
+        try past.chain.confirmEnd()
+        let point = try publish(past, isResumable: false)
+        return PastState(point: point, accessTime: accessTime ?? point.time, notes: notes)
+    }
+
+    /// Restores the latest state that any incarnation has uploaded, and then the wanted one. One follows the other in the
+    /// directory, so it needs the space of one.
+    func restoreWithLatestAccess() throws -> (restored: RestoredStore, notes: [String]) {
+        // After a failure, a follower must publish neither state.
+        defer { if accessChain == nil { close() } }
+        let latest = try begin(until: nil, stopsAtBranch: false)
         let outcome = try Repository.attempt {
             try drain(latest, isResumable: false)
             try latest.chain.confirmEnd()
         }
-        if case .failure(let damage) = outcome {
-            // The second pass tells whether the requested time needs the object.
-            warn("later revocations may be unknown, because \(damage)")
-        } else if latest.chain.point.time <= time {
-            let point = try publish(latest, isResumable: false)
-            return PastState(point: point, accessTime: point.time, notes: [])
+        var result: (restored: RestoredStore, notes: [String]) = (latest, [])
+        // The second pass tells whether the wanted state needs the object.
+        if case .failure(let damage) = outcome { warnOfUnknownAccess(damage) }
+        if (try? outcome.get()) == nil || latest.chain.isOfAncestor || latest.chain.point.time > goal ?? .zero {
+            result = try goBack(from: latest)
         }
-        let (access, accessTime) = (try AccessRows(of: latest.store), latest.chain.point.time)
-        let hosted = try accounts(in: latest.store, isMember: isMember)
+        try directory.setAccess(latest.chain.point)
+        accessChain = latest.chain
+        return result
+    }
+
+    private func goBack(from latest: RestoredStore) throws -> (restored: RestoredStore, notes: [String]) {
+        let (access, hosted) = (try AccessRows(of: latest.store), try accounts(in: latest.store))
         close()
         try directory.removeStore()
 
-        let past = try begin(until: time)
+        let past = try begin(until: goal)
         try drain(past, isResumable: false)
-        try past.chain.confirmEnd()
-        let former = try accounts(in: past.store, isMember: isMember)
+        // A promoted cell may have completed its first checkpoint in between.
+        guard past.chain.point.incarnation <= latest.chain.point.incarnation else { return (past, []) }
+        let former = try accounts(in: past.store)
         let gone = former.subtracting(hosted)
         let (changes, notes) = try access.changes(to: AccessRows(of: past.store), gone: gone, reader: reader)
         try past.overwrite(changes)
@@ -51,11 +67,19 @@ extension OffsiteRestore {
             ("Accounts that have moved away or were removed later, and are not hosted", gone),
             ("Accounts that were added or have arrived later, and have no data", hosted.subtracting(former)),
         ]
-        return PastState(
-            point: try publish(past, isResumable: false),
-            accessTime: accessTime,
-            notes: lists.filter { !$1.isEmpty }.map { "\($0): \($1.sorted().joined(separator: ", "))" } + notes
-        )
+        return (past, lists.filter { !$1.isEmpty }.map { "\($0): \($1.sorted().joined(separator: ", "))" } + notes)
+    }
+
+    /// Whether the bucket can supply a later state than that of a chain. The data does not need it, so damage is a warning.
+    func mayHaveLaterAccess(_ chain: RecoveryChain) throws -> Bool {
+        do { return try chain.findsLaterState() } catch let damage as RepositoryDamage {
+            warnOfUnknownAccess(damage)
+            return false
+        }
+    }
+
+    private func warnOfUnknownAccess(_ damage: RepositoryDamage) {
+        warn("later revocations may be unknown, because \(damage)")
     }
 
     /// Fails before the first pass, which is long, if the time cannot be restored at all.
@@ -65,7 +89,7 @@ extension OffsiteRestore {
         do { _ = try repository.restore(until: time, to: folder) { _ in throw Probe() } } catch is Probe {}
     }
 
-    private func accounts(in store: StandbyStore, isMember: Bool) throws -> Set<String> {
+    private func accounts(in store: StandbyStore) throws -> Set<String> {
         guard isMember else {
             guard let row = try store.configuration(prefix: IdentityMirror.row).first else { return [] }
             let file: IdentityFile = try CanonicalJSON.decode(row.value)

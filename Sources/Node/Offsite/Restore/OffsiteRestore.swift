@@ -1,4 +1,5 @@
 import EmbeddedStore
+import Encryption
 import EventModel
 import Foundation
 import NodeSettings
@@ -15,8 +16,16 @@ package final class OffsiteRestore {
 
     let repository: Repository
     let directory: RestoreDirectory
+    let isMember: Bool
+    let reader: OfflineReader
+    let say: (String) -> Void
+    /// The time that the operator has asked for.
+    var goal: Timestamp?
+    /// Set by a promotion, which must not take a rival's for the state that it has restored.
+    var knownIncarnation: Incarnation?
+    /// The end of the state that has supplied the ``AccessRows`` of the open store, if that is another one.
+    var accessChain: RecoveryChain?
     private let configuration: EmbeddedStoreConfiguration
-    private let say: (String) -> Void
     private var current: RestoredStore?
     private var lastReport: ContinuousClock.Instant = .now
     /// Each warning is given once.
@@ -25,22 +34,29 @@ package final class OffsiteRestore {
     /// How often a long run reports and records its progress.
     var reportInterval: Duration = .seconds(5)
 
-    /// `say` gets progress and warnings.
+    /// The time up to which the copy has identities, keys and revocations; nil if that is its recovery point.
+    package var accessTime: Timestamp? { directory.marker.access?.time }
+
+    /// `isMember` is false for a single node. `say` gets progress and warnings.
     package init(
         _ repository: Repository,
         url: String,
         store: EmbeddedStoreConfiguration,
+        isMember: Bool,
+        reader: OfflineReader,
+        lock: PromotionLock? = nil,
         say: @escaping (String) -> Void
     ) throws {
         (self.repository, configuration, self.say) = (repository, store, say)
-        directory = try RestoreDirectory(store.directory, url: url)
+        (self.isMember, self.reader) = (isMember, reader)
+        directory = try RestoreDirectory(store.directory, url: url, lock: lock)
     }
 
     deinit { close() }
 
     func close() {
         current?.store.close()
-        current = nil
+        (current, accessChain) = (nil, nil)
     }
 
     /// Restores the latest state. It continues an earlier restore, if the bucket still has the changes that follow it.
@@ -86,11 +102,35 @@ package final class OffsiteRestore {
         }
     }
 
+    /// Restores what the bucket has now. If that fails, the copy stays at the last consistent state, as a follower's does.
+    func pollOnce() throws {
+        defer { close() }
+        let outcome = Result { try catchUp(mayBeginAgain: true).chain.confirmEnd() }
+        if let current, current.isConsistent { try publish(current) }
+        try outcome.get()
+        if directory.marker.point == nil { throw RestoreFailure("the changes end before their checkpoint does") }
+    }
+
+    /// An incarnation without a checkpoint restores as its parent at the branch, which may be long before the latest revocations.
     private func catchUp(mayBeginAgain: Bool) throws -> RestoredStore {
+        if let current, let accessChain {
+            guard mayBeginAgain, try mayHaveLaterAccess(accessChain) else { return current }
+            close()
+        }
+        let restored = try applyChanges(mayBeginAgain: mayBeginAgain)
+        guard restored.chain.isOfAncestor, try mayHaveLaterAccess(repository.chain(after: restored.chain.point))
+        else { return restored }
+        let past = try restoreWithLatestAccess()
+        for line in past.notes { say(line) }
+        return past.restored
+    }
+
+    private func applyChanges(mayBeginAgain: Bool) throws -> RestoredStore {
         if let restored = try current ?? resume() {
             let outcome = try Repository.attempt { try drain(restored, isResumable: true) }
-            // Only a checkpoint repairs a resumed store whose changes are gone.
-            let isStuck = !restored.isConsistent && restored.chain.checkpoint == nil
+            // Only a checkpoint repairs a resumed store whose changes are gone. But damage must not set an intact copy back.
+            let isIntact = directory.marker.point != nil && (try? outcome.get()) == nil
+            let isStuck = !restored.isConsistent && restored.chain.checkpoint == nil && !isIntact
             if try !isStuck && !(mayBeginAgain && restored.chain.isOvertaken()) {
                 try outcome.get()
                 return restored
@@ -109,7 +149,12 @@ package final class OffsiteRestore {
         else { return nil }
         do {
             let chain = repository.chain(after: progress.resumption)
-            current = try RestoredStore(configuration, chain, resuming: progress)
+            current = try RestoredStore(
+                configuration,
+                chain,
+                resuming: progress,
+                isExact: directory.marker.point != nil
+            )
             say("Continuing the restore from \(CivilTime(progress.resumption.time).iso8601).")
         } catch let error as StoreError where error.code == .corrupt {
             warn("the earlier restore is corrupt, and is replaced: \(error.message)")
@@ -118,15 +163,16 @@ package final class OffsiteRestore {
     }
 
     /// Replaces the store by a checkpoint. The former one can be promoted until the download is complete.
-    func begin(until: Timestamp?) throws -> RestoredStore {
-        let newest = try repository.highestIncarnation()
-        let chain = try repository.restore(until: until, to: directory.download) { progress in
+    func begin(until: Timestamp?, stopsAtBranch: Bool = true) throws -> RestoredStore {
+        let newest = try knownIncarnation ?? repository.highestIncarnation()
+        let chain = try repository.restore(until: until, stopsAtBranch: stopsAtBranch, to: directory.download) {
+            progress in
             guard isReportDue() || progress.doneBytes == progress.totalBytes else { return }
             say("Checkpoint: \(progress.doneBytes / 1_000) of \(progress.totalBytes / 1_000) KB")
         }
         close()
-        try directory.installDownload(newest: newest)
-        let restored = try RestoredStore(configuration, chain, resuming: nil)
+        try directory.installDownload(newest: newest, until: goal)
+        let restored = try RestoredStore(configuration, chain)
         current = restored
         return restored
     }

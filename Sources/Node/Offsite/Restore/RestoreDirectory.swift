@@ -1,6 +1,7 @@
 import EmbeddedStore
 import Foundation
 import NodeSettings
+import SansIO
 import TLS
 
 package struct RestoreFailure: Error, CustomStringConvertible {
@@ -28,11 +29,11 @@ package final class RestoreDirectory {
     var download: String { path + "/restore.download" }
     private var progressFile: String { path + "/restore.progress" }
 
-    /// Locks the directory, and creates it if it is missing.
-    init(_ path: String, url: String) throws {
+    /// Locks the directory unless the caller has the lock, and creates it if it is missing.
+    init(_ path: String, url: String, lock: PromotionLock?) throws {
         try Self.check(path, url: url)
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw Self.failure("create", path) }
-        guard let lock = try PromotionLock.work(in: path) else {
+        guard let lock = try lock ?? PromotionLock.work(in: path) else {
             throw RestoreFailure("another restore or a promotion is running in \(path)")
         }
         // A promotion may have ended in between.
@@ -62,11 +63,15 @@ package final class RestoreDirectory {
     /// Lets the store be promoted at a point. Nil forbids that, and must precede every change of the store.
     func publish(_ point: RecoveryPoint?) throws {
         guard point != marker.point else { return }
-        try setMarker(newest: marker.newest, point: point)
+        try changeMarker { $0.point = point }
     }
 
-    private func setMarker(newest: Incarnation, point: RecoveryPoint?) throws {
-        let next = Unpromoted(url: marker.url, newest: newest, point: point)
+    /// Records the state whose ``AccessRows`` the store has got.
+    func setAccess(_ point: RecoveryPoint) throws { try changeMarker { $0.access = point } }
+
+    private func changeMarker(_ change: (inout Unpromoted) -> Void) throws {
+        var next = marker
+        change(&next)
         try next.write(in: path)
         marker = next
     }
@@ -94,9 +99,9 @@ package final class RestoreDirectory {
     }
 
     /// Replaces the store, which must be closed, by the downloaded checkpoint. `newest` is the bucket's highest incarnation.
-    func installDownload(newest: Incarnation) throws {
+    func installDownload(newest: Incarnation, until: Timestamp?) throws {
         let files = FileManager.default
-        try setMarker(newest: newest, point: nil)
+        try changeMarker { ($0.newest, $0.until, $0.point, $0.access) = (newest, until, nil, nil) }
         try removeStore()
         var folders: Set<String> = [path]
         for name in try files.subpathsOfDirectory(atPath: download).sorted() where name != BackupManifest.name {

@@ -11,13 +11,16 @@ final class RestoredStore {
     private var hasUnknownChanges: Bool
     private var isDurable: Bool = true
 
-    /// `resuming` is nil for a chain that begins with a checkpoint.
-    init(_ configuration: EmbeddedStoreConfiguration, _ chain: RecoveryChain, resuming: RestoreDirectory.Progress?)
-        throws
-    {
+    /// `resuming` is nil for a chain that begins with a checkpoint. `isExact` says that the store has nothing beyond that record.
+    init(
+        _ configuration: EmbeddedStoreConfiguration,
+        _ chain: RecoveryChain,
+        resuming: RestoreDirectory.Progress? = nil,
+        isExact: Bool = true
+    ) throws {
         (store, self.chain) = (try StandbyStore.open(configuration: configuration), chain)
         progress = resuming ?? .init(resumption: chain.point, minimumIndex: chain.checkpoint?.end ?? 0)
-        hasUnknownChanges = resuming != nil
+        hasUnknownChanges = !isExact
     }
 
     var isConsistent: Bool { !hasUnknownChanges && chain.point.index >= progress.minimumIndex }
