@@ -36,6 +36,22 @@ import Testing
         #expect(findings(after: 63) == ["warning offsite", "error offsite"])
     }
 
+    @Test mutating func aHangingBucketExplainsABackupThatIsNotCurrent() {
+        status.pendingCalls = [Self.start + .seconds(4), Self.start]
+        #expect(report(after: 1).view.problems == [] && report(after: 5).view.state == .starting)
+        #expect(report(after: 5).view.problems == ["waiting for the bucket: a request has been in flight for 5 s"])
+        status.recoveryPoint = RecoveryPoint(incarnation: .first, stream: 1, index: 1, time: Self.start)
+        #expect(report(after: 5).view.problems == [] && report(after: 63).view.problems.count == 1)
+    }
+
+    @Test mutating func aRestoredStoreFailsWithItsRemedy() {
+        status.failures[.restored] = "held"
+        var page = MetricsPage()
+        report(after: 1).addMetrics(to: &page)
+        #expect(report(after: 1).view.state == .failing && page.text.contains("\nbusbar_offsite_failing 1\n"))
+        #expect("\(report(after: 1).findings(of: "hub"))".contains("`busbar promote`"))
+    }
+
     @Test mutating func theDoctorNamesAGapUntilADayAfterItsEnd() {
         status.lastGap = UploadStatus.Gap(from: Self.start)
         #expect(findings(after: 200_000).contains("warning offsiteGap"))

@@ -118,6 +118,29 @@ import Testing
         #expect(try !late.mayServe && late.repository.highestIncarnation() == Incarnation(epoch: 1, id: 5))
     }
 
+    @Test func aBackupFromADirectoryOvertakesOnlyPromotionsBeforeItsRestore() throws {
+        try Copy(bucket).promote(id: 5)
+        let copy = try Copy(bucket)
+        let (taken, now) = (Timestamp(milliseconds: 1_000), Timestamp(milliseconds: 20_000))
+        let early = RestoredBackup(of: taken, restoredAt: Timestamp(milliseconds: 8_000))
+        #expect(failure { _ = try early.marker(url: "u", in: copy.repository, now: now) }.contains("another copy"))
+        let store = try StandbyStore.open(configuration: copy.store)
+        try store.overwrite([RestoredBackup(of: taken, restoredAt: Timestamp(milliseconds: 10_000)).change])
+        try store.persist()
+        #expect(try PromotionLock.store(in: copy.data) == nil)
+        store.close()
+        try #require(RestoredBackup(in: copy.data)).marker(url: "u", in: copy.repository, now: now, id: 3).write(
+            in: copy.data
+        )
+        let outcome = try Promotion(copy.store, repository: copy.repository) {
+            CellSuccession(cell: "hub", incarnation: $0, time: now)
+        }.run()
+        #expect(outcome.succession.incarnation == Incarnation(epoch: 2, id: 3) && outcome.time == taken)
+        #expect(copy.mayServe && RestoredBackup(in: copy.data) == nil)
+        let record = try copy.repository.record(of: outcome.succession.incarnation)
+        #expect(record.branch.incarnation == Incarnation(epoch: 1, id: 5))
+    }
+
     @Test func anIncompleteRestoreIsNotPromoted() throws {
         let copy = try Copy(bucket)
         try Unpromoted(url: "s3://backups", newest: .first).write(in: copy.data)

@@ -21,7 +21,7 @@ enum OffsiteStatus {
         if let checkpoint = view.checkpoint { lines.append("Last checkpoint: \(checkpoint)") }
         if let upload = view.upload {
             lines.append(
-                "Uploading a checkpoint: \(upload.doneBytes / 1_000_000) of \(upload.totalBytes / 1_000_000) MB"
+                "Uploading a checkpoint: \(upload.doneBytes / 1_000_000) of \(upload.totalBytes / 1_000_000) MB before compression"
             )
         }
         if let gap = view.lastGap { lines.append("Gaps: \(view.gaps), the last \(gap.span)") }

@@ -14,7 +14,7 @@ import Transport
 struct PromoteCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "promote",
-        abstract: "Let a data directory that was restored from a bucket replace the original cell.",
+        abstract: "Let a restored data directory replace the original cell.",
         discussion: CommandScope.node.help(
             """
             It cannot be undone: the original stops for good as soon as it learns of it, from the bucket or from a peer. The \
@@ -40,6 +40,7 @@ struct PromoteCommand: AsyncParsableCommand {
     static func promote(config: String, start: Bool = false, asIs: Bool = false) async throws {
         let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: config)
         let node = try LoadedConfiguration(config, environment: environment).configuration
+        try DirectoryPromotion.prepare(node, config: config)
         if try Unpromoted(in: node.dataDirectory) == nil {
             print(
                 "\(node.dataDirectory) is promoted already, to incarnation \(try incarnation(in: node.dataDirectory))."

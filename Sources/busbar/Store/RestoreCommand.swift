@@ -5,6 +5,9 @@ import Enrollment
 import EventModel
 import Foundation
 import NodeSettings
+import NodeSupport
+import Offsite
+import RootKeys
 import SansIO
 import StorePorts
 import Yams
@@ -16,7 +19,7 @@ struct RestoreCommand: AsyncParsableCommand {
         discussion: CommandScope.node.help(
             """
             Run it as the user of the node. Every file is compared with the manifest. Never run the restored node \
-            beside the original.
+            beside the original. It writes nothing to a bucket with the original's backup until `busbar promote`.
 
             For point-in-time recovery, --log replays a cell's log on top of the backup.
 
@@ -81,11 +84,17 @@ struct RestoreCommand: AsyncParsableCommand {
         let identities = node?.cellMembers == nil ? nil : node?.identities?.file
         let time = until.flatMap { Timestamp(rfc3339: $0) }
         let lines = try BackupCommand.attempt { () throws(StoreError) in
-            try Self.restore(backup, to: directory, log: log, until: time, identities: identities)
+            try Self.restore(backup, to: directory, log: log, until: time, identities: identities, node: node?.node)
         }
         CellDirectory.noteReplacedStore(in: directory)
         try InviterFile.remove(in: directory)
         for line in lines { print(line) }
+        if node == nil || node?.offsite != nil, RestoredBackup(in: directory) != nil {
+            print("The node will serve, but write nothing to an `offsite` bucket that has the original's backup.")
+            print(
+                "If this copy replaces the original, run `busbar promote --config \(config ?? "FILE")` before you start it."
+            )
+        }
         if let advice = RootKeyCheck.advice(forStoreIn: directory, file: config) { StandardStreams.say(advice) }
     }
 
@@ -96,7 +105,8 @@ struct RestoreCommand: AsyncParsableCommand {
         to directory: String,
         log: String?,
         until time: Timestamp?,
-        identities: String? = nil
+        identities: String? = nil,
+        node: String? = nil
     ) throws(StoreError) -> [String] {
         let backup = try Backup(at: path)
         var lines = ["Restored to \(directory): \(backup.summary)"]
@@ -105,6 +115,7 @@ struct RestoreCommand: AsyncParsableCommand {
                 && IdentityFile.cellVersion(ofFile: "\(path)/\(name)") != nil
         }
         var rows: [ConfigurationEntry] = []
+        let adapt = adaptation(of: backup, node: node)
         if let log {
             let history = try CellHistory(at: log)
             let place = try history.place(of: backup.manifest, until: time)
@@ -112,6 +123,7 @@ struct RestoreCommand: AsyncParsableCommand {
             try backup.restore(to: directory) { store throws(StoreError) in
                 reach = try history.repeatChanges(from: place, until: time, in: store)
                 rows = try store.stateRows()
+                try adapt?(store, reach?.time)
             }
             if let reach {
                 let last = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
@@ -120,7 +132,12 @@ struct RestoreCommand: AsyncParsableCommand {
         } else if let identities, let version = try Backup.identityVersion(in: path),
             version != IdentityFile.cellVersion(ofFile: copy.map { "\(path)/\($0)" } ?? identities)
         {
-            try backup.restore(to: directory) { store throws(StoreError) in rows = try store.stateRows() }
+            try backup.restore(to: directory) { store throws(StoreError) in
+                rows = try store.stateRows()
+                try adapt?(store, nil)
+            }
+        } else if let adapt {
+            try backup.restore(to: directory) { store throws(StoreError) in try adapt(store, nil) }
         } else {
             try backup.restore(to: directory)
         }
@@ -133,6 +150,26 @@ struct RestoreCommand: AsyncParsableCommand {
             lines.append("Warning: the cell will ignore changes of tenants and keys until it has started: \(error)")
         }
         return lines
+    }
+
+    private typealias Adaptation = (StandbyStore, _ reached: Timestamp?) throws(StoreError) -> Void
+
+    /// What keeps a restored store from the original's bucket and addresses. Nil if it has neither, so that it is only copied.
+    private static func adaptation(of backup: Backup, node: String?) -> Adaptation? {
+        func mayHave(_ key: String) -> Bool {
+            do { return try ReadOnlyRows.configuration(key, in: backup.path) != nil } catch { return true }
+        }
+        let origin = backup.manifest.origin
+        // Only an encrypted store can have an offsite backup.
+        guard mayHave(WrappedStoreKey.row) || mayHave("enrolled-node/\(origin.cell)/\(node ?? origin.node)") else {
+            return nil
+        }
+        return { store, reached throws(StoreError) in
+            try store.overwrite(NodeAdaptation.enrollments(of: origin.cell, in: store))
+            guard try !store.configuration(prefix: WrappedStoreKey.row).isEmpty else { return }
+            let time = reached ?? Timestamp(rfc3339: backup.manifest.time) ?? .zero
+            try store.overwrite([RestoredBackup(of: time, restoredAt: .system).change])
+        }
     }
 
     /// Reads only `data`, because other files that the configuration names may still be missing.

@@ -21,11 +21,13 @@ final class UploadScene: @unchecked Sendable {
         /// The log of a cell, which commits at once. It has lost the first `trimmed` entries.
         let log = Mutex<(entries: [[UInt8]], trimmed: Int, queue: CommitQueue?)>(([], 0, nil))
         let hasLease = Mutex(true)
+        /// Whether the store has the row of a `RestoredBackup`.
+        let isRestored = Mutex(false)
     }
 
     static let key = StoreKey(bytes: [UInt8](repeating: 7, count: 32))
 
-    let bucket = MemoryBucket(pageSize: 20)
+    let bucket: MemoryBucket
     let shared = Shared()
     let repository: Repository
     private(set) var uploader: Uploader!
@@ -43,8 +45,12 @@ final class UploadScene: @unchecked Sendable {
     var now: Timestamp { shared.time.withLock { $0 } }
     var status: UploadStatus { uploader.status }
 
-    init(isInCell: Bool = false, _ change: (inout UploadPolicy) -> Void = { _ in }) throws {
-        self.isInCell = isInCell
+    init(
+        isInCell: Bool = false,
+        bucket: MemoryBucket = MemoryBucket(pageSize: 20),
+        _ change: (inout UploadPolicy) -> Void = { _ in }
+    ) throws {
+        (self.isInCell, self.bucket) = (isInCell, bucket)
         repository = try Repository(bucket: bucket, key: Self.key)
         change(&policy)
         try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
@@ -80,7 +86,7 @@ final class UploadScene: @unchecked Sendable {
         self.store = store
         _ = try turns.wait { store.recover(visit: { _ in }, completion: $0) }
         let clock: @Sendable () -> Timestamp = { [shared] in shared.time.withLock { $0 } }
-        let ports = UploadPorts(
+        var ports = UploadPorts(
             source: StoreSource(
                 StoreFeed(of: store, bufferBytes: 200_000, clock: clock),
                 origin: BackupManifest.Origin(cell: "hub", node: "hub-1", version: "1")
@@ -91,6 +97,9 @@ final class UploadScene: @unchecked Sendable {
             clock: clock,
             onSuperseded: { [shared] record in shared.successors.withLock { $0.append(record.incarnation) } }
         )
+        if shared.isRestored.withLock({ $0 }) {
+            ports.clearRestored = { [shared] in shared.isRestored.withLock { $0 = false } }
+        }
         writer += 1
         let log = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         uploader = Uploader(.first, policy: policy, ports: ports, writer: writer, log: log)

@@ -88,7 +88,7 @@ import Testing
         #expect(scene.status.recoveryPoint == before.recoveryPoint && scene.status.currentAt == before.currentAt)
     }
 
-    @Test func anIdleHourCostsAHeartbeatAndAListingAMinute() throws {
+    @Test func anIdleHourCostsAHeartbeatAndTwoListingsAMinute() throws {
         let scene = try running()
         scene.pass(.seconds(60))
         scene.settle()
@@ -96,7 +96,7 @@ import Testing
         for _ in 0..<1_800 { scene.settle() }
         let added = { (request: UploadStatus.Request) in (scene.status.requests[request] ?? 0) - (before[request] ?? 0)
         }
-        #expect(added(.put) == 60 && (60...70).contains(added(.list)) && added(.get) == 2 && added(.delete) == 0)
+        #expect(added(.put) == 60 && (120...130).contains(added(.list)) && added(.get) == 2 && added(.delete) == 0)
         scene.pass(.seconds(2 * 86_400))
         scene.settle()
         scene.pass(.seconds(2 * 86_400))
@@ -241,6 +241,71 @@ import Testing
         #expect(
             scene.status.failures[.checkpoint]?.contains("another store") == true && scene.bucket.objects.count == 1
         )
+    }
+
+    @Test(arguments: [false, true]) func aRestoredStoreWritesNothingOverTheOriginal(isInCell: Bool) throws {
+        let original = try running()
+        let (copy, objects) = (try UploadScene(isInCell: isInCell, bucket: original.bucket), original.bucket.objects)
+        copy.shared.isRestored.withLock { $0 = true }
+        for fault in [MemoryBucket.Fault.unavailable, nil, nil] {
+            try copy.restart()
+            copy.fail(fault)
+            copy.settle()
+            copy.fail(nil)
+            try copy.write()
+            copy.pass(.seconds(7 * 86_400))
+            copy.settle()
+            #expect(Array(copy.status.failures.keys) == [.restored] && copy.status.recoveryPoint == nil)
+        }
+        #expect(copy.status.failures[.restored]?.contains("`busbar promote`") == true)
+        #expect(original.bucket.objects == objects)
+    }
+
+    @Test func aRestoredStoreUsesAnEmptyPrefixAlsoAfterARestart() throws {
+        let scene = try UploadScene()
+        scene.shared.isRestored.withLock { $0 = true }
+        for _ in 0..<2 {
+            try scene.restart()
+            try scene.write()
+            scene.settle()
+            try scene.expectCurrent()
+        }
+    }
+
+    /// The first audit is due after a minute, and must find it too.
+    @Test(arguments: [false, true], [false, true])
+    func aSecondWriterIsReportedAndDisplacedWithinAMinute(isInCell: Bool, isAudited: Bool) throws {
+        let scene = try running(isInCell: isInCell)
+        if isAudited {
+            scene.pass(.seconds(60))
+            scene.settle()
+        }
+        let clone = try UploadScene(bucket: scene.bucket)
+        clone.shared.time.withLock { $0 = scene.now }
+        clone.settle()
+        #expect(try scene.restore().count == 0)
+        try scene.write()
+        scene.pass(.seconds(60))
+        _ = isAudited ? scene.uploader.stepWatch() : scene.uploader.stepCheckpoints()
+        #expect(scene.status.recoveryPoint == nil && scene.status.failures[.rival]?.contains("another copy") == true)
+        scene.settle()
+        #expect(try scene.restore().count == 3 && scene.status.recoveryPoint != nil)
+        #expect(scene.status.failures[.rival] != nil && scene.status.gaps == 1 && scene.status.lastGap?.to != nil)
+        #expect(try scene.repository.verify().damage == [])
+        scene.pass(.seconds(300))
+        scene.settle()
+        try scene.expectCurrent()
+    }
+
+    @Test func theStatusHasTheCallsInFlight() throws {
+        let scene = try UploadScene()
+        let seen = Mutex<[[Timestamp]]>([])
+        scene.bucket.setFaults { [unowned scene] _ in
+            seen.withLock { $0.append(scene.status.pendingCalls) }
+            return .unavailable
+        }
+        scene.uploader.stepCheckpoints()
+        #expect(seen.withLock { $0 } == [[scene.now]] && scene.status.pendingCalls == [])
     }
 
     @Test func aStopUploadsTheLastChanges() async throws {

@@ -9,8 +9,8 @@ package struct OffsiteReport {
     private static let tolerance: Duration = .seconds(60)
     /// How long the doctor mentions a gap that has ended.
     private static let gapMemory: Duration = .seconds(86_400)
-    private static let remedy: String =
-        "Check the bucket, its credentials and the link. Uploads continue by themselves."
+    /// How long a call of the bucket may take before it explains a backup that is not current.
+    private static let patience: Duration = .seconds(2)
 
     private let status: UploadStatus
     private let settings: OffsiteSettings
@@ -23,8 +23,28 @@ package struct OffsiteReport {
     private var lag: Duration { status.lag(at: now) }
     private var isBehind: Bool { lag > settings.interval + Self.tolerance }
 
-    private var problems: [String] {
-        UploadStatus.Job.allCases.compactMap { job in status.failures[job].map { "\(job.rawValue) fails: \($0)" } }
+    private var state: OffsiteView.State {
+        isBehind ? .behind : !status.failures.isEmpty ? .failing : status.recoveryPoint == nil ? .starting : .current
+    }
+
+    private var problems: [(text: String, remedy: String)] {
+        let failures = UploadStatus.Job.allCases.compactMap { job in
+            status.failures[job].map { (text: "\(job.rawValue) fails: \($0)", remedy: Self.remedy(for: job)) }
+        }
+        guard state != .current, let began = status.pendingCalls.min(), now - began >= Self.patience else {
+            return failures
+        }
+        let text = "waiting for the bucket: a request has been in flight for \((now - began).components.seconds) s"
+        return failures + [(text: text, remedy: Self.remedy(for: .changes))]
+    }
+
+    private static func remedy(for job: UploadStatus.Job) -> String {
+        switch job {
+        case .changes, .checkpoint, .pruning, .watch:
+            "Check the bucket, its credentials and the link. Uploads continue by themselves."
+        case .restored: "Stop the node and run `busbar promote`. For a trial, remove the section `offsite` instead."
+        case .rival: "Stop the other copy, or remove its section `offsite`. A new checkpoint repairs the backup."
+        }
     }
 
     /// Rounded down to the second, as a restore names its times, so that a recovery point is never later than those.
@@ -33,20 +53,19 @@ package struct OffsiteReport {
     package var view: OffsiteView {
         OffsiteView(
             url: settings.bucket.url.description,
-            state: isBehind
-                ? .behind : !problems.isEmpty ? .failing : status.recoveryPoint == nil ? .starting : .current,
+            state: state,
             recoveryPoint: status.recoveryPoint.map { Self.text($0.time) },
             lagMilliseconds: Int(lag / .milliseconds(1)),
             checkpoint: status.checkpoint.map { Self.text($0.time) },
             upload: status.progress.map { .init(doneBytes: $0.doneBytes, totalBytes: $0.totalBytes) },
             gaps: status.gaps,
             lastGap: status.lastGap.map { .init(from: $0.from.map(Self.text), to: $0.to.map(Self.text)) },
-            problems: problems
+            problems: problems.map(\.text)
         )
     }
 
     package func findings(of cell: String) -> [Finding] {
-        var findings = problems.map { Finding(.warning, "offsite", cell, $0, remedy: Self.remedy) }
+        var findings = problems.map { Finding(.warning, "offsite", cell, $0.text, remedy: $0.remedy) }
         if isBehind || status.recoveryPoint == nil {
             let problem =
                 status.recoveryPoint.map { "the loss of the site would cost all changes since \(Self.text($0.time))" }

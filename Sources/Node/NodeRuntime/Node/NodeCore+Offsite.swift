@@ -15,13 +15,19 @@ extension NodeCore {
     /// How long a single node waits for its last changes to reach the bucket. In a cell, the next leader uploads them.
     private static let lastUploadTimeout: Duration = .seconds(3)
 
-    func startOffsite(_ settings: OffsiteSettings, as incarnation: Incarnation, keys: StoreKeyCache, log: Logger) {
+    func startOffsite(
+        _ settings: OffsiteSettings,
+        as incarnation: Incarnation,
+        keys: StoreKeyCache,
+        clearRestored: (@Sendable () throws -> Void)?,
+        log: Logger
+    ) {
         let source = StoreSource(
             StoreFeed(of: store),
             origin: BackupManifest.Origin(cell: configuration.cell, node: configuration.node, version: Release.version),
             others: { [configuration] in BackupEndpoint.others(configuration) }
         )
-        let ports = UploadPorts(
+        var ports = UploadPorts(
             source: source,
             isOfCell: configuration.cellMembers != nil,
             open: { try settings.bucket.open(attempts: 6) },
@@ -38,6 +44,7 @@ extension NodeCore {
                 Superseded(by: successor).enter(in: data, log: log)
             }
         )
+        ports.clearRestored = clearRestored
         // A cell has its identities in the store.
         if !ports.isOfCell, let file = configuration.identities?.file {
             identityMirror = IdentityMirror(of: file, store: store, side: side, clock: router.clock)

@@ -11,6 +11,7 @@ import NIOPosix
 import NodeCluster
 import NodeSettings
 import NodeSupport
+import Offsite
 import Replication
 import RootKeys
 import StorePorts
@@ -160,7 +161,16 @@ package final class RunningNode: Sendable {
         guard let offsite = configuration.offsite else { return core }
         let rows = try await core.perform { $0.store.configuration(prefix: SuccessionRows.prefix, completion: $1) }
         let incarnation = try SuccessionRows(rows).incarnation
-        try await eventLoop.submit { core.value.startOffsite(offsite, as: incarnation, keys: keys, log: log) }.get()
+        let restored = try await core.perform { $0.store.configuration(prefix: RestoredBackup.key, completion: $1) }
+        let clear: @Sendable () throws -> Void = {
+            try eventLoop.makeFutureWithTask {
+                try await core.perform { $0.store.configure([RestoredBackup.removal], completion: $1) }
+            }.wait()
+        }
+        try await eventLoop.submit {
+            let clearRestored = restored.isEmpty ? nil : clear
+            core.value.startOffsite(offsite, as: incarnation, keys: keys, clearRestored: clearRestored, log: log)
+        }.get()
         return core
     }
 

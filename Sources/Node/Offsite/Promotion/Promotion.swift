@@ -60,7 +60,10 @@ package struct Promotion {
         if !isRecorded { try repository.put(record) }
         try requireNoRival(of: incarnation, above: incarnation)
         try Unpromoted.remove(in: data)
-        return Outcome(succession: succession, time: point.time)
+        return Outcome(
+            succession: succession,
+            time: marker.backupMilliseconds.map { Timestamp(milliseconds: $0) } ?? point.time
+        )
     }
 
     /// Returns the highest incarnation in the bucket.
@@ -68,8 +71,12 @@ package struct Promotion {
     private func requireNoRival(of own: Incarnation, above known: Incarnation) throws -> Incarnation {
         let newest = try repository.highestIncarnation()
         guard newest > known, newest != own else { return newest }
-        throw PromotionFailure(
-            "another copy was promoted meanwhile, to incarnation \(newest), so this one is not. "
+        throw Self.failure(rival: newest)
+    }
+
+    static func failure(rival: Incarnation) -> PromotionFailure {
+        PromotionFailure(
+            "another copy was promoted meanwhile, to incarnation \(rival), so this one is not. "
                 + "To replace that copy too, move the data away, and restore again"
         )
     }
@@ -88,6 +95,7 @@ package struct Promotion {
             ConfigurationChange(key: StoreOrigins.key, value: origins.row),
             ConfigurationChange(key: SuccessionRows.ownKey, value: succession.bytes),
             ConfigurationChange(key: SuccessionRows.successorKey, value: nil),
+            RestoredBackup.removal,
         ]
         try turns.wait { opened.configure(changes, completion: $0) }
     }

@@ -37,6 +37,11 @@ package final class PromotionLock: Sendable {
         try PromotionLock("\(data)/\(requestName)", LOCK_EX)
     }
 
+    /// Keeps a node from opening the store; nil while one has it open.
+    package static func store(in data: String) throws(PromotionFailure) -> PromotionLock? {
+        try PromotionLock("\(data)/lock", LOCK_EX)
+    }
+
     /// Whether a promotion waits. A follower then polls once more, closes the store, and ends.
     package static func isRequested(in data: String) -> Bool {
         do { return try PromotionLock("\(data)/\(requestName)", LOCK_SH) == nil } catch { return false }

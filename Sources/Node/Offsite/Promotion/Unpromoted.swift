@@ -31,6 +31,8 @@ package struct Unpromoted: JSONRecord, Equatable, Sendable {
     private var accessReached: String?
     /// The incarnation that an interrupted promotion has chosen. A restore must not change the store any more.
     package internal(set) var promotingTo: Incarnation?
+    /// The recovery point of a ``RestoredBackup``, which is no point in the bucket.
+    var backupMilliseconds: Int64?
 
     package static let name: String = "unpromoted"
 

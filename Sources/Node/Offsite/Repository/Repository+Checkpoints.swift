@@ -21,7 +21,11 @@ package struct UploadedCheckpoint: Sendable {
 extension Repository {
     /// The oldest comes first.
     package func checkpoints(of incarnation: Incarnation) throws -> [CheckpointName] {
-        try bucket.list(prefix: CheckpointName.folder(incarnation))
+        try checkpoints(of: incarnation, after: nil)
+    }
+
+    func checkpoints(of incarnation: Incarnation, after known: CheckpointName?) throws -> [CheckpointName] {
+        try bucket.list(prefix: CheckpointName.folder(incarnation), after: known?.text)
             .compactMap { CheckpointName($0.name, of: incarnation) }
     }
 

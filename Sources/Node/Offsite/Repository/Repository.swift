@@ -94,14 +94,22 @@ extension Repository {
     ///
     /// - Throws: ``RepositoryFailure`` if the bucket has the backup of another store, which this one would displace.
     package func put(_ key: WrappedStoreKey, of incarnation: Incarnation, now: Timestamp) throws {
-        let names = try Self.keyNames(in: bucket)
-        if let other = names.first(where: { $0.store != sealer.store }) {
-            throw RepositoryFailure("the URL has the backup of another store (\(other.text)): use another prefix")
-        }
+        let names = try ownKeyNames()
         let digest = Self.digest(key.encoded)
         let present = names.first { $0.incarnation == incarnation && $0.digest == digest }
         if let present, try bucket.get(present.text) == key.encoded { return }
         let name = present ?? KeyName(incarnation: incarnation, store: sealer.store, time: now, digest: digest)
         try bucket.put(name.text, key.encoded)
+    }
+
+    /// Whether the bucket has a backup of this store. It throws for that of another one.
+    func hasBackup(of incarnation: Incarnation) throws -> Bool {
+        try !ownKeyNames().isEmpty || !checkpoints(of: incarnation).isEmpty
+    }
+
+    private func ownKeyNames() throws -> [KeyName] {
+        let names = try Self.keyNames(in: bucket)
+        guard let other = names.first(where: { $0.store != sealer.store }) else { return names }
+        throw RepositoryFailure("the URL has the backup of another store (\(other.text)): use another prefix")
     }
 }

@@ -82,17 +82,27 @@ package final class NodeAdaptation {
         return ConfigurationChange(key: WrappedStoreKey.row, value: wrapped.encoded)
     }
 
-    /// The issuing cell would renew the API's certificate for the former hosts. Without a record, it adopts the installed one.
     private func enrollment(in store: StandbyStore) throws -> ConfigurationChange? {
         let key = "enrolled-node/\(node.cell)/\(node.node)"
-        guard var record = try row(key, in: store).flatMap({ try JSONValue(parsing: $0).object }) else { return nil }
-        if record["revoked"] != nil, isNews(key, []) {
+        guard let record = try row(key, in: store) else { return nil }
+        if try JSONValue(parsing: record).object?["revoked"] != nil, isNews(key, []) {
             warn(
                 "\(node.node) is revoked, and would not serve. Move the data away, run `busbar kit restore --alone "
                     + "--replace --node NAME`, and restore with --config"
             )
         }
-        guard record["api"] != nil else { return nil }
+        return Self.withoutAPICertificate(key, record)
+    }
+
+    /// For a restore that may not know its node: the changes that let each member of a cell keep the API certificate that it has.
+    package static func enrollments(of cell: String, in store: StandbyStore) throws(StoreError) -> [ConfigurationChange]
+    {
+        try store.configuration(prefix: "enrolled-node/\(cell)/").compactMap { withoutAPICertificate($0.key, $0.value) }
+    }
+
+    /// The issuing cell would renew the API's certificate for the former hosts. Without a record, it adopts the installed one.
+    private static func withoutAPICertificate(_ key: String, _ row: [UInt8]) -> ConfigurationChange? {
+        guard var record = (try? JSONValue(parsing: row))?.object, record["api"] != nil else { return nil }
         record["api"] = nil
         return ConfigurationChange(key: key, value: JSONValue.object(record).bytes)
     }

@@ -1,14 +1,18 @@
 import RootKeys
 import SansIO
 
-/// The short tasks that must wait neither for a checkpoint nor delay changes: noticing a promotion, and storing a rotated key.
+/// The short tasks that must wait neither for a checkpoint nor delay changes: noticing a promotion or a second writer, and storing a rotated key.
 struct BucketWatch: Sendable {
     /// While the store changes, clients are being acknowledged, and each second of that after a promotion counts.
     private static let busyInterval: Duration = .seconds(10)
     private static let idleInterval: Duration = .seconds(60)
+    private static let rivalInterval: Duration = .seconds(60)
+    /// Two writers displace each other in turn, and the failure must last from one turn to the next.
+    private static let rivalMemory: Duration = .seconds(300)
 
     private let context: UploadContext
     private var last: (time: Timestamp, index: UInt64?)?
+    private var lastRivalCheck: Timestamp?
 
     init(_ context: UploadContext) { self.context = context }
 
@@ -29,11 +33,25 @@ struct BucketWatch: Sendable {
                 last = (context.ports.clock(), index)
             }
             if let stored = state.storedKey, stored != key.wrapped { try context.storeKey() }
+            try checkForRival()
             context.note(.watch, failure: nil)
             return .seconds(1)
         } catch {
             context.note(.watch, failure: error)
             return .seconds(5)
+        }
+    }
+
+    private mutating func checkForRival() throws {
+        let state = context.current
+        guard state.stream?.isRestorable == true, context.hasPassed(Self.rivalInterval, since: lastRivalCheck) else {
+            return
+        }
+        let newer = try context.repository().checkpoints(of: context.incarnation, after: state.status.checkpoint)
+        lastRivalCheck = context.ports.clock()
+        context.noteNewest(newer.last)
+        if context.hasPassed(Self.rivalMemory, since: context.current.displacedAt) {
+            context.note(.rival, failure: nil)
         }
     }
 }

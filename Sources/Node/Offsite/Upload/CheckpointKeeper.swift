@@ -14,6 +14,8 @@ struct CheckpointKeeper: Sendable {
     private let context: UploadContext
     private let started: Timestamp
     private var hasJoined: Bool = false
+    /// Whether a restored store must stay out of the bucket. Nil until that is known.
+    private var isHeld: Bool?
     /// It waits for the changes that make it consistent.
     private var uploaded: UploadedCheckpoint?
     private var failures: Int = 0
@@ -27,6 +29,8 @@ struct CheckpointKeeper: Sendable {
     /// Returns how long to wait before the next step.
     mutating func step() -> Duration {
         do {
+            if isHeld == nil { isHeld = try mustHold() }
+            if isHeld == true { return .seconds(60) }
             if !hasJoined { try join() }
             if uploaded == nil, isCheckpointDue { try uploadCheckpoint() }
             if let uploaded, try !commit(uploaded) { return .milliseconds(50) }
@@ -46,6 +50,23 @@ struct CheckpointKeeper: Sendable {
 
     private func isDue(_ interval: Duration, since last: Timestamp?) -> Bool {
         context.hasPassed(last == nil ? Self.firstDelay : interval, since: last ?? started)
+    }
+
+    /// Every write to the bucket follows from ``join()``, which follows this.
+    private func mustHold() throws -> Bool {
+        guard let clearRestored = context.ports.clearRestored else { return false }
+        guard try context.repository().hasBackup(of: context.incarnation) else {
+            // Otherwise the next leader would take this store's own backup for the original's.
+            try context.requireRunning()
+            try clearRestored()
+            return false
+        }
+        let text =
+            "it came from a backup in a directory, and writes nothing over the original's backup in the bucket. "
+            + "If it replaces the original, stop it and run `busbar promote`"
+        context.note(.checkpoint, failure: nil)
+        context.note(.restored, failure: RepositoryFailure(text))
+        return true
     }
 
     /// Finds what an earlier leader or process has left, and continues its stream if the log allows that.
@@ -146,7 +167,7 @@ struct CheckpointKeeper: Sendable {
     private func compareWithBucket() throws -> Bool {
         let expected = context.current.stream?.uploaded
         let tail = try context.repository().tail(of: context.incarnation)
-        return context.update { $0.adopt(tail, expecting: expected) }
+        return !context.noteNewest(tail?.checkpoint) && context.update { $0.adopt(tail, expecting: expected) }
     }
 
     private mutating func prune() {
@@ -160,7 +181,7 @@ struct CheckpointKeeper: Sendable {
             ) {
                 try context.requireRunning()
                 // Deleting a day of objects takes long, and a gap must not wait for it.
-                isInterrupted = context.current.stream?.hasEnded == true
+                isInterrupted = context.current.stream.map { $0.hasEnded || !$0.isRestorable } ?? false
                 if isInterrupted { throw CancellationError() }
             }
             lastPruning = now

@@ -32,6 +32,8 @@ package struct UploadPorts: Sendable {
     package var clock: @Sendable () -> Timestamp
     /// Gets the record of a higher incarnation. The uploader then ends.
     package var onSuperseded: @Sendable (IncarnationRecord) -> Void
+    /// Only for a store with the row of a ``RestoredBackup``: removes that durably.
+    package var clearRestored: (@Sendable () throws -> Void)?
 
     package init(
         source: any ChangeSource,
@@ -88,16 +90,48 @@ final class UploadContext: Sendable {
         try opened.withLock { opened in
             if let opened { return opened }
             let key = try key().plain
-            let bucket = CountingBucket(bucket: try ports.open()) { [weak self] request, bytes in
-                self?.update { state in
-                    state.status.requests[request, default: 0] += 1
-                    state.status.uploadedBytes += bytes
+            let bucket = CountingBucket(bucket: try open()) { [weak self] request in
+                let end = self?.beginCall()
+                return { [weak self] bytes in
+                    end?()
+                    self?.update { state in
+                        state.status.requests[request, default: 0] += 1
+                        state.status.uploadedBytes += bytes
+                    }
                 }
             }
             let repository = try Repository(bucket: bucket, key: key)
             opened = repository
             return repository
         }
+    }
+
+    private func open() throws -> any Bucket {
+        let end = beginCall()
+        defer { end() }
+        return try ports.open()
+    }
+
+    /// Shows a call in the status until the result is called, because one that hangs reports no failure.
+    private func beginCall() -> () -> Void {
+        let time = ports.clock()
+        update { $0.status.pendingCalls.append(time) }
+        return { [self] in
+            update { state in
+                guard let position = state.status.pendingCalls.firstIndex(of: time) else { return }
+                state.status.pendingCalls.remove(at: position)
+            }
+        }
+    }
+
+    /// Reports the newest checkpoint of a listing if it is another writer's, and returns whether it is.
+    @discardableResult
+    func noteNewest(_ name: CheckpointName?) -> Bool {
+        let now = ports.clock()
+        guard let name, update({ $0.noteNewest(name, at: now) }) else { return false }
+        let text = "another copy of this store has displaced the backup with \(name.text). Stop that copy"
+        note(.rival, failure: RepositoryFailure(text))
+        return true
     }
 
     func closeBucket() { opened.withLock { $0 }?.bucket.close() }
@@ -130,30 +164,34 @@ final class UploadContext: Sendable {
     }
 }
 
-/// Reports each call, with the bytes that it has stored.
+/// Reports the beginning of each call, and its end with the bytes that it has stored.
 private struct CountingBucket: Bucket {
     let bucket: any Bucket
-    let count: @Sendable (UploadStatus.Request, _ bytes: Int) -> Void
+    let begin: @Sendable (UploadStatus.Request) -> (_ bytes: Int) -> Void
 
     func put(_ name: String, _ content: [UInt8]) throws(BucketFailure) {
         var stored = 0
-        defer { count(.put, stored) }
+        let end = begin(.put)
+        defer { end(stored) }
         try bucket.put(name, content)
         stored = content.count
     }
 
     func get(_ name: String) throws(BucketFailure) -> [UInt8]? {
-        count(.get, 0)
+        let end = begin(.get)
+        defer { end(0) }
         return try bucket.get(name)
     }
 
     func page(prefix: String, after: String?, continuation: String?) throws(BucketFailure) -> BucketPage {
-        count(.list, 0)
+        let end = begin(.list)
+        defer { end(0) }
         return try bucket.page(prefix: prefix, after: after, continuation: continuation)
     }
 
     func delete(_ name: String) throws(BucketFailure) {
-        count(.delete, 0)
+        let end = begin(.delete)
+        defer { end(0) }
         try bucket.delete(name)
     }
 

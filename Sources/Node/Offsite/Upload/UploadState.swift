@@ -24,6 +24,8 @@ struct UploadState: Sendable {
     /// The wrapped key that the bucket is known to have.
     var storedKey: WrappedStoreKey?
     var isStopping: Bool = false
+    /// When a checkpoint of another writer was last found.
+    private(set) var displacedAt: Timestamp?
 
     init(startedAt time: Timestamp) { status = UploadStatus(startedAt: time) }
 
@@ -73,13 +75,28 @@ struct UploadState: Sendable {
             tail.point.index >= expected.index
         else {
             stream?.isRestorable = false
-            report(tail?.point)
+            // The state of another writer is no recovery point of this store.
+            report(status.failures[.rival] == nil ? tail?.point : nil)
             endStream()
             return false
         }
         stream?.isRestorable = true
         if status.recoveryPoint != current.uploaded { report(current.uploaded) }
         if !current.hasEnded, status.lastGap?.to == nil { status.lastGap?.to = tail.checkpoint.time }
+        return true
+    }
+
+    /// Takes the newest checkpoint of a listing. Returns whether it is another writer's, which a restore now prefers. The stream goes
+    /// on, so that a new checkpoint leaves no hole in it.
+    mutating func noteNewest(_ name: CheckpointName, at time: Timestamp) -> Bool {
+        guard let current = stream, current.isRestorable, name.stream != current.uploaded.stream,
+            let own = status.checkpoint, name.text > own.text
+        else { return false }
+        status.gaps += 1
+        if status.lastGap == nil || status.lastGap?.to != nil { status.lastGap = UploadStatus.Gap(from: name.time) }
+        stream?.isRestorable = false
+        displacedAt = time
+        report(nil)
         return true
     }
 

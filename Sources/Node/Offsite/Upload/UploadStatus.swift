@@ -8,6 +8,8 @@ package struct UploadStatus: Sendable {
         case checkpoint = "the upload of a checkpoint"
         case pruning = "pruning"
         case watch = "the check for a promotion or a new root key"
+        case restored = "the backup of a restored store"
+        case rival = "the check for a second writer"
     }
 
     /// Times that cannot be restored.
@@ -34,6 +36,8 @@ package struct UploadStatus: Sendable {
     package var checkpoints: Int = 0
     package var requests: [Request: Int] = [:]
     package var uploadedBytes: Int = 0
+    /// When each call of the bucket that is in flight began.
+    package var pendingCalls: [Timestamp] = []
 
     package init(startedAt time: Timestamp) { currentAt = time }
 
