@@ -10,4 +10,9 @@ import Testing
         ]
         expectSuccess(try await runWithCluster("succession.py", nodes, within: 400))
     }
+
+    @Test(.enabled(if: TestScale.isLong, "runs with --long"))
+    func aStaleCopyCatchesUpAndWarnsOfARetiredRootKey() async throws {
+        expectSuccess(try await runWithCluster("stale_promotion.py", ["hub/hub-1=111122223333"], within: 400))
+    }
 }
