@@ -51,7 +51,7 @@ original.client("sqs", ACCOUNT).send_message(QueueUrl="kept", MessageBody="late"
 original.stop()
 
 part("damage stops the promotion, and names the way out")
-newest = max(BUCKET.glob("**/changes/*/*"), key=lambda path: path.stat().st_mtime_ns)
+newest = max(BUCKET.glob("*/changes/*"), key=lambda path: path.stat().st_mtime_ns)
 content = newest.read_bytes()
 newest.write_bytes(content[:-1])
 printed = busbar(1, "promote", "--config", stale._write_configuration())
