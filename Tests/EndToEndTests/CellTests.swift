@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension NodeTests {
@@ -37,6 +38,10 @@ extension LightNodeTests {
 
         @Test func aRestoreGivesTheReportedRecoveryPoint() async throws {
             try await runWithCell("offsite_upload.py", within: 360)
+        }
+
+        @Test(.long) func noLeaderOfARestoredCellUploadsBeforeItsPromotion() async throws {
+            try await runWithCell("offsite_directory_cell.py", within: 360)
         }
 
         @Test func aPromotedCopySupersedesAllMembers() async throws {

@@ -121,10 +121,16 @@ corrupt(largest(data, "rocksdb/*.sst"))
 busbar(1, "use --config", "store", "repair", "--data", data)
 # Two compressed messages share a block.
 busbar(0, ":large (18 remain)", "store", "repair", "--config", file)
+node.start()
+equal(number_of(sqs.receive_message(QueueUrl=sqs.get_queue_url(QueueName="large")["QueueUrl"])["Messages"][0]), 2)
+# A compaction may have put all earlier definitions into the table with the store key.
+send(sqs, sqs.create_queue(QueueName="later")["QueueUrl"], [7])
+node.stop()
+node.start().stop()
 for table in data.glob("rocksdb/*.sst"):
     if b"ciphertext" in table.read_bytes():
         corrupt(table, "remove")
 busbar(1, "--key-from", "store", "repair", "--config", file)
 busbar(0, "is repaired", "store", "repair", "--config", file, "--key-from", backup)
 node.start()
-equal(number_of(sqs.receive_message(QueueUrl=sqs.get_queue_url(QueueName="large")["QueueUrl"])["Messages"][0]), 2)
+equal(number_of(sqs.receive_message(QueueUrl=sqs.get_queue_url(QueueName="later")["QueueUrl"])["Messages"][0]), 7)
