@@ -73,6 +73,15 @@ class Offsite:
                 machine.extra["offsite"] |= self._front.settings if cell == "west" else {}
         self.is_on = True
 
+    def turn_on(self):
+        """Restarts one machine at a time. The last member of a cell is unfit to lead until it has the section too."""
+        self.configure()
+        for machine in (machine for cell in self.buckets for machine in self._world.site(cell)):
+            machine.stop()
+            machine.start()
+            wait("any member of west may fail", lambda: self._world.leader().view().get("spareMembers"))
+        self._world.await_health()
+
     def recovery_point(self, cell):
         """What the cell reports once its backup is current, in seconds since 1970."""
         found = []

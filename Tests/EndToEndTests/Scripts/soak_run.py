@@ -30,9 +30,7 @@ def take_steps(options, operator, done):
     def add_flows():
         is_upgraded = not any(is_last_release(machine.program) for machine in world.machines.values())
         if is_upgraded and not world.offsite.is_on:
-            world.offsite.configure()
-            for cell in soak_plan.CELLS:
-                soak_actions.perform(operator, soak_plan.Step("maintain", "restart", cell, member, None))
+            world.offsite.turn_on()
         load.add([flow for flow in flows if flow not in load.flows and (is_upgraded or not flow.is_new)])
 
     add_flows()
