@@ -182,6 +182,7 @@ def lose_site(operator, step):
     began = time.monotonic()
     point = offsite.promote(cell, follower)
     check(point >= reported, "the cell reported the recovery point", reported, "but its copy has", point)
+    check(point <= time.time(), "the recovery point", point, "is in the future")
     load.ledger.excuse([account for account, site in world.hosts.items() if site == cell], stopped - (lost - point), began)
     promoted = time.monotonic()
     for machine in world.site(cell):

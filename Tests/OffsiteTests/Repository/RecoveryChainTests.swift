@@ -153,6 +153,15 @@ struct RecoveryChainTests {
         #expect(try rig.reached(until: rig.time(9)).index == 18)
     }
 
+    @Test func aClockThatWasAheadDoesNotRaiseTheRecoveryPoint() throws {
+        try rig.run(3)
+        rig.point.time = rig.time(300)
+        try rig.run(2)
+        rig.point.time = rig.time(5)
+        try rig.run(2)
+        #expect(try rig.reached() == rig.point && rig.point.time == rig.time(7))
+    }
+
     @Test func aSecondWriterIsReported() throws {
         try rig.run(2)
         let (original, first) = (rig.point, try #require(rig.names("/checkpoints/").first))

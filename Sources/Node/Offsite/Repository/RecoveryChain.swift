@@ -125,7 +125,9 @@ package final class RecoveryChain {
             }
             taken.append(change)
         }
-        if batch.last <= limit { point.time = max(point.time, min(batch.time, latest)) }
+        if batch.last <= limit {
+            point.advance(to: min(batch.time, latest), isAfterChanges: batch.last > max(point.index, end))
+        }
         point.index = min(batch.last, limit)
         listedTime = batch.time
         isComplete = point.index == limit || (isConsistent && batch.time > latest)

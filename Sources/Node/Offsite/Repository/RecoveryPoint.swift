@@ -87,3 +87,10 @@ package struct RepositoryFailure: Error, Equatable, CustomStringConvertible {
 
     init(_ description: String) { self.description = description }
 }
+
+extension RecoveryPoint {
+    /// Takes the time of an object. Later changes with a much earlier time show that a clock was ahead, and its time would claim too much.
+    mutating func advance(to next: Timestamp, isAfterChanges: Bool) {
+        if next > time || isAfterChanges && time - next > .seconds(2) { time = next }
+    }
+}

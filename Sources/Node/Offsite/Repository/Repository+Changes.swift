@@ -99,7 +99,8 @@ extension Repository {
         for (name, size) in try changes(beyond: start) {
             if name.after < name.last { bytes += size }
             guard name.part == 0, name.after <= point.index else { continue }
-            (point.index, point.time) = (name.last, max(point.time, name.time))
+            point.advance(to: name.time, isAfterChanges: name.last > point.index && point.index > start.index)
+            point.index = name.last
         }
         return (point, bytes)
     }
