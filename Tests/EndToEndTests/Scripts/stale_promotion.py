@@ -28,7 +28,8 @@ def machine(folder: str) -> cluster.Node:
 
 
 def await_checkpoint(node: cluster.Node) -> None:
-    until("the bucket has a checkpoint", lambda: node.get("/backup/offsite").get("state") == "current", 120)
+    """After a restart, the status is current by the former process's checkpoint."""
+    until("this process has uploaded a checkpoint", lambda: node.metrics().get("busbar_offsite_checkpoints_total"), 120)
 
 
 part("after a restore, the original rotates its root key, deletes a user and takes a message")
