@@ -50,7 +50,7 @@ public struct AlertDeclaration: Sendable {
     /// All alerts, the most general ones first.
     public static let declared: [AlertDeclaration] =
         nodeAlerts + eventAlerts + accountAlerts + certificateAlerts + fleetAlerts + encryptionAlerts + cellAlerts
-        + peerAlerts + offsiteAlerts
+        + peerAlerts + offsiteAlerts + mqttAlerts
 
     /// The row of this alert in the documentation.
     public var row: String {
