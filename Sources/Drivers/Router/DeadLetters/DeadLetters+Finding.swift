@@ -17,6 +17,9 @@ extension DeadLetters {
             return refuse("another cell hosts account \(account): run the command there, with the ARN of this queue")
         }
         if letter.isScheduled { return occurrence(of: letter, &work) }
+        if ARN(letter.rule)?.resource.hasPrefix("mqtt-source/") == true {
+            return refuse("the MQTT message never entered its bus: publish it again, or put the event yourself")
+        }
         let state = context.catalog.state
         guard let (bus, name) = BusAddress.rule(arn: letter.rule), state.accounts.contains(bus.account) else {
             return refuse("this cell does not host the account of the rule")
