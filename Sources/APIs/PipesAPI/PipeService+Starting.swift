@@ -22,7 +22,7 @@ extension PipeService {
             .stream: DeclaredAction("kinesis:PutRecord", on: ["stream"]),
             .firehose: DeclaredAction("firehose:PutRecord", on: ["deliverystream"]),
             .logGroup: DeclaredAction("logs:PutLogEvents", on: ["log-stream"]),
-            .endpoint: DeclaredAction("events:InvokeApiDestination", on: ["api-destination"]),
+            .endpoint: DeclaredAction("events:InvokeApiDestination", on: ["api-destination", "mqtt-destination"]),
         ]
     }
 
@@ -42,7 +42,8 @@ extension PipeService {
         let role = router.resources.resource(named: pipe.role, caller: key.account, region: key.region)
         var effects = Self.reading.map { ($0, pipe.source) }
         for case let arn? in [pipe.enrichment, pipe.target] {
-            if let action = Self.sending[Destination(arn)] { effects.append((action, arn)) }
+            let kind = Destination(arn)
+            if let action = Self.sending[kind == .broker ? .endpoint : kind] { effects.append((action, arn)) }
         }
         try access.requireUse(of: role, by: ServicePrincipal.pipes, for: key.pipeARN) { () throws(AWSError) in
             for (action, arn) in effects {

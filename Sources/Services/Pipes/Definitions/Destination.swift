@@ -11,6 +11,8 @@ package enum Destination {
     case stream
     case firehose
     case logGroup
+    /// An MQTT destination.
+    case broker
     /// An API destination, or any other kind that takes one record at a time.
     case endpoint
 
@@ -20,6 +22,7 @@ package enum Destination {
             case "sqs": .queue
             case "sns": .topic
             case "events" where LocalBusTarget.isBus(arn): .bus
+            case "events" where arn.resource.hasPrefix("mqtt-destination/"): .broker
             case "lambda": .function
             case "states": .stateMachine
             case "kinesis": .stream
@@ -39,14 +42,14 @@ package enum Destination {
         case .stream: "KinesisStreamParameters"
         case .logGroup: "CloudWatchLogsParameters"
         case .endpoint: "HttpParameters"
-        case .firehose: nil
+        case .firehose, .broker: nil
         }
     }
 
     var maximumBatchSize: Int {
         switch self {
         case .endpoint: 1
-        case .queue, .topic, .bus: 10
+        case .queue, .topic, .bus, .broker: 10
         case .stream, .firehose: 500
         case .function, .stateMachine, .logGroup: 10_000
         }

@@ -99,7 +99,7 @@ final class PipeRun {
         let (destination, now) = (stage.destination, router.now)
         // Only a single write or a single payload is sure to arrive in order.
         let keepsOrder = destination.takesArray || type(of: stage.sender.kind).isLocal
-        let countsPipe = (destination == .queue || destination == .bus) && !stage.sender.isExternal
+        let countsPipe = [.queue, .bus, .broker].contains(destination) && !stage.sender.isExternal
         var (items, records, bytes) = ([PipeItem](), [PipedRecord](), 1)
         var (steps, footprint) = (0, 0)
         missingBytes = 0

@@ -57,7 +57,7 @@ final class PipeStage {
         isEnrichment = enrichment != nil
         wantsResponse = enrichment != nil || (destination.takesArray && block["InvocationType"] != "FIRE_AND_FORGET")
         passesBody = given?["InputTemplate"] == "<$.body>" && !router.isStrict
-        hasPaths = parameters.hasPaths || given?["HttpParameters"] != nil
+        hasPaths = parameters.hasPaths || given?["HttpParameters"] != nil || destination == .broker
         defaultSource = "Pipe \(key.name)"
         seed = Fingerprint.of("\(key.pipeARN) \(arn)".utf8)
     }
@@ -161,7 +161,7 @@ final class PipeStage {
                 String(validating: payload, as: UTF8.self) != nil
                 && payload.allSatisfy { $0 >= 0x20 || $0 == 0x09 || $0 == 0x0A || $0 == 0x0D }
             return isText && !payload.isEmpty ? nil : "a non-empty UTF-8 text without control characters"
-        case .stream, .firehose, .endpoint: return nil
+        case .stream, .firehose, .endpoint, .broker: return nil
         }
     }
 }
