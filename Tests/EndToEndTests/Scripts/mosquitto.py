@@ -25,18 +25,20 @@ _NEW_CERTIFICATE = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-25
 
 class Broker:
     """`tls` serves a certificate for `names`, issued by `authorities`. `certificates` demands one of each client, whose common name is
-    its user. `users` maps names to passwords. `settings` are further lines of mosquitto.conf; they may be changed before a start."""
+    its user. `users` maps names to passwords. `settings` are further lines of mosquitto.conf; they may be changed before a start.
+    Another `host` is for a script with a network of its own."""
 
     def __init__(
         self, folder: str | pathlib.Path, *, tls: bool = False, names: str = "DNS:localhost,IP:127.0.0.1", certificates: bool = False,
         users: Mapping[str, str] | None = None, acl: str | None = None, persistence: bool = False, settings: Iterable[str] = (),
+        host: str = "127.0.0.1",
     ) -> None:
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
         self.tls, self.certificates, self.users, self.acl = tls or certificates, certificates, users, acl
-        self.persistence, self.settings = persistence, list(settings)
+        self.persistence, self.settings, self.host = persistence, list(settings), host
         self.port, self.open_port = free_ports.reserve(), free_ports.reserve()
-        self.url = f"{'mqtts' if self.tls else 'mqtt'}://127.0.0.1:{self.port}"
+        self.url = f"{'mqtts' if self.tls else 'mqtt'}://{host}:{self.port}"
         self.authorities, self.log_file = self.folder / "ca.pem", self.folder / "log"
         self.process: subprocess.Popen[bytes] | None = None
         self._subscribers = 0
@@ -62,7 +64,7 @@ class Broker:
         lines += [f"log_type {kind}" for kind in ("error", "warning", "notice", "information", "subscribe", "unsubscribe")]
         if self.persistence:
             lines += ["persistence true", f"persistence_location {self.folder}/"]
-        lines += [*self.settings, f"listener {self.port} 127.0.0.1", f"allow_anonymous {str(self.users is None).lower()}"]
+        lines += [*self.settings, f"listener {self.port} {self.host}", f"allow_anonymous {str(self.users is None).lower()}"]
         if self.tls:
             lines += ["cafile ca.pem", "certfile broker.pem", "keyfile broker.key"]
         if self.certificates:
