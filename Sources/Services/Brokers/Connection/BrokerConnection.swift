@@ -1,0 +1,329 @@
+import Accounting
+import DequeModule
+import EventModel
+import MQTT
+import RetryControl
+import SansIO
+
+/// Keeps a client connected to a broker: it dials, runs an `MQTTSession`, and dials again with backoff. Sources and destinations
+/// have one each.
+///
+/// No handler or completion runs inside a call of the owner. A connection that is released closes its stream.
+public final class BrokerConnection {
+    private struct Publish {
+        var message: MQTTMessage
+        var completion: (BrokerProblem?) -> Void
+    }
+
+    private static let backoff: RetryBackoff = RetryBackoff(base: .milliseconds(250), cap: .seconds(15))
+    private static let shortestWait: Duration = .milliseconds(100)
+    private static let dialTimeout: Duration = .seconds(15)
+    private static let maximumWaiting: Int = 8192
+    private static let work: String = "MQTT"
+
+    /// The state, the subscriptions and the problems.
+    public private(set) var status: BrokerStatus = BrokerStatus()
+    /// The filters that the broker's session is known to have. Those that are no longer wanted are unsubscribed.
+    public private(set) var knownFilters: [String]
+    /// Receives the events.
+    public var onEvent: (BrokerEvent) -> Void = { _ in }
+
+    private let clock: any ClockPort
+    private let port: any BrokerPort
+    private let memory: AccountMemory?
+    private let settings: () -> Result<BrokerSettings, BrokerProblem>
+    private var random: SeededGenerator
+    private var owner: WorkOwner = .node
+    private var reservation: MemoryReservation?
+    private var stream: (any BrokerStream)?
+    private var session: MQTTSession?
+    /// Changes whenever a stream ends, so that its events, timers and receipts are recognized as stale.
+    private var attempt: UInt64 = 0
+    private var timer: (token: TimerToken, due: Timestamp)?
+    private var isReading: Bool = true
+    private var hasTurn: Bool = false
+    private var maximumHeldBytes: Int = 0
+    private var waiting: Deque<Publish> = []
+    private var inFlight: [UInt16: (BrokerProblem?) -> Void] = [:]
+    /// Attempts that failed since the last connection.
+    private var failures: Int = 0
+    /// Connections in a row that ended early.
+    private var shortConnections: Int = 0
+    /// Connections in a row that the broker closed early, although it accepted the next attempt.
+    private var unexplainedCloses: Int = 0
+
+    /// Creates a connection that is stopped.
+    ///
+    /// - Parameters:
+    ///   - clock: the shard's clock.
+    ///   - port: opens the streams.
+    ///   - seed: seeds the jitter.
+    ///   - memory: is charged, as `messages`, for the buffers and all unacknowledged messages. Without room, one message is read at a time.
+    ///   - knownFilters: what ``BrokerEvent/knownFiltersChanged(_:)`` last reported for this broker and client id.
+    ///   - settings: is called for each attempt. A failure counts as a failed attempt.
+    public init(
+        clock: any ClockPort,
+        port: any BrokerPort,
+        seed: UInt64,
+        memory: AccountMemory? = nil,
+        knownFilters: [String] = [],
+        settings: @escaping () -> Result<BrokerSettings, BrokerProblem>
+    ) {
+        (self.clock, self.port, self.memory, self.settings) = (clock, port, memory, settings)
+        (random, self.knownFilters) = (SeededGenerator(seed: seed), knownFilters)
+    }
+
+    deinit { stream?.close() }
+
+    /// What an operator should know now.
+    public var problems: [BrokerProblem] { status.problems(at: clock.now) }
+    /// How many publishes have not completed.
+    public var pendingPublishes: Int { waiting.count + inFlight.count }
+
+    /// Keep-alive must not depend on a clock that can be set.
+    private var uptime: Timestamp { Timestamp(milliseconds: clock.uptime.milliseconds) }
+
+    /// Connects on a later turn, unless it is started already.
+    public func start() {
+        guard status.state == .stopped else { return }
+        (status.state, status.since, failures, shortConnections, unexplainedCloses) = (.connecting, clock.now, 0, 0, 0)
+        (status.lastProblem, status.lastProblemAt, status.eviction, status.subscriptions) = (nil, nil, nil, [])
+        setTimer(after: .zero) { $0.dial() }
+    }
+
+    /// Disconnects, without an event. The broker keeps a persistent session, and pending publishes fail.
+    public func stop() {
+        guard status.state != .stopped else { return }
+        session?.disconnect()
+        (status.state, status.since) = (.stopped, clock.now)
+        close(BrokerProblem(.closed, "the connection to the broker was stopped"))
+    }
+
+    /// Stops and starts, so that changed settings apply at once.
+    public func restart() {
+        stop()
+        start()
+    }
+
+    /// Makes one attempt to discard the persistent session of a client id, by connecting with a clean one. Stop the connection that
+    /// uses the id first.
+    public static func endSession(
+        _ settings: BrokerSettings,
+        clock: any ClockPort,
+        port: any BrokerPort,
+        completion: @escaping (BrokerProblem?) -> Void = { _ in }
+    ) {
+        var clean = settings
+        clean.options.filters = []
+        let connection = BrokerConnection(clock: clock, port: port, seed: 0) { .success(clean) }
+        // The handler keeps the connection until its first event, which the timeouts guarantee.
+        connection.onEvent = { event in
+            connection.onEvent = { _ in }
+            connection.stop()
+            if case .disconnected(let problem) = event { completion(problem) } else { completion(nil) }
+        }
+        connection.start()
+    }
+
+    /// Whether a message came over the present stream. Otherwise the broker sends it again, if it has QoS 1.
+    public func isCurrent(_ receipt: ReceivedMessage.Receipt) -> Bool { receipt.attempt == attempt }
+
+    /// Acknowledges messages, in any order; the broker gets the PUBACKs in the order of arrival. Stale receipts are ignored.
+    public func acknowledge(_ receipts: some Sequence<ReceivedMessage.Receipt>) {
+        let numbers = receipts.filter(isCurrent).map(\.number)
+        session?.acknowledge(numbers)
+        flush()
+        if !isReading { takeTurn() }
+    }
+
+    /// Publishes with QoS 1, in the order of the calls. The completion gets nil after a successful PUBACK; only the kind
+    /// `publishRejected` is permanent. The message waits during an attempt to connect, and fails between attempts.
+    public func publish(_ message: MQTTMessage, completion: @escaping (BrokerProblem?) -> Void) {
+        guard status.state == .connecting || status.state == .connected else {
+            let stopped = BrokerProblem(.closed, "the connection to the broker is stopped")
+            return fail([completion], status.state == .waiting ? status.lastProblem ?? stopped : stopped)
+        }
+        guard waiting.count < Self.maximumWaiting else {
+            return fail([completion], BrokerProblem(.overloaded, "too many messages wait for the broker"))
+        }
+        waiting.append(Publish(message: message, completion: completion))
+        takeTurn()
+    }
+
+    private func dial() {
+        status.state = .connecting
+        let current: BrokerSettings
+        switch settings() {
+        case .success(let settings): current = settings
+        case .failure(let problem): return lose(problem)
+        }
+        guard status.state == .connecting else { return }
+        if let problem = current.options.problem { return lose(BrokerProblem(.settings, problem)) }
+        (owner, maximumHeldBytes) = (.account(current.dial.account), current.options.maximumHeldBytes)
+        let (url, options) = (current.dial.url, current.options)
+        setTimer(after: Self.dialTimeout) {
+            $0.lose(BrokerProblem(.timedOut, "no connection to \(url) was made in time"))
+        }
+        stream = port.dial(current.dial) { [weak self, attempt] event in
+            guard let self, attempt == self.attempt else { return }
+            clock.turns.run(for: owner, as: Self.work) { self.handle(event, options: options) }
+        }
+    }
+
+    private func handle(_ event: BrokerStreamEvent, options: MQTTOptions) {
+        switch event {
+        case .opened:
+            cancelTimer()
+            session = MQTTSession(options, knownFilters: knownFilters, now: uptime)
+            status.subscriptions = session?.subscriptions ?? []
+            flush()
+        case .received(let bytes): run { $0.receive(bytes, now: $1) }
+        case .closed(let problem): lose(problem)
+        }
+    }
+
+    /// One later turn serves all publishes of this one with a single write, and resumes reading.
+    private func takeTurn() {
+        guard !hasTurn, session != nil else { return }
+        hasTurn = true
+        clock.yield(for: owner, as: Self.work) { [weak self] in
+            self?.hasTurn = false
+            self?.run { $0.poll(now: $1) }
+        }
+    }
+
+    /// Lets the session take a step, and acts on its events. The owner's handlers may end the stream at any point.
+    private func run(_ step: (inout MQTTSession, Timestamp) -> [MQTTSession.Event]) {
+        let room = memory.map { $0.room(for: .messages) + (reservation?.bytes ?? 0) } ?? .max
+        session?.maximumHeldBytes = min(maximumHeldBytes, room)
+        // Taken out, so that its buffers are not copied.
+        guard var current = session.take() else { return }
+        let events = step(&current, uptime)
+        session = consume current
+        let attempt = attempt
+        var messages: [ReceivedMessage] = []
+        var failure: BrokerProblem?
+        for event in events where attempt == self.attempt {
+            switch event {
+            case .connected(let hasSession, let keepsSession):
+                connected(hasSession: hasSession, keepsSession: keepsSession)
+            case .subscribed:
+                status.subscriptions = session?.subscriptions ?? []
+                noteKnownFilters()
+            case .received(let message, let number):
+                messages.append(ReceivedMessage(message: message, receipt: .init(attempt: attempt, number: number)))
+            case .published(let id, let problem): inFlight.removeValue(forKey: id)?(problem)
+            case .failed(let problem): failure = problem
+            }
+        }
+        if attempt == self.attempt, !messages.isEmpty { onEvent(.received(messages)) }
+        guard attempt == self.attempt else { return }
+        if let failure { return lose(failure) }
+        sendWaiting()
+        flush()
+    }
+
+    private func connected(hasSession: Bool, keepsSession: Bool) {
+        let (isLost, isPersistent) = (!hasSession && !knownFilters.isEmpty, !status.subscriptions.isEmpty)
+        if failures > 0 { unexplainedCloses = 0 }
+        (status.state, status.since, failures) = (.connected, clock.now, 0)
+        status.keepsSession = keepsSession || !isPersistent
+        status.connections += 1
+        if isLost { status.sessionLostAt = clock.now }
+        onEvent(.connected(lostSession: isLost))
+        if isLost { noteKnownFilters() }
+    }
+
+    private func noteKnownFilters() {
+        guard let known = session?.knownFilters,
+            !known.elementsEqual(knownFilters, by: { $0.utf8.elementsEqual($1.utf8) })
+        else { return }
+        knownFilters = known
+        onEvent(.knownFiltersChanged(known))
+    }
+
+    private func sendWaiting() {
+        guard !waiting.isEmpty else { return }
+        let now = uptime
+        while session?.canPublish == true, let next = waiting.popFirst() {
+            switch session?.publish(next.message, now: now) {
+            case .success(let id): inFlight[id] = next.completion
+            case .failure(let problem): fail([next.completion], problem)
+            case nil: break
+            }
+        }
+    }
+
+    /// Brings the stream, the ledger and the timer in line with the session.
+    private func flush() {
+        guard let output = session?.takeOutput(), let session else { return }
+        if !output.isEmpty { stream?.write(output) }
+        if isReading != session.wantsBytes {
+            isReading.toggle()
+            stream?.setReading(isReading)
+        }
+        if reservation == nil { reservation = memory?.charge(0, for: .messages) }
+        reservation?.resize(to: session.bufferedBytes)
+        // A timer that is too early finds nothing to do, which is cheaper than moving it for each packet.
+        guard session.deadline < timer?.due ?? .distantFuture else { return }
+        setTimer(after: max(.milliseconds(1), session.deadline - uptime)) { $0.run { $0.advance(to: $1) } }
+    }
+
+    private func lose(_ cause: BrokerProblem) {
+        guard status.state != .stopped else { return }
+        var problem = cause
+        if status.state == .connected {
+            if clock.now - status.since >= BrokerStatus.stableTime {
+                (shortConnections, unexplainedCloses, status.eviction) = (0, 0, nil)
+            }
+            shortConnections += 1
+            // MQTT 3.1.1 has no way to say why. A broker also closes the connection for a message that it dislikes.
+            unexplainedCloses = cause.kind == .closed && inFlight.isEmpty ? unexplainedCloses + 1 : 0
+            if unexplainedCloses >= 3 {
+                let text = "the broker keeps closing the connection; another client may be using the same client id"
+                problem = BrokerProblem(.evicted, text)
+            }
+            if problem.kind == .evicted { status.eviction = problem }
+            status.since = clock.now
+        } else {
+            failures += 1
+            status.eviction = nil
+        }
+        (status.state, status.lastProblem, status.lastProblemAt) = (.waiting, problem, clock.now)
+        close(problem)
+        let wait = Self.backoff.delay(beforeRetry: failures + shortConnections, using: &random)
+        setTimer(after: Self.shortestWait + wait) { $0.dial() }
+        onEvent(.disconnected(problem))
+    }
+
+    private func close(_ problem: BrokerProblem) {
+        if let output = session?.takeOutput(), !output.isEmpty { stream?.write(output) }
+        stream?.close()
+        cancelTimer()
+        attempt += 1
+        (stream, session, reservation, isReading) = (nil, nil, nil, true)
+        fail(inFlight.sorted { $0.key < $1.key }.map(\.value) + waiting.map(\.completion), problem)
+        (inFlight, waiting) = ([:], [])
+    }
+
+    private func fail(_ completions: [(BrokerProblem?) -> Void], _ problem: BrokerProblem) {
+        guard !completions.isEmpty else { return }
+        clock.yield(for: owner, as: Self.work) { [clock, owner] in
+            clock.inPieces(completions[...], for: owner, as: Self.work, { $0(problem) }, then: {})
+        }
+    }
+
+    private func setTimer(after delay: Duration, _ action: @escaping (BrokerConnection) -> Void) {
+        cancelTimer()
+        let token = clock.schedule(after: delay) { [weak self] in
+            guard let self else { return }
+            timer = nil
+            clock.turns.run(for: owner, as: Self.work) { action(self) }
+        }
+        timer = (token, uptime + delay)
+    }
+
+    private func cancelTimer() {
+        if let timer = timer.take() { clock.cancel(timer.token) }
+    }
+}
