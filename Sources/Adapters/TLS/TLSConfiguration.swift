@@ -33,6 +33,8 @@ public struct TLSConfiguration: Sendable, Hashable {
         case http2
         /// `http/1.1` only.
         case http1
+        /// No ALPN.
+        case none
     }
 
     /// Path of the PEM file with the certificate, leaf first, then intermediates. Nil only for a client without one.

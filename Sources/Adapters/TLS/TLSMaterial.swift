@@ -102,10 +102,14 @@ final class TLSMaterial: @unchecked Sendable {
     /// Parses the contents, and checks that the key belongs to the leaf.
     ///
     /// - Throws: ``TLSError`` naming the file that is not usable.
-    init(_ files: CertificateFiles, _ contents: CertificateFileContents, shared: [RevocationList] = []) throws(TLSError)
-    {
+    init(
+        _ files: CertificateFiles,
+        _ contents: CertificateFileContents,
+        shared: [RevocationList] = [],
+        trusting parsed: [X509Certificate] = []
+    ) throws(TLSError) {
         self.files = files
-        var authorities: [X509Certificate] = []
+        var authorities = parsed
         for file in files.authorityFiles {
             authorities += try X509Certificate.parse(pem: contents.bytes[file] ?? [], file: file)
         }

@@ -157,6 +157,7 @@ final class TLSSnapshot: @unchecked Sendable {
         case .http2AndHTTP1: list = "\u{2}h2\u{8}http/1.1"
         case .http2: list = "\u{2}h2"
         case .http1: list = "\u{8}http/1.1"
+        case .none: return
         }
         // A static string is never freed and ends with a zero byte, so the callback can keep a pointer to it.
         if role == .server {

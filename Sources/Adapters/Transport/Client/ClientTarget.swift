@@ -31,6 +31,10 @@ struct ClientTarget: Hashable {
         account = request.caller?.account
     }
 
+    init(_ route: StreamRoute) {
+        (endpoint, identity, account) = (route.server, route.usesTLS ? .host : .plain, route.account)
+    }
+
     /// True without TLS.
     var isPlain: Bool { identity == .plain }
 
