@@ -1,0 +1,59 @@
+import EventModel
+import MQTT
+import Router
+import SansIO
+
+/// Where the event behind a published message has been. A source stores it before its own event, so that a loop through several
+/// buses, topics and pipes ends too.
+package struct MessageTrail: Equatable {
+    /// The name of the user property of MQTT 5.
+    private static let name: String = "busbar-trail"
+    /// Other cells refuse events with longer hops.
+    private static let longestARN: Int = 384
+
+    /// The ARNs of the buses, oldest first.
+    package private(set) var hops: [String] = []
+    /// The trace header, if it counts the pipes that the event has passed; otherwise empty.
+    package private(set) var traceHeader: String = ""
+
+    /// The trail of a message that no destination has published.
+    package init() {}
+
+    /// Ignores hops that are no buses.
+    init(hops: [String], traceHeader: String) {
+        self.hops = hops.suffix(StoredEvent.maximumHops).filter {
+            $0.utf8.count <= Self.longestARN && $0.utf8.allSatisfy { (0x21..<0x7F).contains($0) }
+                && BusAddress(arn: $0) != nil
+        }
+        if !traceHeader.isEmpty, let trace = TraceContext(header: traceHeader), trace.pipes > 0 {
+            self.traceHeader = trace.header
+        }
+    }
+
+    /// Reads the user property; nil without one, or if it is for another topic, as when a device copies properties into its response.
+    init?(of message: MQTTMessage) {
+        guard let property = message.properties.last(where: { $0.name == Self.name }) else { return nil }
+        let parts = property.value.utf8.split(
+            separator: UInt8(ascii: " "),
+            maxSplits: StoredEvent.maximumHops + 1,
+            omittingEmptySubsequences: false
+        )
+        .map { String(Substring($0)) }
+        guard parts.count >= 2, parts[0] == Self.check(of: message.topic) else { return nil }
+        self.init(hops: Array(parts[2...]), traceHeader: parts[1])
+    }
+
+    var isEmpty: Bool { hops.isEmpty && traceHeader.isEmpty }
+
+    /// The memory of its texts.
+    var bytes: Int { hops.reduce(traceHeader.utf8.count) { $0 + $1.utf8.count + 48 } }
+
+    func property(topic: String) -> MQTTMessage.Property {
+        MQTTMessage.Property(Self.name, ([Self.check(of: topic), traceHeader] + hops).joined(separator: " "))
+    }
+
+    /// Whether the message must not enter a bus. A full trail may have lost that bus.
+    package func isEcho(on busARN: String) -> Bool { hops.contains(busARN) || hops.count >= StoredEvent.maximumHops }
+
+    private static func check(of topic: String) -> String { Hexadecimal.text(Fingerprint.of(topic.utf8)) }
+}
