@@ -216,7 +216,8 @@ let modules: [Target] = [
         .node,
         "NodeSettings",
         [
-            "Archiving", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Partners", "Replication", "Sessions",
+            "Archiving", "Brokers", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Partners", "Replication",
+            "Sessions",
             "Transport", "Yams", logging,
         ]
     ),

@@ -1,7 +1,9 @@
+import Brokers
 import EventModel
 import Foundation
 import MemoryPorts
 import Replication
+import SansIO
 import StorePorts
 import TLS
 import TestSupport
@@ -202,6 +204,27 @@ import Transport
         #expect(shared.node.quotas.rulesPerBus == 7 && shared.node.http.maximumConnections != 9)
         #expect(shared.node.services.map(\.credentials) == [.missing] && shared.problems[.settings] != nil)
         #expect(try follow(standby).problems.isEmpty)
+    }
+
+    @Test func membersShareGrantsOfBrokersAndKeepTheirOwnAuthorities() throws {
+        let section = #"mqtt: {brokers: [{url: "mqtts://broker.local", accounts: ["*"], authorities: ca.pem}]}"#
+        let authority = try CertificateIssuer.makeRoot(
+            key: SigningRequest.makeKey(),
+            commonName: "broker",
+            serial: [1],
+            validity: shard.now...(shard.now + .seconds(86_400))
+        ).pem
+        for member in [leader, standby] { try DurableFile.write(authority, to: member.directory + "/ca.pem") }
+        try standby.configure(section)
+        try reload(standby)
+        #expect(try follow(leader).node.brokers.map(\.authorities) == [""])
+        #expect(try follow(leader).problems[.settings]?.contains("mqtts://broker.local") == true)
+        try leader.configure(section)
+        try reload(leader)
+        for member in [leader, standby] {
+            let shared = try follow(member)
+            #expect(shared.problems.isEmpty && shared.node.brokers.map(\.authorities) == [member.directory + "/ca.pem"])
+        }
     }
 
     @Test func aRestoredBackupBringsBackNoDeclaredKey() throws {

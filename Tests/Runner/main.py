@@ -248,6 +248,7 @@ class Run:
             self.step("install_old_aws_clients")
             self.step("install_promtool")
             self.step("install_helm")
+            self.step("install_mosquitto")
             if self.options.long:
                 self.step("install_minio")
                 self.step("install_seaweedfs")

@@ -61,6 +61,16 @@ install_function_tools() {
     command -v node >/dev/null || install_packages nodejs
 }
 
+# Installing Debian's broker would start its service, so it is unpacked, and only its libraries are installed.
+install_mosquitto() {
+    local libraries=()
+    if [ ! -x /usr/sbin/mosquitto ]; then
+        [ -x "$tools/mosquitto/usr/sbin/mosquitto" ] || unpack_packages mosquitto mosquitto
+        mapfile -t libraries < <(apt-cache depends mosquitto | awk '$1 == "Depends:" && $2 ~ /^lib/ { print $2 }' | sort -u)
+    fi
+    install_packages mosquitto-clients "${libraries[@]}"
+}
+
 install_tinyproxy() {
     [ -x "$tools/tinyproxy/usr/bin/tinyproxy" ] || unpack_packages tinyproxy tinyproxy-bin
 }

@@ -3,6 +3,7 @@ import AccountMigration
 import Accounting
 import Archiving
 import Authorization
+import Brokers
 import Cluster
 import Encryption
 import EventModel
@@ -37,6 +38,7 @@ package final class AssembledNode {
     package let archives: ArchiveCatalog
     package let replays: Replays
     package let webhookSources: SourceCatalog
+    package let brokers: BrokerLinks
     package let logs: LogCatalog
     package let pipes: PipeCatalog
     package let explainer: Explainer
@@ -62,6 +64,7 @@ package final class AssembledNode {
         archives = ArchiveCatalog(router, settings: settings.archives)
         replays = Replays(of: archives, settings: ReplaySettings()) { [weak front] in front?.hasWaitingCalls == true }
         webhookSources = SourceCatalog(router)
+        brokers = Self.brokers(settings, environment)
         logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         explainer = Explainer(router, pollers: pollers, describeCell: environment.describeCell)
@@ -78,7 +81,7 @@ package final class AssembledNode {
                 webIdentities,
                 quotaSources,
                 prerequisitesOf: [partners, webhookSources.grants]
-            ),
+            ) + [.brokers(brokers, allowed: settings.allowedNetworks)],
             findCell: environment.node
         )
         if let network = environment.network, let forwarder = router.forwarder, let settings = settings.router.peers {
@@ -97,6 +100,15 @@ package final class AssembledNode {
             if case .success = result { moves.resume() }
             completion(result)
         }
+    }
+
+    private static func brokers(_ settings: AssemblySettings, _ environment: any NodeEnvironment) -> BrokerLinks {
+        BrokerLinks(
+            environment.brokerNetwork,
+            clock: environment.clock,
+            seed: environment.seed &+ 2,
+            mayReach: BrokerGuard(allowed: settings.allowedNetworks).mayReach
+        )
     }
 
     private static func core(_ accounts: Set<AccountID>, _ all: AssemblySettings, _ environment: any NodeEnvironment)

@@ -1,4 +1,5 @@
 import AccountMigration
+import Brokers
 import Cluster
 import EventModel
 import Functions
@@ -29,6 +30,7 @@ package protocol NodeEnvironment: RouterEnvironment {
     var identities: (any IdentityKeeper)? { get }
 
     var clients: TargetClients? { get }
+    var brokerNetwork: any BrokerNetwork { get }
     var issuers: any WebIdentityPort { get }
     var network: (any PeerNetwork)? { get }
 

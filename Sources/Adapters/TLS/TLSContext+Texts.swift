@@ -3,9 +3,11 @@ extension TLSContext {
     package enum Authorities: Sendable {
         case text(String)
         case file(String)
-        /// Shares the parsed CAs of another context, because parsing the system's takes long.
-        case those(of: TLSContext)
+        case parsed([X509Certificate])
     }
+
+    /// The CAs that it trusts. Other contexts can share them, because parsing the system's takes long.
+    package var authorities: [X509Certificate] { snapshot.trust?.authorities ?? [] }
 
     /// A client of another protocol than HTTP, which verifies servers as a web client does. Its certificate and key are PEM text.
     package static func client(
@@ -22,7 +24,7 @@ extension TLSContext {
         case .file(let path):
             files.authorityFiles = [path]
             contents = try CertificateFileContents.read(files)
-        case .those(let other): parsed = other.snapshot.trust?.authorities ?? []
+        case .parsed(let certificates): parsed = certificates
         }
         // These names stand for the texts in errors.
         for (text, name, place) in [

@@ -154,6 +154,7 @@ package enum ConfigurationFile {
         configuration.identities = reader.nested("identities").flatMap { AccountReader.identities($0) }
         configuration.endpoints = EndpointReader.read(reader, configuration.identities, environment)
         configuration.issuers = IssuerReader.read(reader, checksFiles: true)
+        configuration.brokers = BrokerReader.read(reader, checksFiles: true)
         configuration.services = reader.list("services").compactMap { ServiceReader.service($0, environment) }
         if configuration.accounts.isEmpty, configuration.identities == nil, !reader.has("gateway") {
             reader.miss("accounts", "needs at least one entry", unless: ["identities", "gateway"])

@@ -2,6 +2,7 @@ import AccessPolicy
 import Accounting
 import Archiving
 import Authorization
+import Brokers
 import EmbeddedStore
 import EventModel
 import Functions
@@ -116,6 +117,8 @@ package struct NodeConfiguration: Sendable {
     package var console: ConsoleSettings?
     /// Which webhook sources may deliver `aws.*` events.
     package var serviceEvents: [ServiceEventGrant] = []
+    /// The MQTT brokers that accounts may reach whatever their address.
+    package var brokers: [BrokerGrant] = []
     package var adminAccess: AdminAccess = AdminAccess()
     package var accounts: [Account] = []
     /// The part of ``accounts`` that the configuration file declares, and the part that the identity file declares.

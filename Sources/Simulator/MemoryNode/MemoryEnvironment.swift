@@ -1,10 +1,12 @@
 import AccountMigration
 import Accounting
 import Assembly
+import Brokers
 import Cluster
 import EventModel
 import Functions
 import HTTPTargets
+import MQTT
 import MemoryPorts
 import Router
 import SansIO
@@ -32,6 +34,7 @@ package struct MemoryEnvironment: NodeEnvironment {
     package var memoryGauge: (any MemoryGauge)?
     package var identities: (any IdentityKeeper)?
     package var clients: TargetClients?
+    package var brokers: (any BrokerPort)?
     package var issuers: any WebIdentityPort = NoIssuers()
     package var network: (any PeerNetwork)?
     /// The nodes of other cells, by the name of the cell.
@@ -45,6 +48,7 @@ package struct MemoryEnvironment: NodeEnvironment {
         (secrets, cipher) = (SeededGenerator(seed: seed ^ 1 << 62), MemoryCipher(seed: seed ^ 1 << 61))
     }
 
+    package var brokerNetwork: any BrokerNetwork { MemoryBrokerNetwork(port: brokers, clock: clock) }
     package var unfitCause: String? { fitness() }
     package func notice(_ notice: RouterNotice) { onNotice(notice) }
     package func describeCell(hosting account: AccountID) -> [String] { cellDescription(account) }

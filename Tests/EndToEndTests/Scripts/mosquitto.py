@@ -8,6 +8,7 @@
 The test's own clients use a second, open listener, so passwords, certificates and the ACL apply only at `url`.
 """
 
+import os
 import pathlib
 import shutil
 import socket
@@ -17,7 +18,10 @@ from collections.abc import Iterable, Mapping
 import free_ports
 from harness import SLOWDOWN, check, equal, until
 
-BROKER = shutil.which("mosquitto") or "/usr/sbin/mosquitto"
+# deploy/test unpacks the package unless it is installed.
+_UNPACKED = pathlib.Path(__file__).resolve().parents[3] / ".build-tools/mosquitto/usr"
+_PATH = f"{os.environ['PATH']}:/usr/sbin:{_UNPACKED}/sbin:{_UNPACKED}/bin"
+BROKER, _PASSWD = (shutil.which(name, path=_PATH) or name for name in ("mosquitto", "mosquitto_passwd"))
 VERSIONS = {"5": "mqttv5", "3.1.1": "mqttv311"}
 _WITH_SCRIPT = ["setpriv", "--pdeathsig", "KILL"]
 _NEW_CERTIFICATE = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30"
@@ -71,7 +75,7 @@ class Broker:
             lines += ["require_certificate true", "use_identity_as_username true"]
         if self.users is not None:
             (self.folder / "passwords").write_text("".join(f"{name}:{password}\n" for name, password in self.users.items()))
-            self._run("mosquitto_passwd", "-U", "passwords")
+            self._run(_PASSWD, "-U", "passwords")
             lines.append("password_file passwords")
         if self.acl is not None:
             (self.folder / "acl").write_text(self.acl + "\n")

@@ -23,9 +23,11 @@ final class OutboundCalls {
     /// Nil if the node has no CAs to verify servers with.
     private(set) var clients: TargetClients?
     let issuers: IssuerClient
+    let brokers: BrokerClient
 
     init(_ configuration: NodeConfiguration, shard: any EventLoop, log: Logger) {
         issuers = IssuerClient(configuration, shard: shard, on: eventLoop)
+        brokers = BrokerClient(configuration, shard: shard, on: eventLoop)
         let tls: TLSContext
         do {
             tls = try TLSContext(
@@ -59,6 +61,7 @@ final class OutboundCalls {
             configured: client(configuration.proxy.forConfiguredServers) { _ in true }
         )
         issuers.guarded = clients?.guarded
+        brokers.trusted = tls
         open = made
     }
 

@@ -70,7 +70,7 @@ package struct LocalReload: Sendable {
         var live =
             Self.logSettings + [
                 "identities", "quotas", "services", "issuers", "serviceEvents", "partners", "schedules", "admin.users",
-                "admin.allowedHosts", "encryption",
+                "admin.allowedHosts", "encryption", "mqtt",
             ]
         if certificates != nil, reading.tree["peers"] != nil {
             live += Self.certificateFiles + ["cells", "relay"]

@@ -5,6 +5,7 @@ import AdminAPI
 import Archiving
 import Assembly
 import Authorization
+import Brokers
 import Cluster
 import EmbeddedStore
 import Encryption
@@ -159,6 +160,7 @@ package final class NodeCore {
         router.schedules.settings.missed = configuration.schedules.missed
         parts.webIdentities.issuers = configuration.issuers
         parts.webhookSources.grants.all = configuration.serviceEvents
+        parts.brokers.grants = configuration.brokers
         parts.partners.registry = configuration.partners
     }
 
@@ -274,6 +276,7 @@ package final class NodeCore {
         admin.isReady = false
         gateway?.stop()
         router.stop()
+        parts.brokers.stop()
         fleet?.stop()
         functions?.stop()
         let end = { [self, audit, router, history = environment.historyFiles] in

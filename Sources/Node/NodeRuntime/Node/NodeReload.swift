@@ -1,6 +1,7 @@
 import Accounting
 import AdminAPI
 import Assembly
+import Brokers
 import Cluster
 import Foundation
 import HTTPTargets
@@ -30,6 +31,7 @@ struct NodeReload: Sendable {
     private var quotas: [Quota: Int]
     private var issuers: [IssuerSettings]
     private var serviceEvents: [ServiceEventGrant]
+    private var brokers: [BrokerGrant]
     private var services: [NodeConfiguration.Service]
 
     /// What one reload has prepared.
@@ -72,6 +74,7 @@ struct NodeReload: Sendable {
         quotas = node.configuration.accountQuotas
         issuers = node.configuration.issuers
         serviceEvents = node.configuration.serviceEvents
+        brokers = node.configuration.brokers
         services = node.configuration.services
     }
 
@@ -90,7 +93,7 @@ struct NodeReload: Sendable {
         if let plan = work.plan { await node.decide(plan, file: file, &work.report) }
         let core = node.core
         let outcome = try? await node.eventLoop.submit {
-            [work, issuers, serviceEvents] () -> (AccountTables, ReloadReport) in
+            [work, issuers, serviceEvents, brokers] () -> (AccountTables, ReloadReport) in
             var report = work.report
             core.value.cluster?.reloadKeyRing(&report)
             let former = core.value.admit(work.tables)
@@ -100,6 +103,7 @@ struct NodeReload: Sendable {
             if let services = work.services { core.value.parts.outbound.services = ServiceDirectory(services) }
             if let missed = work.missed { core.value.router.schedules.settings.missed = missed }
             core.value.parts.webhookSources.grants.all = serviceEvents
+            core.value.parts.brokers.grants = brokers
             if let partners = work.partners { core.value.parts.partners.registry = partners }
             core.value.parts.webIdentities.issuers = issuers
             core.value.admin.reloads.last = report
@@ -161,7 +165,7 @@ struct NodeReload: Sendable {
         return services
     }
 
-    /// Applies the quotas, the issuers and the grants of service events, and returns the links to use from now on.
+    /// Applies the quotas, the issuers and the grants, and returns the links to use from now on.
     private mutating func applySettings(of reading: ConfigurationFile.Reading, _ report: inout ReloadReport) -> Links {
         if reading.isSound("quotas") {
             quotas = reading.configuration.accountQuotas
@@ -170,6 +174,10 @@ struct NodeReload: Sendable {
         if reading.isSound("serviceEvents") {
             serviceEvents = reading.configuration.serviceEvents
             report.applied += settings.take(["serviceEvents"], from: reading.configuration.settings)
+        }
+        if reading.isSound("mqtt") {
+            brokers = reading.configuration.brokers
+            report.applied += settings.take(["mqtt"], from: reading.configuration.settings)
         }
         if reading.isSound("issuers") {
             issuers = reading.configuration.issuers

@@ -2,6 +2,7 @@ import AccountMigration
 import Accounting
 import AdminAPI
 import Assembly
+import Brokers
 import Cluster
 import Compression
 import EmbeddedStore
@@ -84,6 +85,7 @@ final class SystemEnvironment: NodeEnvironment {
     var store: any StorePort { disk }
     var history: (any HistoryPort)? { historyFiles }
     var clients: TargetClients? { calls.clients }
+    var brokerNetwork: any BrokerNetwork { calls.brokers }
     var issuers: any WebIdentityPort { calls.issuers }
     var unfitCause: String? { board?.deliveryProblem?.rawValue }
     var tracer: Tracer? {

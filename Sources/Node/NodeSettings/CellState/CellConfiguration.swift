@@ -1,4 +1,6 @@
+import Brokers
 import EventModel
+import MQTT
 import Replication
 
 /// The configuration with which a member leads: the state of its cell, and its own settings for everything else.
@@ -29,6 +31,7 @@ package struct CellConfiguration: Sendable {
                 problems[.settings] = "its configuration has no key for \(service)"
             }
         }
+        addAuthorities(secrets)
         node.endpoints.sealing = secrets.sealingKey(for: entries)
         if let ring = entries[EntryKind.ringKey] {
             node.cluster?.gossip?.sharedRing = try GossipKeyRing(ring)
@@ -50,6 +53,17 @@ package struct CellConfiguration: Sendable {
         try addAccounts(entries, secrets, former)
         if let account = node.accounts.first(where: { !covers($0.id) }) {
             problems[.certificateCoverage] = "its certificate does not cover account \(account.id)"
+        }
+    }
+
+    /// Gives the cell's grants this member's files. Without one, connections fail rather than trust other CAs.
+    private mutating func addAuthorities(_ secrets: MemberSecrets) {
+        for (index, grant) in node.brokers.enumerated() where grant.authorities != nil {
+            let file = secrets.brokerAuthorities[grant.url.description]
+            node.brokers[index].authorities = file ?? ""
+            if file == nil {
+                problems[.settings] = "its configuration has no `authorities` for the broker \(grant.url)"
+            }
         }
     }
 

@@ -1,3 +1,5 @@
+import Brokers
+import MQTT
 import SansIO
 
 /// The secrets that a member has found in its files. It remembers earlier ones, because the cell may still use them.
@@ -11,6 +13,8 @@ package struct MemberSecrets: Sendable {
     /// The secrets of declared access keys, by digest.
     private var secrets: [String: String] = [:]
     private var services: [NodeConfiguration.Service] = []
+    /// The files with the CAs of brokers, by URL.
+    private(set) var brokerAuthorities: [String: String] = [:]
 
     static let sealingTrait: String = EntryKind.requires.key("sealingKey")
     private static let gossipTrait: String = EntryKind.requires.key("gossip")
@@ -33,6 +37,9 @@ package struct MemberSecrets: Sendable {
     /// Remembers the secrets of a configuration file, and returns its accounts with digests in their place.
     mutating func learn(_ configuration: NodeConfiguration) -> [NodeConfiguration.Account] {
         services = configuration.services + services.filter { !configuration.services.contains(where: $0.isSame) }
+        for grant in configuration.brokers where grant.authorities != nil {
+            brokerAuthorities[grant.url.description] = grant.authorities
+        }
         return configuration.fileAccounts.replacingSecrets { key in
             let digest = Hexadecimal.text(OpenSSLDigest.sha256(Array("busbar secret\n\(key.id)\n\(key.secret)".utf8)))
             secrets[digest] = key.secret

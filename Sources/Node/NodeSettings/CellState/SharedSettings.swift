@@ -10,12 +10,18 @@ package enum SharedSettings {
         "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
         "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
         "peers.newAccountMinutes", "issuers", "relay", "serviceEvents", "partners", "peers.acceptGateways", "gateway",
+        "mqtt",
     ]
     /// Sections whose keys are shared one by one.
     private static let sections: [String] = ["quotas", "limits", "schedules", "archives"]
     /// What a leader applies while it runs.
     private static let live: [String] = [
-        "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules", "issuers",
+        "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules", "issuers", "mqtt",
+    ]
+
+    /// Credentials and files stay on their machine. These are their keys by section, and what the cell has instead.
+    private static let local: [String: [String: String?]] = [
+        "services": ["key": nil], "mqtt": ["authorities": BrokerReader.ownFile],
     ]
 
     /// Whether a place of the configuration file, such as `limits.rulesPerBus`, is shared.
@@ -38,11 +44,10 @@ package enum SharedSettings {
         guard case .mapping(let fields) = tree.content else { return entries }
         for (section, node) in fields where isValid(section) {
             if values.contains(section) {
-                // Credentials stay on their machine.
-                entries[EntryKind.setting.key(section)] = json(node, omitting: section == "services" ? "key" : nil).text
+                entries[EntryKind.setting.key(section)] = json(node, replacing: local[section] ?? [:]).text
             } else if case .mapping(let fields) = node.content {
                 for (name, node) in fields where covers("\(section).\(name)") {
-                    entries[EntryKind.setting.key("\(section).\(name)")] = json(node, omitting: nil).text
+                    entries[EntryKind.setting.key("\(section).\(name)")] = json(node, replacing: [:]).text
                 }
             }
         }
@@ -69,6 +74,7 @@ package enum SharedSettings {
         let reader = ConfigurationReader(.mapping(root), path: "", problems: problems)
         ConfigurationFile.readDelivery(reader, into: &configuration)
         configuration.issuers = IssuerReader.read(reader, checksFiles: false)
+        configuration.brokers = BrokerReader.read(reader, checksFiles: false)
         configuration.services = reader.list("services").compactMap { ServiceReader.service($0) { _ in .missing } }
         let (endpoints, peers) = (reader.nested("endpoints"), reader.nested("peers"))
         configuration.endpoints.allowedNetworks = endpoints.map(EndpointReader.allowedNetworks) ?? []
@@ -82,15 +88,15 @@ package enum SharedSettings {
         return problems.remarks.map(\.description)
     }
 
-    private static func json(_ node: FileNode, omitting omitted: String?) -> JSONValue {
+    private static func json(_ node: FileNode, replacing local: [String: String?]) -> JSONValue {
         switch node.content {
         case .nothing: return .null
         case .text(let text): return .string(text)
-        case .list(let elements): return .array(elements.map { json($0, omitting: omitted) })
+        case .list(let elements): return .array(elements.map { json($0, replacing: local) })
         case .mapping(let fields):
             var object: JSONObject = [:]
-            for (key, value) in fields.sorted(by: { $0.key < $1.key }) where key != omitted {
-                object[key] = json(value, omitting: omitted)
+            for (key, value) in fields.sorted(by: { $0.key < $1.key }) {
+                object[key] = local[key].map { $0.map(JSONValue.string) } ?? json(value, replacing: local)
             }
             return .object(object)
         }

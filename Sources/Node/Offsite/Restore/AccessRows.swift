@@ -21,12 +21,15 @@ struct AccessRows {
     ]
     private static let moves: String = "move/"
     private static let dataKeys: String = "data-key/"
-    private static let webhooks: String = "webhook-source/"
+    /// These have secrets, but go back in time. The operator is told which, by prefix.
+    private static let reverting: KeyValuePairs<String, String> = [
+        "webhook-source/": "Webhook sources", "mqtt-source/": "MQTT sources", "mqtt-destination/": "MQTT destinations",
+    ]
 
     init(rows: [String: [UInt8]]) { self.rows = rows }
 
     init(of store: StandbyStore) throws(StoreError) {
-        for prefix in Self.ofCell + Self.ofAccounts + [Self.moves, Self.dataKeys, Self.webhooks] {
+        for prefix in Self.ofCell + Self.ofAccounts + [Self.moves, Self.dataKeys] + Self.reverting.map(\.key) {
             for row in try store.configuration(prefix: prefix) { rows[row.key] = row.value }
         }
     }
@@ -61,14 +64,13 @@ struct AccessRows {
         var notes = Self.note("IAM access keys that stay deleted", deleted.filter { $0.hasPrefix("iam-key/") })
         let erased = deleted.filter { $0.hasPrefix("kms-key/") }
         notes += Self.note("Tenant keys that stay deleted, with the data under them", erased)
-        var reverted: [String] = []
-        for key in keys where key.hasPrefix(Self.webhooks) && earlier.rows[key] != nil {
-            if try object(key, reader) != earlier.object(key, reader) { reverted.append(key) }
+        for (prefix, kind) in Self.reverting {
+            var reverted: [String] = []
+            for key in keys where key.hasPrefix(prefix) && earlier.rows[key] != nil {
+                if try object(key, reader) != earlier.object(key, reader) { reverted.append(key) }
+            }
+            notes += Self.note("\(kind) that were changed or deleted later, and have their former secrets", reverted)
         }
-        notes += Self.note(
-            "Webhook sources that were changed or deleted later, and have their former secrets",
-            reverted
-        )
         let purge = erased.isEmpty ? [] : [PurgeRequest(number: 1, includesPayloads: false).change]
         return (changes + purge, notes)
     }
