@@ -43,7 +43,7 @@ final class ConnectedClient {
     func crash() {
         connection = makeConnection()
         shard.crash()
-        broker.dropConnections()
+        broker.forgetClients()
     }
 
     func publish(_ payload: String, to topic: String = "shop/1", retain: Bool = false) {

@@ -41,6 +41,7 @@ let package = Package(
         module("EventModel", ["CScan", "SansIO"]),
         module("EventPattern", ["EventModel"]),
         module("HTTP2", ["CNghttp2", "SansIO"]),
+        module("MQTT", ["EventModel"]),
         module("Membership", ["EventModel", heap]),
         module("PeerProtocol", ["EventModel", "StorePorts", heap]),
         module("RetryControl", ["SansIO"]),
@@ -52,7 +53,7 @@ let package = Package(
         module("Transport", ["HTTP2", "RetryControl", "TLS"] + nio),
         module("Webhooks", ["SigV4"]),
         module("MembershipFuzzing", ["Membership"]),
-        module("ParserFuzzing", ["AWSWire", "AccessPolicy", "Compression", "EventPattern", "Webhooks"]),
+        module("ParserFuzzing", ["AWSWire", "AccessPolicy", "Compression", "EventPattern", "MQTT", "Webhooks"]),
         module("ScheduleFuzzing", ["Schedules"]),
         module("TransportFuzzing", ["Transport", .product(name: "NIOEmbedded", package: "swift-nio")]),
         .executableTarget(

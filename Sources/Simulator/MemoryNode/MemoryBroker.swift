@@ -3,7 +3,7 @@ import SansIO
 
 /// An MQTT broker in memory, and the port that leads to it whatever the URL. It has persistent sessions, retained messages and faults.
 ///
-/// Keep it across the restarts of a node, and call ``dropConnections()`` after the crash of the shard.
+/// Keep it across the restarts of a node, and call ``forgetClients()`` after the crash of the shard.
 package final class MemoryBroker: BrokerPort {
     private final class Session {
         /// The granted QoS of each filter.
@@ -99,6 +99,12 @@ package final class MemoryBroker: BrokerPort {
             stream.discardUnread()
             drop(stream, problem)
         }
+    }
+
+    /// Cuts all connections without telling the clients, whose process has died.
+    package func forgetClients() {
+        for stream in streams { stream.close() }
+        dropConnections()
     }
 
     /// Restarts without the sessions, but with the retained messages.

@@ -5,8 +5,8 @@ import SigV4
 package enum FuzzChecks {
     /// By the name of their folder in `Tests/Fuzz/Inputs`.
     package static let named: [String: @Sendable ([UInt8]) throws -> Void] = [
-        "CBORFuzzer": cbor, "PatternFuzzer": pattern, "PeerFrameFuzzer": peerFrame, "PolicyFuzzer": policy,
-        "SigV4Fuzzer": signedRequest, "WebhookFuzzer": webhook,
+        "CBORFuzzer": cbor, "MQTTFuzzer": mqtt, "PatternFuzzer": pattern, "PeerFrameFuzzer": peerFrame,
+        "PolicyFuzzer": policy, "SigV4Fuzzer": signedRequest, "WebhookFuzzer": webhook,
     ]
 
     /// 2026-01-15T12:34:56Z, when the requests among the inputs were signed.

@@ -145,7 +145,7 @@ public struct MQTTSession {
 
     /// Publishes with QoS 1, and returns the id that the event `published` will have. ``canPublish`` must be true.
     public mutating func publish(_ message: MQTTMessage, now: Timestamp) -> Result<UInt16, BrokerProblem> {
-        precondition(canPublish, "no room for a publish")
+        precondition(canPublish, "the window for publishes is full")
         if let problem = refusal(of: message) { return .failure(problem) }
         var message = message
         (message.qos, message.isDuplicate) = (1, false)
