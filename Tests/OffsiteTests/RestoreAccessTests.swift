@@ -54,6 +54,13 @@ import Testing
         #expect(notes.contains("stay deleted: \(a)/OLD") && notes.contains("former secrets: \(a)/git"))
     }
 
+    @Test(arguments: ["source", "destination"]) func anMQTTResourceGoesBackAndIsNamed(kind: String) throws {
+        let key = "mqtt-\(kind)/us-east-1/\(a)/freezers"
+        let (rows, notes) = try goBack(from: [key: #"{"v":1}"#], over: [key: #"{"v":2}"#])
+        #expect(rows == [key: #"{"v":1}"#])
+        #expect(notes.hasPrefix("MQTT \(kind)s that") && notes.hasSuffix("former secrets: \(a)/freezers"))
+    }
+
     @Test func dataUnderADeletedTenantKeyStaysErased() throws {
         func key(_ name: String) -> String { "kms-key/us-east-1/\(a)/\(name)" }
         func row(_ name: String) -> String { "data-key/us-east-1/\(a)/\(name)" }
