@@ -30,7 +30,7 @@ extension AssembledNode {
             (KeyService.outline, { node, _ in KeyService(node.router) }), (FunctionService.outline, functions),
             (ScheduleService.outline, { ScheduleService(router: $0.router, zones: $1.zones) }),
             (MetricService.outline, { node, _ in MetricService(router: node.router) }),
-            (SourceService.outline(nil), { SourceService($0.router, sources: $0.webhookSources, digest: $1.digest) }),
+            (SourceService.outline(nil), sources),
             (PipeService.outline, { node, _ in PipeService(node.router, pipes: node.pipes) }),
             (LogService.outline, { node, _ in LogService(node.router, logs: node.logs) }),
             (InspectionService.outline, inspection), (IdentityService.outline, identity),
@@ -70,6 +70,15 @@ extension AssembledNode {
             mappings: node.mappings,
             sessions: node.sessions,
             logs: node.logs
+        )
+    }
+
+    private static func sources(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
+        SourceService(
+            node.router,
+            sources: node.webhookSources,
+            brokers: node.brokerSources,
+            digest: environment.digest
         )
     }
 

@@ -39,6 +39,7 @@ package final class AssembledNode {
     package let replays: Replays
     package let webhookSources: SourceCatalog
     package let brokers: BrokerLinks
+    package let brokerSources: BrokerSourceCatalog
     package let logs: LogCatalog
     package let pipes: PipeCatalog
     package let explainer: Explainer
@@ -65,6 +66,8 @@ package final class AssembledNode {
         replays = Replays(of: archives, settings: ReplaySettings()) { [weak front] in front?.hasWaitingCalls == true }
         webhookSources = SourceCatalog(router)
         brokers = Self.brokers(settings, environment)
+        let echoes = EchoMemory(clock: router.clock)
+        brokerSources = BrokerSourceCatalog(router, links: brokers, echoes: echoes)
         logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         explainer = Explainer(router, pollers: pollers, describeCell: environment.describeCell)

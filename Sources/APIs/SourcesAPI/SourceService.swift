@@ -1,5 +1,6 @@
 import AWSWire
 import Authorization
+import Brokers
 import EventModel
 import Router
 import ServiceHosting
@@ -8,10 +9,11 @@ import SigV4
 import WebhookSources
 import Webhooks
 
-/// The operations on webhook sources. AWS has no such service; `busbar source` is its client.
+/// The operations on webhook and MQTT sources. AWS has no such service; `busbar source` is its client.
 package final class SourceService: APIService {
     package static let name: String = "sources"
     package static let targetPrefix: String = "BusbarSources"
+    package static let kinds: [String] = SourceDefinition.Kind.allCases.map(\.rawValue) + [BrokerSource.kindName]
 
     package static func outline(_ sources: SourceCatalog?) -> ServiceModel {
         var model = ServiceModel(name: name, protocols: [.json(version: "1.1", targetPrefix: targetPrefix)])
@@ -19,7 +21,7 @@ package final class SourceService: APIService {
         return model
     }
 
-    private typealias Call = Request<ResourceKey, Void>
+    typealias Call = Request<ResourceKey, Void>
 
     private static let putEvents: DeclaredAction = DeclaredAction(
         "events:PutEvents",
@@ -27,51 +29,67 @@ package final class SourceService: APIService {
         keys: ["events:source", "events:detail-type", "events:eventBusInvocation"]
     )
 
-    private let router: EventRouter
+    let router: EventRouter
+    let brokers: BrokerSourceCatalog
     private let digest: any SigV4Digest
     private let sources: SourceCatalog
 
-    package init(_ router: EventRouter, sources: SourceCatalog, digest: any SigV4Digest) {
-        (self.router, self.sources, self.digest) = (router, sources, digest)
+    package init(_ router: EventRouter, sources: SourceCatalog, brokers: BrokerSourceCatalog, digest: any SigV4Digest) {
+        (self.router, self.sources, self.brokers, self.digest) = (router, sources, brokers, digest)
+        sources.isNameTaken = { [weak table = brokers.table] in table?.hasSource(namedLike: $0) == true }
+        brokers.isNameTaken = { [weak table = sources.table] in table?.hasSource(namedLike: $0) == true }
     }
 
     package var model: ServiceModel {
-        let source = Resolver<ResourceKey>(["webhook-source"], field: "Name", length: 1...64, pattern: .name) {
-            [sources] name, call throws(AWSError) in
-            guard name != ".", name != ".." else { throw .validation("The name \(name) cannot be part of a URL.") }
-            return Resolved(source: sources.table.key(name, of: call.caller.account, region: call.region))
+        let existing = resolver { [brokers] name, call in
+            brokers.table[brokers.table.key(name, of: call.caller.account, region: call.region)] != nil
         }
-        let operation = { (name: String, audit: AuditRule) in
+        let new = resolver { $1.input["Kind"]?.string == BrokerSource.kindName }
+        let operation = { (name: String, source: Resolver<ResourceKey>, audit: AuditRule) in
             AWSOperation<ResourceKey, Void>(name, action: "busbar:\(name)", on: source, audit: audit)
         }
+        let change = { (fields: String) in
+            AuditRule.change(AuditMembers(stringLiteral: "\(fields) \(BrokerAccess.Change.audited)"))
+        }
         let operations = [
-            operation("CreateSource", .change("Name Kind EventBusName Settings -Secret")).checking(Self.putEvents).run(
-                create
-            ),
-            operation("UpdateSource", .change("Name EventBusName Settings ResetSettings")).checking(Self.putEvents).run(
-                update
-            ),
-            operation("RotateSourceSecret", .change("Name OverlapSeconds -Secret")).checking(Self.putEvents).run(
-                rotate
-            ),
-            operation("DeleteSource", .change("Name")).run(delete),
-            operation("DescribeSource", .read).returning(describe),
+            operation("CreateSource", new, change("Name Kind EventBusName Settings -Secret"))
+                .checking(Self.putEvents, Self.sendMessage).run(create),
+            operation("UpdateSource", existing, change("Name EventBusName Settings ResetSettings"))
+                .checking(Self.putEvents, Self.sendMessage).run(update),
+            operation("RotateSourceSecret", existing, .change("Name OverlapSeconds -Secret"))
+                .checking(Self.putEvents).run(rotate),
+            operation("DeleteSource", existing, .change("Name")).run(delete),
+            operation("DescribeSource", existing, .read).returning(describe),
             AWSOperation("ListSources", action: "busbar:ListSources", on: .account, audit: .read).returning(list),
         ]
         return Self.outline(sources).serving(operations, decider: router.decider)
     }
 
+    /// The kinds share their names, but not their resource type. Handlers act on the type that the policies saw.
+    private func resolver(isMQTT: @escaping (String, APICall) -> Bool) -> Resolver<ResourceKey> {
+        Resolver(["webhook-source", "mqtt-source"], field: "Name", length: 1...64, pattern: .name) {
+            name,
+            call throws(AWSError) in
+            guard name != ".", name != ".." else { throw .validation("The name \(name) cannot be part of a URL.") }
+            let kind = isMQTT(name, call) ? BrokerSource.kind : WebhookSource.kind
+            return Resolved(source: ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
+        }
+    }
+
     private func create(_ request: Call, respond: @escaping Respond) throws(AWSError) {
         let (key, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
-        let kindName = input.string("Kind", required: true, oneOf: SourceDefinition.Kind.allCases.map(\.rawValue))
-        let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
-        let settings = input.object("Settings") ?? [:]
+        let kindName = input.string("Kind", required: true, oneOf: Self.kinds)
+        let fields = Fields(&input)
         try input.finish()
+        if key.kind == BrokerSource.kind {
+            return try putBrokerSource(fields, replacing: nil, request, respond: respond)
+        }
         guard let kind = kindName.flatMap(SourceDefinition.Kind.init) else {
             throw .validation("Parameter Kind is not valid.")
         }
-        let (definition, bus) = try define(kind, settings, bus: reference, request)
+        try fields.requireNoBroker()
+        let (definition, bus) = try define(kind, fields.settings, bus: fields.bus, request)
         let secret = try secret(for: definition, call)
         sources.create(key, definition, bus: bus, secret: secret, completion: reporting(key, secret, call, respond))
     }
@@ -80,16 +98,19 @@ package final class SourceService: APIService {
     private func update(_ request: Call, respond: @escaping Respond) throws(AWSError) {
         let (key, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
-        let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
-        let changes = input.object("Settings") ?? [:]
+        let fields = Fields(&input)
         let resets = input.strings("ResetSettings", element: 1...64) ?? []
         try input.finish()
+        if let former = brokers.table[key] {
+            return try putBrokerSource(fields, replacing: former, resetting: resets, request, respond: respond)
+        }
         guard let source = sources.table[key] else { throw AWSError(ResourceError.notFound(key)) }
+        try fields.requireNoBroker()
         let settings: JSONObject
-        do { settings = try source.definition.settings(with: changes, resetting: resets) } catch {
+        do { settings = try source.definition.settings(with: fields.settings, resetting: resets) } catch {
             throw .validation(error.message)
         }
-        let (definition, bus) = try define(source.definition.kind, settings, bus: reference ?? source.bus, request)
+        let (definition, bus) = try define(source.definition.kind, settings, bus: fields.bus ?? source.bus, request)
         sources.update(
             key,
             from: source,
@@ -108,22 +129,31 @@ package final class SourceService: APIService {
         _ request: Call
     ) throws(AWSError) -> (SourceDefinition, bus: String) {
         let key = request.address
-        guard let bus = BusAddress(reference: reference, region: key.region, account: key.account),
-            bus == key.bus(named: bus.name)
-        else { throw .validation("The bus must belong to the account and the region of the source.") }
+        let bus = try ownBus(reference, of: key)
         let definition: SourceDefinition
         do { definition = try SourceDefinition(kind, name: key.name, settings: settings) } catch {
             throw .validation(error.message)
         }
-        try authorizeEvents(of: definition, to: bus, request)
+        try authorizeEvents(sources: definition.sources, detailTypes: definition.detailTypes, to: bus, request)
         for source in definition.sources {
             guard let text = sources.grants.refusal(of: source, account: key.account, name: key.name) else { continue }
             throw AWSError(.accessDenied, "\(text). Ask the operator to add it.")
         }
+        try requireExisting(bus)
+        return (definition, bus.name)
+    }
+
+    func ownBus(_ reference: String?, of key: ResourceKey) throws(AWSError) -> BusAddress {
+        guard let bus = BusAddress(reference: reference, region: key.region, account: key.account),
+            bus == key.bus(named: bus.name)
+        else { throw .validation("The bus must belong to the account and the region of the source.") }
+        return bus
+    }
+
+    func requireExisting(_ bus: BusAddress) throws(AWSError) {
         guard router.catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
         }
-        return (definition, bus.name)
     }
 
     private func rotate(_ request: Call, respond: @escaping Respond) throws(AWSError) {
@@ -131,8 +161,12 @@ package final class SourceService: APIService {
         var input = ConstraintChecker(call.input)
         let overlap = Duration.seconds(input.integer("OverlapSeconds", range: 0...(7 * 86_400)) ?? 86_400)
         try input.finish()
+        guard key.kind != BrokerSource.kind else {
+            throw .validation("An MQTT source has no secret to rotate. Give the new password to busbar source update.")
+        }
         guard let source = sources.table[key] else { throw AWSError(ResourceError.notFound(key)) }
-        try authorizeEvents(of: source.definition, to: key.bus(named: source.bus), request)
+        let (definition, bus) = (source.definition, key.bus(named: source.bus))
+        try authorizeEvents(sources: definition.sources, detailTypes: definition.detailTypes, to: bus, request)
         let secret = try secret(for: source.definition, call)
         sources.rotate(
             key,
@@ -144,14 +178,18 @@ package final class SourceService: APIService {
     }
 
     private func delete(_ request: Call, respond: @escaping Respond) {
+        guard request.address.kind != BrokerSource.kind else {
+            return brokers.delete(request.address) { respond($0.map { [:] }.mapError { AWSError($0) }) }
+        }
         sources.table.delete(request.address) { (result: Result<WebhookSource, AWSError>) in
             respond(result.map { _ in [:] })
         }
     }
 
     private func describe(_ request: Call) throws(AWSError) -> JSONObject {
-        guard let output = sources.description(of: request.address, request.call) else {
-            throw AWSError(ResourceError.notFound(request.address))
+        let (key, call) = (request.address, request.call)
+        guard let output = sources.description(of: key, call) ?? brokers.description(of: key, call) else {
+            throw AWSError(ResourceError.notFound(key))
         }
         return output
     }
@@ -161,24 +199,31 @@ package final class SourceService: APIService {
         var input = ConstraintChecker(call.input)
         let page = try Page(&input)
         try input.finish()
-        return page.output("Sources", sources.table.names(of: account, region: call.region)) {
-            sources.description(of: sources.table.key($0, of: account, region: call.region), call)
+        let region = call.region
+        let names = sources.table.names(of: account, region: region) + brokers.table.names(of: account, region: region)
+        return page.output("Sources", names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }) { name in
+            var output =
+                sources.description(of: sources.table.key(name, of: account, region: region), call)
+                ?? brokers.description(of: brokers.table.key(name, of: account, region: region), call)
+            for field in ["Certificate", "Authorities"] { output?[field] = nil }
+            return output
         }
     }
 
     /// A secret is a way to put events, so whoever sets one must be allowed to put all events that the source can make.
-    private func authorizeEvents(of definition: SourceDefinition, to bus: BusAddress, _ request: Call) throws(AWSError)
+    func authorizeEvents(sources: [String], detailTypes: [String]?, to bus: BusAddress, _ request: Call)
+        throws(AWSError)
     {
         let (access, caller, action) = (request.access, request.call.caller.arn, Self.putEvents.name)
         let resource = router.resources.bus(bus).resource
-        if definition.detailTypes == nil, !PolicyDecider.isRoot(caller),
+        if detailTypes == nil, !PolicyDecider.isRoot(caller),
             access.dependsOn(["events:detail-type"], for: action, on: resource)
         {
             let text = "The policies for \(caller) depend on events:detail-type, which the sender would choose."
             throw AWSError(.accessDenied, "\(text) Give the source a fixed DetailType, or use the account's root key.")
         }
-        for source in definition.sources {
-            for types in definition.detailTypes?.map({ [$0] }) ?? [[]] {
+        for source in sources {
+            for types in detailTypes?.map({ [$0] }) ?? [[]] {
                 let conditions: ConditionValues = [
                     ("events:eventBusInvocation", ["false"]), ("events:source", [source]),
                     ("events:detail-type", types),
@@ -208,14 +253,8 @@ package final class SourceService: APIService {
                 var output = sources.outline(of: source, key, call)
                 if let secret, call.input["Secret"]?.string == nil { output["Secret"] = .string(secret) }
                 respond(.success(output))
-            case .failure(.exists):
-                respond(.failure(AWSError(.resourceAlreadyExists, "The source \(key.name) already exists.")))
-            case .failure(.conflict):
-                respond(
-                    .failure(
-                        AWSError(.concurrentModification, "Another call has changed the source \(key.name). Try again.")
-                    )
-                )
+            case .failure(.exists): respond(.failure(.existingSource(key)))
+            case .failure(.conflict): respond(.failure(.changedSource(key)))
             case .failure(.unsuitableSecret(let fault)):
                 respond(
                     .failure(
@@ -228,6 +267,19 @@ package final class SourceService: APIService {
     }
 }
 
-extension AWSErrorKind {
-    fileprivate static let concurrentModification: AWSErrorKind = AWSErrorKind("ConcurrentModificationException")
+extension AWSError {
+    static func existingSource(_ key: ResourceKey) -> AWSError {
+        AWSError(.resourceAlreadyExists, "The source \(key.name) already exists.")
+    }
+
+    static func changedSource(_ key: ResourceKey) -> AWSError {
+        let kind = AWSErrorKind("ConcurrentModificationException")
+        return AWSError(kind, "Another call has changed the source \(key.name). Try again.")
+    }
+}
+
+extension ResourceTable {
+    fileprivate func hasSource(namedLike other: ResourceKey) -> Bool {
+        self[key(other.name, of: other.account, region: other.region)] != nil
+    }
 }

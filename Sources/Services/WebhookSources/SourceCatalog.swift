@@ -24,6 +24,8 @@ package final class SourceCatalog {
     package let grants: ServiceEventGrants
     /// The start of the URLs of sources, given the endpoint at which a tenant called the API.
     package var baseURL: (String) -> String = { $0 }
+    /// Whether a source of another kind has this name in the account and region.
+    package var isNameTaken: (ResourceKey) -> Bool = { _ in false }
     /// All requests, including those to unknown sources.
     package private(set) var total: SourceActivity = SourceActivity()
     let receipts: ReceiptStore
@@ -60,7 +62,7 @@ package final class SourceCatalog {
     ) {
         let (uuid, now) = (EventID.make(using: &context.generator), context.clock.wall)
         let change = { [self] (current: WebhookSource?) throws(Failure) -> WebhookSource in
-            guard current == nil else { throw .exists }
+            guard current == nil, !isNameTaken(key) else { throw .exists }
             let sealed = try seal(secret, for: key)
             return WebhookSource(
                 uuid: uuid,

@@ -1,31 +1,32 @@
 import ArgumentParser
 import EventModel
-import Webhooks
+import SourcesAPI
 
 struct SourceCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "source",
-        abstract: "Receive events from webhooks, object stores and AWS.",
+        abstract: "Receive events from webhooks, object stores, AWS and MQTT brokers.",
         discussion:
-            "A source is a URL with a secret. These commands use a tenant's access key, found as the aws command finds it.",
+            "A source is a URL with a secret, or a subscription at an MQTT broker. These commands use a tenant's access key, found as the aws command finds it.",
         subcommands: [Create.self, List.self, Show.self, Update.self, Rotate.self, Delete.self]
     )
 
     struct Create: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Create a source, and print its URL and its secret.",
+            abstract: "Create a source. For a webhook, print its URL and its secret.",
             discussion:
                 "The kinds s3 and aws deliver aws.* events, which the operator must allow in the setting serviceEvents."
         )
 
-        @Argument(help: "The name, which is part of the URL. The default is the kind.")
+        @Argument(help: "The name, which is part of a webhook's URL. The default is the kind.")
         var name: String?
         @Option(help: "How the sender authenticates, and what it sends.")
-        var kind: SourceDefinition.Kind
+        var kind: SourceKindName
         @Option(help: "The bus that gets the events.")
         var bus: String = "default"
         @OptionGroup var secret: SourceSecretOption
         @OptionGroup(title: "Settings") var settings: SourceSettingOptions
+        @OptionGroup(title: "MQTT broker") var broker: BrokerOptions
         @OptionGroup var client: SourceClientOptions
 
         func run() throws {
@@ -34,6 +35,7 @@ struct SourceCommand: ParsableCommand {
                 "Settings": .object(settings.object),
             ]
             input["Secret"] = try secret.read()
+            input.members += try broker.fields().members
             let source = try client.call("CreateSource", input)
             client.show(source, as: SourceText.details(source))
         }
@@ -74,7 +76,7 @@ struct SourceCommand: ParsableCommand {
 
     struct Update: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Change the bus or settings of a source. Its URL and its secret stay."
+            abstract: "Change the bus, settings or broker of a source. A webhook's URL and secret stay."
         )
 
         @Argument(help: "The name of the source.")
@@ -87,10 +89,12 @@ struct SourceCommand: ParsableCommand {
         var reset: [String] = []
 
         @OptionGroup(title: "Settings") var settings: SourceSettingOptions
+        @OptionGroup(title: "MQTT broker") var broker: BrokerOptions
         @OptionGroup var client: SourceClientOptions
 
         func run() throws {
-            guard bus != nil || !reset.isEmpty || !settings.object.members.isEmpty else {
+            let access = try broker.fields().members
+            guard bus != nil || !reset.isEmpty || !settings.object.members.isEmpty || !access.isEmpty else {
                 throw ValidationError("Give --bus, --reset or a setting to change.")
             }
             var input: JSONObject = [
@@ -98,6 +102,7 @@ struct SourceCommand: ParsableCommand {
                 "ResetSettings": .array(reset.map { .string(SourceSettingOptions.setting(of: $0)) }),
             ]
             input["EventBusName"] = bus.map(JSONValue.string)
+            input.members += access
             let source = try client.call("UpdateSource", input)
             client.show(source, as: SourceText.details(source))
         }
@@ -105,7 +110,7 @@ struct SourceCommand: ParsableCommand {
 
     struct Rotate: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Replace the secret of a source. Both work during an overlap."
+            abstract: "Replace the secret of a webhook source. Both work during an overlap."
         )
 
         @Argument(help: "The name of the source.")
@@ -138,4 +143,13 @@ struct SourceCommand: ParsableCommand {
     }
 }
 
-extension SourceDefinition.Kind: ExpressibleByArgument {}
+struct SourceKindName: ExpressibleByArgument {
+    static var allValueStrings: [String] { SourceService.kinds }
+
+    let rawValue: String
+
+    init?(argument: String) {
+        guard Self.allValueStrings.contains(argument) else { return nil }
+        rawValue = argument
+    }
+}

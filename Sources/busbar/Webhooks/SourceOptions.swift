@@ -80,6 +80,10 @@ struct SourceSettingOptions: ParsableArguments {
     var timestampPrefix: String?
     @Option(help: "stripe, slack, standard, hmac: the greatest age of the timestamp. The default is 300.")
     var toleranceSeconds: Int?
+    @Option(help: "mqtt: a topic filter, such as 'shop/+/freezer/#'. Repeat it for several; an update replaces all.")
+    var topic: [String] = []
+    @Option(help: "mqtt: the name of a queue for messages that cannot become events.")
+    var deadLetterQueue: String?
 
     /// The API's name for an option: `IdFrom` for `id-from`.
     static func setting(of option: String) -> String {
@@ -93,10 +97,11 @@ struct SourceSettingOptions: ParsableArguments {
             "User": user, "Algorithm": algorithm,
             "SignedText": signedText, "SignaturePrefix": signaturePrefix, "Encoding": encoding,
             "SecretEncoding": secretEncoding, "Delimiter": delimiter, "TimestampHeader": timestampHeader,
-            "TimestampPrefix": timestampPrefix,
+            "TimestampPrefix": timestampPrefix, "DeadLetterQueue": deadLetterQueue,
         ]
         var object = JSONObject()
         if !source.isEmpty { object["Sources"] = .array(source.map(JSONValue.string)) }
+        if !topic.isEmpty { object["Topics"] = .array(topic.map(JSONValue.string)) }
         for (name, text) in texts { object[name] = text.map(JSONValue.string) }
         object["ToleranceSeconds"] = toleranceSeconds.map { .integer($0) }
         return object

@@ -1,7 +1,7 @@
 import EventModel
 import SansIO
 
-/// Webhook sources as text for a terminal.
+/// Sources as text for a terminal.
 enum SourceText {
     static func table(_ sources: [JSONObject]) -> [String] {
         guard !sources.isEmpty else { return ["There are no sources in this region."] }
@@ -12,15 +12,22 @@ enum SourceText {
             let fields = ["Name", "Kind", "EventBusName", "Accepted", "Duplicates", "Refused"].map { text(source[$0]) }
             return fields + [latest ?? "-"]
         }
+        let problems = sources.compactMap { source in
+            source["Problems"]?.array?.first.map { "\(text(source["Name"])): \(text($0))" }
+        }
         return TextTable.lines([["NAME", "KIND", "BUS", "ACCEPTED", "DUPLICATES", "REFUSED", "LATEST REFUSAL"]] + rows)
+            + (problems.isEmpty ? [] : [""] + problems)
     }
 
     static func details(_ source: JSONObject) -> [String] {
         let labels: KeyValuePairs<String, String> = [
             "Name": "Name", "Kind": "Kind", "EventBusName": "Bus", "EventSources": "Event source", "Url": "URL",
-            "Secret": "Secret",
+            "Secret": "Secret", "Protocol": "Protocol", "ClientId": "Client id", "Username": "User name",
         ]
         var rows = labels.compactMap { field, label in source[field].map { [label, text($0)] } }
+        let credentials = [("Certificate", "Client certificate"), ("Authorities", "Own CAs")]
+        if source["HasPassword"]?.bool == true { rows.append(["Password", "yes"]) }
+        rows += credentials.filter { source[$0.0] != nil }.map { [$0.1, "yes"] }
         if let end = source["PreviousSecretExpirationTime"] {
             rows.append(["Previous secret", "works until \(time(end))"])
         }
@@ -28,8 +35,10 @@ enum SourceText {
             [$0.key, text($0.value)]
         }
         if source["Deduplicates"]?.bool == false { rows.append(["Deduplication", "none; see --id-from"]) }
+        if let state = source["State"] { rows.append(["State", text(state)]) }
         rows += (source["Problems"]?.array ?? []).map { ["Problem", text($0)] }
-        rows += ["Accepted", "Duplicates", "Ignored", "Refused"].compactMap { name in
+        rows += ["Accepted", "Duplicates", "Ignored", "Echoes", "Refused", "DeadLettered", "Dropped"].compactMap {
+            name in
             source[name].map { [name, text($0)] }
         }
         if let id = source["LastEventId"] {
@@ -38,7 +47,10 @@ enum SourceText {
         var lines = TextTable.lines(rows)
         if source["Secret"] != nil { lines += ["", "The secret is shown only this once."] }
         let refused = refusals(of: source).map {
-            [text($0["Cause"]), text($0["Count"]), time($0["Time"]), text($0["Address"]), text($0["Message"])]
+            [
+                text($0["Cause"]), text($0["Count"]), time($0["Time"]), text($0["Address"] ?? $0["Topic"]),
+                text($0["Message"]),
+            ]
         }
         if !refused.isEmpty {
             lines += [""] + TextTable.lines([["CAUSE", "COUNT", "LATEST", "FROM", "MESSAGE"]] + refused)

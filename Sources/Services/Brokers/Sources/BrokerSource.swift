@@ -1,0 +1,54 @@
+import EventModel
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// A subscription at an MQTT broker, whose messages become events on a bus of the same account and region.
+package struct BrokerSource: Sendable {
+    /// Its `Kind` among the sources.
+    package static let kindName: String = "mqtt"
+
+    package let name: String
+    package internal(set) var bus: String
+    package internal(set) var settings: BrokerSourceSettings
+    package internal(set) var access: BrokerAccess
+    package let created: Timestamp
+    /// The filters of the broker's session. With them, the next process recognizes a lost session, and filters to unsubscribe.
+    var knownFilters: [String] = []
+
+    /// Whether a change that was authorized for one may be applied to the other.
+    func hasSameDefinition(as other: BrokerSource) -> Bool {
+        created == other.created && bus == other.bus && access == other.access
+            && JSONValue.object(settings.object).bytes == JSONValue.object(other.settings.object).bytes
+    }
+}
+
+extension BrokerSource: ResourceRecord {
+    package static let kind: ResourceKey.Kind = ResourceKey.Kind("mqtt-source")
+    package static let pluralName: String = "MQTT sources"
+    /// An earlier leader would not connect, and would move the account without its sources.
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
+    package static let sealedFields: [String] = BrokerAccess.sealedFields
+
+    package init?(_ object: JSONObject) {
+        guard let name = object["name"]?.string, let bus = object["bus"]?.string,
+            let given = object["settings"]?.object, let settings = try? BrokerSourceSettings(given, name: name),
+            let access = BrokerAccess(stored: object), let created = object["created"]?.integer
+        else { return nil }
+        let time = Timestamp(milliseconds: Int64(created))
+        self.init(name: name, bus: bus, settings: settings, access: access, created: time)
+        knownFilters = object["knownFilters"]?.array?.compactMap(\.string) ?? []
+    }
+
+    package var object: JSONObject {
+        var object: JSONObject = [
+            "name": .string(name), "bus": .string(bus), "settings": .object(settings.object),
+            "created": .integer(created.milliseconds), "knownFilters": .array(knownFilters.map(JSONValue.string)),
+        ]
+        access.write(to: &object)
+        return object
+    }
+
+    /// The connection with its TLS buffers. Messages count separately.
+    package var compiledBytes: Int { 96 << 10 }
+}

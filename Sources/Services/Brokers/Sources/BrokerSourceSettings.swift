@@ -1,0 +1,98 @@
+import EventModel
+import MQTT
+
+/// What an MQTT source subscribes to, and what becomes of the messages.
+package struct BrokerSourceSettings: Sendable {
+    package struct Invalid: Error, Equatable {
+        package let message: String
+
+        fileprivate init(_ message: String) { self.message = message }
+    }
+
+    static let maximumTopics: Int = 32
+    static let maximumTopicBytes: Int = 1_024
+    private static let maximumNameBytes: Int = 256
+    private static let names: [String] = ["Topics", "Sources", "DetailType", "DeadLetterQueue"]
+
+    /// The settings as they were given, which is also their stored form.
+    package let object: JSONObject
+    package let topics: [String]
+    /// The fields `source` and `detail-type` of all its events.
+    package let source: String
+    package let detailType: String
+    /// The name of a standard queue in the account and region of the source.
+    package let deadLetterQueue: String?
+
+    /// Validates the settings of the source with this name.
+    package init(_ object: JSONObject, name: String) throws(Invalid) {
+        try Self.requireKnown(object.members.map(\.key))
+        self.object = object
+        topics = try Self.topics(in: object["Topics"])
+        let sources = object["Sources"].map { $0.array ?? [] } ?? [.string("mqtt.\(name)")]
+        guard sources.count == 1, let source = Self.shortText(sources[0]) else {
+            throw Invalid("Sources must list one event source of at most \(Self.maximumNameBytes) bytes.")
+        }
+        guard !source.utf8.starts(with: "aws.".utf8) else {
+            throw Invalid("Only the kinds aws and s3 deliver events of \(source).")
+        }
+        guard let detailType = Self.shortText(object["DetailType"] ?? "MQTT Message") else {
+            throw Invalid("DetailType must be a text of 1 to \(Self.maximumNameBytes) bytes.")
+        }
+        (self.source, self.detailType) = (source, detailType)
+        deadLetterQueue = try object["DeadLetterQueue"].map(Self.queueName)
+    }
+
+    /// The settings after an update. They are not validated yet.
+    package func object(with changes: JSONObject, resetting resets: [String]) throws(Invalid) -> JSONObject {
+        try Self.requireKnown(resets + changes.members.map(\.key))
+        var result = object
+        for name in Self.names {
+            let isReset = resets.contains(name)
+            guard !isReset || changes[name] == nil else { throw Invalid("\(name) is both set and reset.") }
+            result[name] = isReset ? nil : changes[name] ?? object[name]
+        }
+        return result
+    }
+
+    private static func requireKnown(_ given: [String]) throws(Invalid) {
+        guard let name = given.first(where: { !names.contains($0) }) else { return }
+        throw Invalid("A source of the kind mqtt has no setting \(name.prefix(64)).")
+    }
+
+    private static func topics(in value: JSONValue?) throws(Invalid) -> [String] {
+        let values = value?.array ?? []
+        guard (1...maximumTopics).contains(values.count) else {
+            throw Invalid("Topics must list 1 to \(maximumTopics) topic filters, such as shop/+/freezer/#.")
+        }
+        var topics: [String] = []
+        for (number, value) in zip(1..., values) {
+            guard let topic = value.string, topic.utf8.count <= maximumTopicBytes else {
+                throw Invalid("Topic filter \(number) must be a text of at most \(maximumTopicBytes) bytes.")
+            }
+            if let problem = MQTTTopic.problem(ofFilter: topic) { throw Invalid("Topic filter \(number) \(problem).") }
+            guard !topics.contains(where: { $0.utf8.elementsEqual(topic.utf8) }) else {
+                throw Invalid("Topic filter \(number) repeats an earlier one.")
+            }
+            topics.append(topic)
+        }
+        return topics
+    }
+
+    private static func shortText(_ value: JSONValue) -> String? {
+        value.string.flatMap { (1...maximumNameBytes).contains($0.utf8.count) ? $0 : nil }
+    }
+
+    private static func queueName(_ value: JSONValue) throws(Invalid) -> String {
+        guard let name = value.string, (1...80).contains(name.utf8.count),
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") })
+        else {
+            throw Invalid("DeadLetterQueue must be the name of a standard queue in the source's account and region.")
+        }
+        return name
+    }
+}
+
+extension [String] {
+    /// Compares bytes, as a broker does. `==` would equate different spellings of one character.
+    func hasSameBytes(as other: [String]) -> Bool { elementsEqual(other) { $0.utf8.elementsEqual($1.utf8) } }
+}
