@@ -18,7 +18,7 @@ struct BusbarCommand: AsyncParsableCommand {
             PromoteCommand.self, ExportCommand.self, StoreCommand.self, EncryptionCommand.self,
             DrainCommand.self, DoctorCommand.self, KitCommand.self, JoinCommand.self, EdgeCommand.self,
             FleetCommand.self,
-            TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self,
+            TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self, DestinationCommand.self,
             ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
             MetricsCommand.self,
         ]

@@ -38,6 +38,7 @@ final class DenyScene {
 
     let api: APIScene
     let client: ScriptedHTTPClient
+    let broker: MemoryBroker
     let region: String
     let alice = "arn:aws:iam::\(account):user/alice"
     private(set) var connection = ""
@@ -53,14 +54,17 @@ final class DenyScene {
         prepare: (inout MemoryEnvironment) -> Void = { _ in }
     ) {
         var client: ScriptedHTTPClient!
+        var broker: MemoryBroker!
         api = APIScene(isStrict: isStrict, regions: Set(Self.regions + ["eu-west-1"])) { environment in
             client = ScriptedHTTPClient(clock: environment.clock) { _ in
                 .response(HTTPResponse(status: 200, body: Array(#"{"access_token":"t"}"#.utf8)))
             }
             environment.clients = TargetClients(client)
+            broker = MemoryBroker(clock: environment.clock)
+            environment.brokers = broker
             prepare(&environment)
         }
-        (self.client, self.region, api.region) = (client, region, region)
+        (self.client, self.broker, self.region, api.region) = (client, broker, region, region)
         router.sealer = Secrets()
         parts.partners.registry = PartnerRegistry(["aws.partner/example.com": api.accounts[0]])
         let endpoints = AccountID(Self.external).map {

@@ -41,6 +41,7 @@ struct DenyTable {
         addFunctions()
         addDeployedFunctions()
         addWebhookSources()
+        addBrokerDestinations()
         addInspection()
         addMetrics()
         service = "organizations"
@@ -199,6 +200,15 @@ struct DenyTable {
             scene.root("sqs:StartMessageMoveTask", "'SourceArn':'\(arn.arn)'")["TaskHandle"]?.string ?? ""
         ]
         add("CancelMessageMoveTask", queue, "'TaskHandle':'@'")
+    }
+
+    private mutating func addBrokerDestinations() {
+        service = "sources"
+        add("ListDestinations", none, action: "busbar:ListDestinations")
+        let fields = "'Name':'m','Url':'mqtts://broker.example.com','Topic':'t'"
+        for name in ["Create", "Update", "Describe", "Delete"].map({ $0 + "Destination" }) {
+            add(name, Resource(arn: scene.brokerDestination), fields, action: "busbar:\(name)")
+        }
     }
 
     private mutating func addSchedules() {

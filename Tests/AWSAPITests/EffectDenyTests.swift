@@ -143,7 +143,7 @@ extension EffectScene {
         add("aws:PrincipalServiceNamesList", service)
         add("aws:TokenIssueTime", time, if: route.way == .session)
         add("aws:SourceIdentity", "me", if: route.way == .session)
-        if route.destination != .endpoint, route.destination != .external { add("aws:ResourceTag/env", "prod") }
+        if ![.endpoint, .broker, .external].contains(route.destination) { add("aws:ResourceTag/env", "prod") }
         if route.destination == .bus {
             add("events:source", "s")
             add("events:detail-type", "t")

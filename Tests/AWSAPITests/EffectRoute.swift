@@ -9,25 +9,25 @@ struct EffectRoute: CustomTestStringConvertible {
         var destinations: [Destination] {
             switch self {
             case .call, .sessionCall: [.queue, .key, .bus, .function]
-            case .ruleWithRole: [.queue, .key, .bus, .function, .endpoint, .external, .role]
+            case .ruleWithRole: [.queue, .key, .bus, .function, .endpoint, .broker, .external, .role]
             // The policy of a function cannot have a Deny, and the other kinds have no policy here.
             case .ruleWithoutRole: [.queue, .key, .bus, .deadLetterQueue]
-            case .schedule: [.queue, .key, .bus, .function, .external, .deadLetterQueue, .role]
+            case .schedule: [.queue, .key, .bus, .function, .broker, .external, .deadLetterQueue, .role]
             case .universalTarget: [.queue, .key, .bus, .function, .external, .role]
             case .pipeSource, .mapping: [.source, .role]
             case .pipeEnrichment: [.function, .endpoint]
-            case .pipeTarget: [.queue, .key, .bus, .function, .endpoint, .external]
+            case .pipeTarget: [.queue, .key, .bus, .function, .endpoint, .broker, .external]
             case .replay: [.bus]
             case .move: [.queue, .key, .source]
             case .moveBack: [.queue, .key]
-            case .redrive: [.queue, .key, .bus, .function, .endpoint, .external, .role]
+            case .redrive: [.queue, .key, .bus, .function, .endpoint, .broker, .external, .role]
             }
         }
     }
 
     /// What the Deny protects. `key` is that of a queue, `source` a queue that is read, and `role` the role that a service assumes.
     enum Destination {
-        case queue, key, bus, function, endpoint, external, deadLetterQueue, source, role
+        case queue, key, bus, function, endpoint, broker, external, deadLetterQueue, source, role
 
         var action: String {
             switch self {
@@ -35,7 +35,7 @@ struct EffectRoute: CustomTestStringConvertible {
             case .key: "kms:GenerateDataKey"
             case .bus: "events:PutEvents"
             case .function: "lambda:InvokeFunction"
-            case .endpoint: "events:InvokeApiDestination"
+            case .endpoint, .broker: "events:InvokeApiDestination"
             case .external: "sns:Publish"
             case .source: "sqs:ReceiveMessage"
             case .role: "sts:AssumeRole"
@@ -81,6 +81,7 @@ struct EffectRoute: CustomTestStringConvertible {
     var isByService: Bool { way == .service || way == .trust }
 
     private var hasPolicy: Bool {
-        isResourcePolicy ? ![.function, .endpoint, .external].contains(destination) : !isByRoot && !isByService
+        isResourcePolicy
+            ? ![.function, .endpoint, .broker, .external].contains(destination) : !isByRoot && !isByService
     }
 }

@@ -41,6 +41,7 @@ final class EffectScene {
             base.root("kms:CreateAlias", "'AliasName':'alias/k','TargetKeyId':'\(key)'")
             keys.bindQueue("out", to: key)
         }
+        if route.destination == .broker { base.createBrokerDestination() }
         _ = effects()
         connect()
     }
@@ -79,12 +80,14 @@ final class EffectScene {
         case .bus: base.arn("events", "event-bus/b")
         case .function: base.arn("lambda", "function:deployed")
         case .endpoint: base.destination
+        case .broker: base.brokerDestination
         case .external: base.arn("sns", "n", of: DenyScene.external)
         }
     }
 
     /// A number that grows with each effect.
     private func effects() -> Int {
+        if route.destination == .broker { return base.broker.published.count }
         if route.destination == .endpoint || route.destination == .external { return base.client.sent.count }
         guard route.destination == .function || route.cause == .mapping else {
             let found = base.root("sqs:GetQueueAttributes", "'QueueUrl':'out','AttributeNames':['All']")["Attributes"]

@@ -1,9 +1,11 @@
 import EventModel
+import MemoryNode
 import MemoryPorts
 import SansIO
 import Testing
 
 @testable import Archiving
+@testable import Brokers
 @testable import Functions
 @testable import HTTPTargets
 @testable import Logs
@@ -37,6 +39,7 @@ import Testing
             Row(kind: QueueTarget.self, arn: scene.arn("sqs", "K"), isTagged: true),
             Row(kind: LocalBusTarget.self, arn: scene.arn("events", "event-bus/b"), isTagged: true),
             Row(kind: EndpointTarget.self, arn: scene.destination, anyPartition: true),
+            Row(kind: BrokerTarget.self, arn: scene.brokerDestination, anyPartition: true),
             Row(kind: FunctionTarget.self, arn: scene.arn("lambda", "function:f"), suffixes: qualifiers),
             Row(
                 kind: LogGroupTarget.self,
@@ -54,7 +57,7 @@ import Testing
         let text =
             "Parameter \(arn) is not valid. Reason: Busbar cannot deliver to targets of service 'test' yet; "
             + "it delivers to AWS services that the configuration names (services), queues (sqs), event buses (events), "
-            + "API destinations (events), functions (lambda) and log groups (logs)."
+            + "API destinations (events), functions (lambda), MQTT destinations (events) and log groups (logs)."
         #expect(throws: TargetFault.invalid(text)) {
             try scene.router.checkTarget(id: "t", arn: arn, definition: [:], on: bus)
         }
@@ -76,6 +79,7 @@ import Testing
         // A log group is the only target that cannot have a role. `LogWriterTests` denies it in a resource policy.
         for row in rows(DenyScene(region)) where !row.arn.contains(":logs:") {
             let scene = DenyScene(region)
+            if row.kind == BrokerTarget.self { scene.createBrokerDestination() }
             let roles = scene.spellings(scene.role, anyPartition: true)
             for (index, spelling) in row.spellings(scene).enumerated() {
                 let entry = scene.router.targets.kinds.entry(for: try #require(ARN(spelling)))
@@ -88,7 +92,7 @@ import Testing
                     #expect(try !scene.explain("x:Y", spelling, as: scene.role), "\(spelling) \(statement)")
                 }
             }
-            #expect(scene.client.sent.isEmpty)
+            #expect(scene.client.sent.isEmpty && scene.broker.published.isEmpty)
             scene.deny(nil)
             let (letters, simulation) = try scene.deliver()
             #expect(!letters.contains("NO_PERMISSIONS") && !simulation.contains("failed"), "\(row.arn)")

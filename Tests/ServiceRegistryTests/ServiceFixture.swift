@@ -26,6 +26,7 @@ struct ServiceFixture: Sendable {
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes, "session-key": sessionKeys,
+        "mqtt-destination": brokerDestinations, "mqtt-destination-connections": brokerDestinations,
         "remote-targets": remoteTargets, "pipe": pipes, "pollers": mappings, "event-source-mapping": mappings,
         "log-group": logs, "log-stream": logs, "log-events": logs, "log-policy": logs, "log-delivery": logs,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,

@@ -78,6 +78,7 @@ extension AssembledNode {
             node.router,
             sources: node.webhookSources,
             brokers: node.brokerSources,
+            destinations: node.brokerDestinations,
             digest: environment.digest
         )
     }

@@ -40,6 +40,7 @@ package final class AssembledNode {
     package let webhookSources: SourceCatalog
     package let brokers: BrokerLinks
     package let brokerSources: BrokerSourceCatalog
+    package let brokerDestinations: DestinationCatalog
     package let logs: LogCatalog
     package let pipes: PipeCatalog
     package let explainer: Explainer
@@ -68,6 +69,7 @@ package final class AssembledNode {
         brokers = Self.brokers(settings, environment)
         let echoes = EchoMemory(clock: router.clock)
         brokerSources = BrokerSourceCatalog(router, links: brokers, echoes: echoes)
+        brokerDestinations = DestinationCatalog(router, links: brokers, echoes: echoes)
         logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         explainer = Explainer(router, pollers: pollers, describeCell: environment.describeCell)

@@ -9,7 +9,7 @@ import SigV4
 import WebhookSources
 import Webhooks
 
-/// The operations on webhook and MQTT sources. AWS has no such service; `busbar source` is its client.
+/// The operations on webhook and MQTT sources, and on MQTT destinations. AWS has no such service; `busbar` is its client.
 package final class SourceService: APIService {
     package static let name: String = "sources"
     package static let targetPrefix: String = "BusbarSources"
@@ -31,10 +31,18 @@ package final class SourceService: APIService {
 
     let router: EventRouter
     let brokers: BrokerSourceCatalog
+    private let destinations: DestinationCatalog
     private let digest: any SigV4Digest
     private let sources: SourceCatalog
 
-    package init(_ router: EventRouter, sources: SourceCatalog, brokers: BrokerSourceCatalog, digest: any SigV4Digest) {
+    package init(
+        _ router: EventRouter,
+        sources: SourceCatalog,
+        brokers: BrokerSourceCatalog,
+        destinations: DestinationCatalog,
+        digest: any SigV4Digest
+    ) {
+        self.destinations = destinations
         (self.router, self.sources, self.brokers, self.digest) = (router, sources, brokers, digest)
         sources.isNameTaken = { [weak table = brokers.table] in table?.hasSource(namedLike: $0) == true }
         brokers.isNameTaken = { [weak table = sources.table] in table?.hasSource(namedLike: $0) == true }
@@ -62,7 +70,7 @@ package final class SourceService: APIService {
             operation("DescribeSource", existing, .read).returning(describe),
             AWSOperation("ListSources", action: "busbar:ListSources", on: .account, audit: .read).returning(list),
         ]
-        return Self.outline(sources).serving(operations, decider: router.decider)
+        return Self.outline(sources).serving(operations + destinations.operations, decider: router.decider)
     }
 
     /// The kinds share their names, but not their resource type. Handlers act on the type that the policies saw.

@@ -192,7 +192,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         page.add(node.moves)
         page.add(node.functions.workers.total)
         page.add(node.webhookSources)
-        page.add(node.brokerSources)
+        page.add(node.brokerSources, node.brokerDestinations)
         page.add(node.pollers)
         page.add(router.schedules, of: router.catalog.state.accounts)
         page.add(node.archives.archives, now: router.now)

@@ -88,7 +88,7 @@ def undoing(operation):
 class Episode:
     def __init__(self, seed):
         self.seed, self.chance = seed, random.Random(seed)
-        self.generator = Generator(accepted, destination=f"http://{destination}/", issuer=f"https://{destination}")
+        self.generator = Generator(accepted, destination=f"http://{destination}/", issuer=f"https://{destination}", broker=f"mqtt://{destination}")
         self.keys, self.made, self.hooks = {"root": root_key(A)}, [], {}
         self.is_quiet, self.last, self.largest, self.kept = True, "", 0, KEPT_BYTES
 

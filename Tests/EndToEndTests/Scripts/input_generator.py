@@ -21,7 +21,7 @@ BODY_BYTES, UPLOAD_BYTES = 4_000_000, 66_000_000
 NEEDED = re.compile(
     r"\.(EventBusName|EventPattern|ZipFile|Runtime|Handler|Source|DetailType|Detail|BasicAuthParameters|InvocationType|InputPathsMap"
     r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|CiphertextBlob|logGroupName|policyName)$"
-    r"|PutPermission\.Policy$|RemovePermission\.RemoveAll|TestPattern\.events|(Simulate|GetMetric).*\.(MetricName|Namespace)$"
+    r"|CreateDestination\.Url$|PutPermission\.Policy$|RemovePermission\.RemoveAll|TestPattern\.events|(Simulate|GetMetric).*\.(MetricName|Namespace)$"
 )
 # Plain values that no declaration tells. `@name` is the last value of that name in a response, and `#` the number of the resource.
 HINTS = {
@@ -36,6 +36,8 @@ HINTS = {
         ["aws.partner/example.com/r#"],
     r"Account$|AccountIds$|\.Principal$": ["111122223333"],
     r"Endpoint$": ["@destination"],
+    r"Destination\.Url$": ["@broker"],
+    r"Destination\.Topic$": ["shop/{$.detail.v}"],
     r"Provider\.Url$": ["@issuer"],
     r"RemoveAllPermissions$": [True],
     r"SetDefaultPolicyVersion\.VersionId$": ["v1"],

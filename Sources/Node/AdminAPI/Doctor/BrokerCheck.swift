@@ -7,7 +7,8 @@ package enum BrokerCheck {
 
     package static func findings(_ node: AssembledNode) -> [Finding] {
         let remedy = "See docs/guides/mqtt.md#problems. A broker keeps only a limited backlog."
-        return node.brokerSources.troubledSources(limit: maximumResources).map {
+        let sources = node.brokerSources.troubledSources(limit: maximumResources)
+        return (sources + node.brokerDestinations.troubled.prefix(maximumResources)).map {
             Finding(.warning, "mqtt", $0.arn, $0.problems.joined(separator: "; "), remedy: remedy)
         }
     }

@@ -2,7 +2,7 @@ import Brokers
 
 extension MetricsPage {
     /// The totals of all MQTT sources. The API tells about each one.
-    mutating func add(_ sources: BrokerSourceCatalog) {
+    mutating func add(_ sources: BrokerSourceCatalog, _ destinations: DestinationCatalog) {
         let (counts, total) = (sources.counts, sources.total)
         family("busbar_mqtt_sources")
         for state in BrokerSourceState.allCases {
@@ -10,6 +10,7 @@ extension MetricsPage {
         }
         family("busbar_mqtt_problems")
         sample("busbar_mqtt_problems", [("kind", "source")], counts.troubled)
+        sample("busbar_mqtt_problems", [("kind", "destination")], destinations.troubled.count)
         family("busbar_mqtt_messages_total")
         for (outcome, count) in [
             ("accepted", total.accepted), ("echo", total.echoes), ("dead_lettered", total.deadLettered),

@@ -50,7 +50,7 @@ package final class BrokerLinks: BrokerPort {
     var random: SeededGenerator
     let clock: any ClockPort
     private let mayReach: (BrokerURL) -> Bool
-    private var tables: [(AccountID) -> [BrokerURL]] = []
+    private var tables: [(AccountID) -> [(key: ResourceKey, access: BrokerAccess)]] = []
     private var links: [UInt64: Link] = [:]
     private var counts: [AccountID: Int] = [:]
     private var lastNumber: UInt64 = 0
@@ -69,13 +69,22 @@ package final class BrokerLinks: BrokerPort {
     /// Makes the brokers of a table's records known, so that a move can check them.
     package func track<Record>(_ table: ResourceTable<Record>, access: @escaping (Record) -> BrokerAccess) {
         tables.append { [weak table] account in
-            table?.keys(of: account).compactMap { table?[$0].map(access)?.url } ?? []
+            table?.keys(of: account).compactMap { key in table?[key].map { (key, access($0)) } } ?? []
         }
     }
 
     /// The brokers of an account's resources, each once.
     package func brokers(of account: AccountID) -> [BrokerURL] {
-        Set(tables.flatMap { $0(account) }).map { ($0.description, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
+        Set(tables.flatMap { $0(account) }.map(\.access.url)).map { ($0.description, $0) }.sorted { $0.0 < $1.0 }.map(
+            \.1
+        )
+    }
+
+    /// Two clients with one session would evict each other, and take or discard each other's messages.
+    func conflict(of access: BrokerAccess, at key: ResourceKey) -> BrokerAccess.Failure? {
+        let holders = tables.flatMap { $0(key.account) }.filter { $0.access.hasSameSession(as: access) }
+        guard !holders.isEmpty, !holders.contains(where: { $0.key == key }) else { return nil }
+        return .invalid("Another source or destination of the account uses this ClientId at this broker.")
     }
 
     package func grant(of url: BrokerURL, to account: AccountID) -> BrokerGrant? {

@@ -67,7 +67,7 @@ package final class BrokerSourceCatalog {
             case .success(let access):
                 let revise = { [self] (current: BrokerSource?) throws(Failure) -> BrokerSource in
                     try requireUnchanged(current, since: authorized, at: key)
-                    try requireOwnSession(access, at: key)
+                    if let conflict = links.conflict(of: access, at: key) { throw .refused(conflict) }
                     var source = BrokerSource(
                         name: key.name,
                         bus: change.bus,
@@ -94,14 +94,6 @@ package final class BrokerSourceCatalog {
         }
         guard let current else { throw Failure(.notFound(key)) }
         guard current.hasSameDefinition(as: authorized) else { throw .conflict }
-    }
-
-    /// Two sources with one session would evict each other, and take each other's messages.
-    private func requireOwnSession(_ access: BrokerAccess, at key: ResourceKey) throws(Failure) {
-        guard table[key]?.access.hasSameSession(as: access) != true,
-            table.keys(of: key.account).contains(where: { table[$0]?.access.hasSameSession(as: access) == true })
-        else { return }
-        throw .refused(.invalid("Another source of the account uses this ClientId at this broker."))
     }
 
     /// Deletes a source, and tries once to end its session. A move or a purge leaves the session to whoever serves the account next.

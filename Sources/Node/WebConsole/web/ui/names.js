@@ -38,6 +38,7 @@ export function describe(arn) {
   }
   if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
   if (type === "api-destination") return { name: path[0], account, kind: "API destination", icon: "target" };
+  if (type === "mqtt-destination") return { name: path[0], account, kind: "MQTT destination", icon: "target" };
   return { name, account, kind: service === "lambda" ? "Function" : service, icon: "target" };
 }
 

@@ -1,0 +1,111 @@
+import AWSWire
+import Authorization
+import Brokers
+import EventModel
+import SansIO
+import ServiceHosting
+import ServiceKit
+
+/// The operations behind `busbar destination`.
+extension DestinationCatalog {
+    var operations: [DeclaredOperation] {
+        let destination = Resolver<ResourceKey>(["mqtt-destination"], field: "Name", length: 1...64, pattern: .name) {
+            [table] name, call in
+            let key = table.key(name, of: call.caller.account, region: call.region)
+            return Resolved(address: key, resource: key.destinationResource)
+        }
+        let changes = [true, false].map { isCreation in
+            let name = isCreation ? "CreateDestination" : "UpdateDestination"
+            let audited = AuditMembers(stringLiteral: "Name Topic Retain \(BrokerAccess.Change.audited)")
+            return AWSOperation(name, action: "busbar:\(name)", on: destination, audit: .change(audited)) { input in
+                Change(&input, isCreation: isCreation)
+            }
+            .run { [self] request, respond in
+                put(request.fields, at: request.address, isCreation: isCreation) { result in
+                    respond(result.map { $0.outline(request.address) }.mapError { AWSError($0, request.address) })
+                }
+            }
+        }
+        return changes + [
+            AWSOperation(
+                "DeleteDestination",
+                action: "busbar:DeleteDestination",
+                on: destination,
+                audit: .change("Name")
+            )
+            .run { [table] request, respond in
+                table.delete(request.address) { (result: Result<BrokerDestination, AWSError>) in
+                    respond(result.map { _ in [:] })
+                }
+            },
+            AWSOperation("DescribeDestination", action: "busbar:DescribeDestination", on: destination, audit: .read)
+                .returning(describe),
+            AWSOperation("ListDestinations", action: "busbar:ListDestinations", on: .account, audit: .read)
+                .returning(list),
+        ]
+    }
+
+    private func describe(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject {
+        guard let output = description(of: request.address) else {
+            throw AWSError(ResourceError.notFound(request.address))
+        }
+        return output
+    }
+
+    private func list(_ request: Request<AccountID, Void>) throws(AWSError) -> JSONObject {
+        let (account, region) = (request.address, request.call.region)
+        var input = ConstraintChecker(request.call.input)
+        let page = try Page(&input)
+        try input.finish()
+        return page.output("Destinations", table.names(of: account, region: region)) {
+            var output = description(of: table.key($0, of: account, region: region))
+            for field in ["Certificate", "Authorities"] { output?[field] = nil }
+            return output
+        }
+    }
+
+    private func description(of key: ResourceKey) -> JSONObject? {
+        guard var output = table[key]?.outline(key) else { return nil }
+        let status = activity(of: key)
+        output["Connected"] = .bool(isConnected(key))
+        output["Problems"] = .array(problems(of: key).map(JSONValue.string))
+        (output["Published"], output["Failed"]) = (.integer(status.published), .integer(status.failed))
+        output["LastFailure"] = status.lastFailure.map { .string($0.message) }
+        output["LastFailureTime"] = status.lastFailure?.time.jsonSeconds
+        return output
+    }
+}
+
+extension DestinationCatalog.Change {
+    /// Reads the fields of CreateDestination or UpdateDestination.
+    package init(_ input: inout ConstraintChecker, isCreation: Bool) {
+        self.init(
+            access: BrokerAccess.Change(&input),
+            topic: input.string("Topic", required: isCreation, length: 1...TopicTemplate.maximumBytes),
+            retains: input.bool("Retain")
+        )
+    }
+}
+
+extension BrokerDestination {
+    fileprivate func outline(_ key: ResourceKey) -> JSONObject {
+        var output: JSONObject = [
+            "Name": .string(key.name), "Arn": .string(key.destinationARN), "Topic": .string(topic.text),
+            "Retain": .bool(retains), "CreationTime": created.jsonSeconds,
+        ]
+        access.describe(in: &output)
+        return output
+    }
+}
+
+extension AWSError {
+    fileprivate init(_ failure: DestinationCatalog.Failure, _ key: ResourceKey) {
+        switch failure {
+        case .exists: self.init(.resourceAlreadyExists, "The destination \(key.name) already exists.")
+        case .conflict:
+            let kind = AWSErrorKind("ConcurrentModificationException")
+            self.init(kind, "Another call has changed the destination \(key.name). Try again.")
+        case .refused(let failure): self.init(failure)
+        }
+    }
+}

@@ -1,0 +1,60 @@
+import Authorization
+import EventModel
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// A topic at an MQTT broker, to which rules, schedules and pipes of the same account and region can publish.
+package struct BrokerDestination {
+    package let access: BrokerAccess
+    package let topic: TopicTemplate
+    package let retains: Bool
+    package let created: Timestamp
+}
+
+extension BrokerDestination: ResourceRecord {
+    package static let kind: ResourceKey.Kind = ResourceKey.Kind("mqtt-destination")
+    package static let pluralName: String = "MQTT destinations"
+    /// An earlier leader would fail its deliveries, and move the account without it.
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
+    package static let sealedFields: [String] = BrokerAccess.sealedFields
+
+    package init?(_ object: JSONObject) {
+        guard let access = BrokerAccess(stored: object), let text = object["topic"]?.string,
+            let topic = try? TopicTemplate(text), let retains = object["retain"]?.bool,
+            let created = object["created"]?.integer
+        else { return nil }
+        self.init(access: access, topic: topic, retains: retains, created: Timestamp(milliseconds: Int64(created)))
+    }
+
+    package var object: JSONObject {
+        var object: JSONObject = [
+            "topic": .string(topic.text), "retain": .bool(retains), "created": .integer(created.milliseconds),
+        ]
+        access.write(to: &object)
+        return object
+    }
+
+    /// Includes the connection with its TLS buffers.
+    package var compiledBytes: Int { topic.footprint + (96 << 10) }
+}
+
+extension ResourceKey {
+    /// Parses the ARN of an MQTT destination, in any partition.
+    package init?(destination arn: ARN) {
+        let prefix = "\(BrokerDestination.kind.rawValue)/".utf8
+        guard arn.service == "events", arn.resource.utf8.starts(with: prefix), let account = AccountID(arn.account)
+        else { return nil }
+        let name = String(Substring(arn.resource.utf8.dropFirst(prefix.count)))
+        self.init(BrokerDestination.kind, region: arn.region, account: account, name: name)
+    }
+
+    package var destinationARN: String {
+        "arn:\(ARN.partition(of: region)):events:\(region):\(account):\(kind.rawValue)/\(name)"
+    }
+
+    /// The destination as policies see it.
+    package var destinationResource: PolicyResource {
+        PolicyResource(arn: destinationARN, account: account, region: region)
+    }
+}

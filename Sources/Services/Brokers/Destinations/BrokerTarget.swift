@@ -1,0 +1,127 @@
+import Authorization
+import Delivery
+import EventModel
+import MQTT
+import Router
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// An MQTT destination as a target. A delivery is complete with the broker's PUBACK.
+final class BrokerTarget: TargetKind {
+    static let name: String = "MQTT destinations (events)"
+    static let action: String = "events:InvokeApiDestination"
+    static var isLocal: Bool { false }
+    static var backpressure: Backpressure? { .callers }
+
+    let target: RuleTarget
+    private let host: any TargetHost
+    private let destinations: DestinationCatalog
+    /// A destination has neither tags nor a policy, so it is resolved once.
+    private let place: Resolved<ResourceKey>?
+    /// The bus of the rule; empty for schedules and pipes, whose payloads were on none.
+    private let bus: [String]
+
+    init(_ target: RuleTarget, host: any TargetHost, backend: DestinationCatalog) {
+        (self.target, self.host, destinations) = (target, host, backend)
+        place = ARN(target.revision.target.arn).flatMap { ResourceKey(destination: $0) }.map {
+            Resolved(address: $0, resource: $0.destinationResource)
+        }
+        bus = target.isScheduled || target.isPiped ? [] : [target.revision.bus.arn]
+    }
+
+    static func covers(_ arn: ARN, backend: DestinationCatalog) -> Bool { ResourceKey(destination: arn) != nil }
+
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: DestinationCatalog)
+        -> PolicyResource?
+    {
+        ResourceKey(destination: arn)?.destinationResource
+    }
+
+    static func check(_ request: TargetRequest) throws(TargetFault) {
+        guard request.definition["RoleArn"]?.string != nil else {
+            throw .invalid("RoleArn is required for target \(request.arn).")
+        }
+        guard let key = ResourceKey(destination: request.arn), key.account == request.bus.account,
+            key.region == request.bus.region
+        else {
+            throw .invalid(
+                "Parameter \(request.arn) is not valid. Reason: "
+                    + "The MQTT destination must belong to the account and the region of the rule, schedule or pipe."
+            )
+        }
+    }
+
+    static func checkScheduled(_ request: TargetRequest) throws(TargetFault) { try check(request) }
+
+    var concurrency: Int? { 512 }
+
+    /// Each message also has a topic and a trail.
+    var growth: PayloadGrowth {
+        PayloadGrowth(copies: target.growth.copies, constant: target.growth.constant + TopicTemplate.maximumBytes)
+    }
+
+    /// The destination, if it exists and the role may publish to it.
+    private func outlet() -> Result<Outlet, DeliveryFailure> {
+        guard let place, place.address.account == target.account, let outlet = destinations.outlets[place.address]
+        else {
+            return .failure(
+                .permanent("NO_RESOURCE", "The MQTT destination does not exist: \(target.revision.target.arn).")
+            )
+        }
+        let refusal = host.authorizer.refusal(of: Self.action, on: place.resource, from: target)
+        return refusal.map { .failure($0) } ?? .success(outlet)
+    }
+
+    func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
+        switch outlet() {
+        case .failure(let failure): report(.all(attempts.count, .failed(failure)))
+        case .success(let outlet):
+            let results = TurnResults(attempts.count, host.clock, report)
+            var last: (hops: [String], trace: String, trail: MessageTrail)?
+            let known = target.takePayloads(of: attempts, host: host) { index, payload in
+                let topic: String
+                do throws(DeliveryFailure) {
+                    topic = try outlet.record.topic.topic(
+                        for: document(of: payload),
+                        work: host.work(of: target.account)
+                    )
+                } catch {
+                    outlet.note(error.message)
+                    return .failed(error)
+                }
+                let (hops, trace) = (payload.head.hops, payload.traceHeader)
+                if last?.hops != hops || last?.trace != trace {
+                    last = (hops, trace, MessageTrail(hops: hops + bus, traceHeader: trace))
+                }
+                let sender = target.isPiped ? nil : payload.attempt.ref.target
+                outlet.publish(Array(payload.body), to: topic, trail: last?.trail ?? MessageTrail(), from: sender) {
+                    results.add(DeliveryResult(index, $0))
+                }
+                return nil
+            }
+            for result in known { results.add(result) }
+        }
+    }
+
+    /// The JSON in which the paths of the topic select.
+    private func document(of payload: TargetPayload) -> [UInt8] {
+        payload.piped?.document ?? Array(target.isScheduled ? payload.body : payload.envelope)
+    }
+
+    func foresee(_ event: ForeseenEvent) -> TargetForecast {
+        switch outlet() {
+        case .failure(let failure): return .failed(failure)
+        case .success(let outlet):
+            return target.foresee(event, at: host.clock.wall) { bytes in
+                do throws(DeliveryFailure) {
+                    let topic = try outlet.record.topic.topic(for: event.envelope, work: WorkBudget())
+                    let step = "PUBLISH \(topic) at \(outlet.record.access.url) with \(bytes.count) bytes"
+                    return outlet.problems.isEmpty ? .delivered([step]) : .waiting([step] + outlet.problems)
+                } catch {
+                    return .failed(error)
+                }
+            }
+        }
+    }
+}

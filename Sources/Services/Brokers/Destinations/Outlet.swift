@@ -1,0 +1,136 @@
+import Delivery
+import MQTT
+import Router
+import SansIO
+import ServiceKit
+
+/// What became of the messages for a destination, since this node began to serve it.
+package struct DestinationActivity {
+    package var published: UInt64 = 0
+    package var failed: UInt64 = 0
+    package var lastFailure: (message: String, time: Timestamp)?
+}
+
+/// The connection of one destination, which all its targets share.
+final class Outlet {
+    var record: BrokerDestination {
+        didSet {
+            guard record.access != oldValue.access else { return }
+            stop()
+            wasDown = true
+        }
+    }
+    /// Whether it stays connected without messages, so that problems show before an event needs it.
+    var staysConnected: Bool = false {
+        didSet { if staysConnected { connection.start() } else { stopIfIdle() } }
+    }
+    private(set) var activity: DestinationActivity = DestinationActivity()
+    private let key: ResourceKey
+    private let connection: BrokerConnection
+    private let echoes: EchoMemory
+    private let clock: any ClockPort
+    /// How often this side has closed the connection.
+    private var stops: Int = 0
+    /// Whether an attempt to connect has failed since the last connection. A message that makes the broker close the connection must
+    /// not be retried as soon as that is back.
+    private var wasDown: Bool = false
+    private var wasConnected: Bool = false
+    /// The keys of the target revisions whose deliveries failed for lack of a connection.
+    private var stalled: Set<UInt64> = []
+    private static let maximumStalled: Int = 1_024
+
+    /// `retry` attempts the waiting deliveries of target revisions at once.
+    init(
+        _ key: ResourceKey,
+        _ record: BrokerDestination,
+        connection: BrokerConnection,
+        echoes: EchoMemory,
+        clock: any ClockPort,
+        retry: @escaping ([UInt64]) -> Void
+    ) {
+        (self.key, self.record, self.connection, self.echoes, self.clock) = (key, record, connection, echoes, clock)
+        connection.onEvent = { [weak self] event in
+            guard let self else { return }
+            switch event {
+            case .connected:
+                let targets = wasDown ? stalled.sorted() : []
+                (wasConnected, wasDown, stalled) = (true, false, [])
+                if !targets.isEmpty { retry(targets) }
+            case .disconnected: (wasDown, wasConnected) = (!wasConnected, false)
+            case .knownFiltersChanged, .received: break
+            }
+        }
+    }
+
+    var isConnected: Bool { connection.status.state == .connected }
+    var problems: [String] { connection.problems.map(\.message) }
+
+    /// Deliveries in flight are attempted again, and lose no attempt.
+    func stop() {
+        (stops, wasConnected) = (stops + 1, false)
+        connection.stop()
+    }
+
+    private func stopIfIdle() {
+        if !staysConnected, connection.status.state != .stopped, connection.pendingPublishes == 0 { stop() }
+    }
+
+    func note(_ failure: String) {
+        activity.failed += 1
+        activity.lastFailure = (failure, clock.wall)
+    }
+
+    /// `target` is the key of the target revision; nil for a pipe, which retries by itself.
+    func publish(
+        _ payload: [UInt8],
+        to topic: String,
+        trail: MessageTrail,
+        from target: UInt64?,
+        completion: @escaping (DeliveryOutcome) -> Void
+    ) {
+        connection.start()
+        var message = MQTTMessage(topic: topic, payload: payload, isRetained: record.retains)
+        if record.access.version == .v5, !trail.isEmpty { message.properties = [trail.property(topic: topic)] }
+        let expected = echoes.expect(message, trail: trail, at: record.access.url, from: key.account)
+        let connections = connection.status.connections - (isConnected ? 1 : 0)
+        connection.publish(message) { [self, stops] problem in
+            defer { stopIfIdle() }
+            guard let problem else {
+                activity.published += 1
+                return completion(.delivered)
+            }
+            let isRefusal = [.publishRejected, .publishFailed, .qosLowered, .overloaded].contains(problem.kind)
+            // Otherwise the broker may have the message, although it has not acknowledged it.
+            if isRefusal || connection.status.connections == connections { echoes.withdraw(expected) }
+            guard problem.kind != .closed || stops == self.stops else { return completion(.failed(.interrupted)) }
+            if !isRefusal, let target, stalled.count < Self.maximumStalled { stalled.insert(target) }
+            // The broker's own words follow in parentheses, and may quote an event that is under a tenant's key.
+            let plain = isRefusal ? problem.message.split(separator: " (").first.map(String.init) : nil
+            if problem.kind != .overloaded { note(plain ?? problem.message) }
+            completion(.failed(DeliveryFailure(problem, at: record.access.url)))
+        }
+    }
+}
+
+extension DeliveryFailure {
+    fileprivate static let interrupted: DeliveryFailure = DeliveryFailure(
+        code: "CONNECTION_FAILURE",
+        message: "The MQTT destination was changed during the attempt.",
+        isRetryable: true,
+        isOwn: true,
+        retryAfter: .milliseconds(100)
+    )
+
+    fileprivate init(_ problem: BrokerProblem, at url: BrokerURL) {
+        let text = "Publishing to \(url) failed: \(problem.message)."
+        switch problem.kind {
+        case .publishRejected: self = .permanent("ERROR_FROM_TARGET", text)
+        case .publishFailed, .qosLowered: self.init(code: "ERROR_FROM_TARGET", message: text, isRetryable: true)
+        case .timedOut: self.init(code: "TIMEOUT", message: text, isRetryable: true)
+        case .settings: self = .nodeProblem("NO_PERMISSIONS", text)
+        case .overloaded:
+            self.init(code: "THROTTLING", message: text, isRetryable: true, isOwn: true, retryAfter: .seconds(1))
+        default: self.init(code: "CONNECTION_FAILURE", message: text, isRetryable: true)
+        }
+    }
+}

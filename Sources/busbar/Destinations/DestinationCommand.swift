@@ -1,0 +1,110 @@
+import ArgumentParser
+import EventModel
+
+struct DestinationCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "destination",
+        abstract: "Publish events to an MQTT broker.",
+        discussion:
+            "A destination is a broker and a topic. Its ARN can be the target of rules, schedules and pipes. These commands use a tenant's access key, found as the aws command finds it.",
+        subcommands: [Create.self, List.self, Show.self, Update.self, Delete.self]
+    )
+
+    private static let topicHelp: ArgumentHelp = "The topic, with paths in braces: 'shop/{$.detail.shop}/command'."
+    private static let retainHelp: ArgumentHelp = "Whether the broker keeps the last message for later subscribers."
+
+    struct Create: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Create a destination, and print its ARN."
+        )
+
+        @Argument(help: "The name, which is part of the ARN.")
+        var name: String
+        @Option(help: topicHelp)
+        var topic: String
+        @Flag(help: retainHelp)
+        var retain: Bool = false
+        @OptionGroup(title: "Broker") var broker: BrokerOptions
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            guard broker.url != nil else { throw ValidationError("Give the broker with --url.") }
+            var input = try broker.fields()
+            (input["Name"], input["Topic"], input["Retain"]) = (.string(name), .string(topic), .bool(retain))
+            let destination = try client.call("CreateDestination", input)
+            client.show(destination, as: [destination["Arn"]?.string ?? ""])
+        }
+    }
+
+    struct List: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "List the destinations of a region, with their problems."
+        )
+
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            var (all, input): ([JSONValue], JSONObject) = ([], [:])
+            repeat {
+                let page = try client.call("ListDestinations", input)
+                all += page["Destinations"]?.array ?? []
+                input["NextToken"] = page["NextToken"]
+            } while input["NextToken"] != nil
+            client.show(["Destinations": .array(all)], as: DestinationText.table(all.compactMap(\.object)))
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Show a destination, its connection and its last failure."
+        )
+
+        @Argument(help: "The name of the destination.")
+        var name: String
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            let destination = try client.call("DescribeDestination", ["Name": .string(name)])
+            client.show(destination, as: DestinationText.details(destination))
+        }
+    }
+
+    struct Update: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Change a destination. Its ARN stays, and waiting events use the new settings."
+        )
+
+        @Argument(help: "The name of the destination.")
+        var name: String
+        @Option(help: topicHelp)
+        var topic: String?
+        @Flag(inversion: .prefixedNo, help: retainHelp)
+        var retain: Bool?
+        @OptionGroup(title: "Broker") var broker: BrokerOptions
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            var input = try broker.fields()
+            (input["Topic"], input["Retain"]) = (topic.map(JSONValue.string), retain.map(JSONValue.bool))
+            guard !input.members.isEmpty else { throw ValidationError("Give a setting to change.") }
+            input["Name"] = .string(name)
+            let destination = try client.call("UpdateDestination", input)
+            client.show(destination, as: DestinationText.details(destination))
+        }
+    }
+
+    struct Delete: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Delete a destination. Events that wait for it become dead letters."
+        )
+
+        @Argument(help: "The name of the destination.")
+        var name: String
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            let response = try client.call("DeleteDestination", ["Name": .string(name)])
+            client.show(response, as: ["Deleted the destination \(name)."])
+        }
+    }
+}

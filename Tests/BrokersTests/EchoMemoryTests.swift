@@ -1,0 +1,71 @@
+import EventModel
+import MQTT
+import MemoryPorts
+import SansIO
+import ServiceKit
+import Testing
+
+@testable import Brokers
+
+@Suite struct EchoMemoryTests {
+    private static let bus = "arn:aws:events:us-east-1:111122223333:event-bus/default"
+    private let trail = MessageTrail(hops: [bus], traceHeader: "")
+    private let shard = VirtualShard()
+    private let echoes: EchoMemory
+    private let url: BrokerURL
+    private let source: ResourceKey
+
+    init() throws {
+        (echoes, url) = (EchoMemory(clock: shard), try #require(BrokerURL("mqtts://broker.example.com")))
+        source = ResourceKey(
+            .init("mqtt-source"),
+            region: "r",
+            account: try #require(AccountID("111122223333")),
+            name: "s"
+        )
+        echoes.subscribers[source] = .init(url: url, version: .v5, filters: ["a/#", "+/both"])
+    }
+
+    private func expect(_ topic: String, at other: BrokerURL? = nil, from account: AccountID? = nil) -> Bool {
+        let message = MQTTMessage(topic: topic, payload: [1])
+        return !echoes.expect(message, trail: trail, at: other ?? url, from: account ?? source.account).isEmpty
+    }
+
+    private func isEcho(_ topic: String, payload: UInt8 = 1, _ properties: [MQTTMessage.Property] = []) -> Bool {
+        let message = MQTTMessage(topic: topic, payload: [payload], properties: properties)
+        return echoes.trail(of: message, at: source).isEcho(on: Self.bus)
+    }
+
+    @Test func eachPublishHidesOneEqualMessageUntilItExpires() {
+        #expect(expect("a/1") && expect("a/1") && expect("a/2"))
+        #expect(!expect("b") && !expect("a/3", at: BrokerURL("mqtts://other.example.com")))
+        shard.advance(by: EchoMemory.period)
+        #expect(
+            [isEcho("a/1", payload: 2), isEcho("a/1"), isEcho("a/1"), isEcho("a/1")] == [false, true, true, false]
+        )
+        shard.advance(by: EchoMemory.period)
+        #expect(!isEcho("a/2"))
+    }
+
+    @Test func overlappingFiltersMayBringACopyEach() {
+        #expect(expect("a/both") && expect("a/both"))
+        #expect((0..<5).map { _ in isEcho("a/both") } == [true, true, true, true, false])
+        #expect(expect("a/both") && isEcho("a/both"))
+        shard.advance(by: .seconds(3))
+        #expect(!isEcho("a/both"))
+    }
+
+    @Test func anAccountCanFillOnlyItsOwnPart() {
+        var count = 0
+        while count < 20_000, expect("a/\(count)") { count += 1 }
+        #expect((13_000..<15_000).contains(count) && expect("a/other", from: AccountID("444455556666")))
+        #expect(isEcho("a/0") && expect("a/again"))
+    }
+
+    @Test func aPropertyCountsOnlyOnItsTopicAndOnlyWithBuses() {
+        var property = trail.property(topic: "a/1")
+        #expect(isEcho("a/1", [property]) && !isEcho("a/response", [property]))
+        property.value += " nonsense \(Self.bus)\(String(repeating: "x", count: 400))"
+        #expect(MessageTrail(of: MQTTMessage(topic: "a/1", payload: [], properties: [property])) == trail)
+    }
+}

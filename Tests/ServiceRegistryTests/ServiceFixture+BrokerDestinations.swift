@@ -1,0 +1,10 @@
+extension ServiceFixture {
+    static let brokerDestinations = Self(evidence: "'HasPassword':true") {
+        let access = "'Url':'mqtts://broker.example.com','Username':'u','Password':'the-password'"
+        try $0.call("sources", "CreateDestination", "'Name':'d','Topic':'shop/{$.detail.shop}',\(access)")
+    } read: {
+        // The state of the connection follows.
+        try $0.send("sources", "DescribeDestination", "'Name':'d'").body.split(separator: "'Connected'").first
+            .map(String.init) ?? ""
+    }
+}
