@@ -48,11 +48,17 @@ def read_results(stream: Path, expected: list[str], ending: str) -> list[Result]
             starts[test] = event["instant"]["absolute"]
             results[test].reason = f"not finished: {ending}"
         elif kind == "issueRecorded" and not event["issue"]["isKnown"]:
-            issues.setdefault(test, text)
+            issues.setdefault(test, "\n".join(message["text"] for message in event.get("messages", [])))
         elif kind == "testEnded":
             seconds = event["instant"]["absolute"] - starts[test]
             results[test] = Result(name_of(test), "failed" if test in issues else "passed", issues.get(test, ""), seconds)
     return list(results.values())
+
+
+def shortened(reason: str) -> str:
+    """One line with the start and the end of a reason, because a script's output ends with the cause of its failure."""
+    line = " ".join(reason.split())
+    return line if len(line) <= 900 else f"{line[:150]} … {line[-750:]}"
 
 
 @dataclass
@@ -77,8 +83,6 @@ class Report:
             "Slowest tests": [f"{result.seconds:7.1f} s  {result.name}" for result in slowest[:10]],
         }
         for status in ("skipped", "failed"):
-            sections[status.title()] = [
-                f"  {result.name}: {' '.join(result.reason.split())[:200]}" for result in self.with_status(status)
-            ]
+            sections[status.title()] = [f"  {result.name}: {shortened(result.reason)}" for result in self.with_status(status)]
         counts = ", ".join(f"{len(self.with_status(status))} {status}" for status in ("passed", "failed", "skipped"))
         return "\n\n".join(["\n".join([f"==> {title}", *lines]) for title, lines in sections.items() if lines] + [counts])

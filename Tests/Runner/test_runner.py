@@ -40,6 +40,11 @@ class ExecutionTests(unittest.TestCase):
         results = execute(passes(FIRST) + issue + passes(SECOND), "sys.exit(1)")
         self.assertEqual([(r.status, r.reason, r.seconds) for r in results], [("passed", "", 2), ("failed", "1 != 2", 2)])
 
+    def test_the_summary_has_the_end_of_a_long_reason(self):
+        issue = event("issueRecorded", SECOND, text="1 != 2 " + "output " * 1000 + "the cause", issue={"isKnown": False})
+        summary = Report(execute(passes(FIRST) + issue + passes(SECOND), "sys.exit(1)")).summary()
+        self.assertRegex(summary, "1 != 2 .{,900}the cause")
+
     def test_a_killed_process_fails_its_unfinished_tests(self):
         results = execute(event("testStarted", FIRST) + '{"trunc', "os.kill(os.getpid(), 9)")
         self.assertEqual([result.status for result in results], ["failed", "failed"])
