@@ -31,7 +31,14 @@ extension BusbarCommand {
                 text = String(decoding: bytes, as: UTF8.self)
             }
             for shown in TerminalText.lines(line.hiding(text)) { StandardStreams.say(shown) }
-            Glibc.exit(status.rawValue)
+            end(status.rawValue)
         }
+        end(0)
+    }
+
+    /// Ends the process without exit handlers. Those of OpenSSL and RocksDB free what other threads may still use.
+    private static func end(_ status: Int32) -> Never {
+        fflush(nil)
+        _exit(status)
     }
 }

@@ -29,6 +29,15 @@ extension LightNodeTests {
             #expect(result.errors.contains("Set conf value: background_thread:true"), "\(result.transcript)")
         }
 
+        /// OpenSSL's exit handler frees its locks, so a thread that still uses it would crash the stopping process.
+        @Test(arguments: zip([["version"], ["serve", "--config", "/nonexistent"]], [Int32(0), 1]))
+        func noExitHandlerRuns(arguments: [String], status: Int32) throws {
+            let environment = ["LD_DEBUG": "libs"]
+            let result = try ChildProcess(try Tools.busbar(), arguments, environment: environment).wait(within: 60)
+            #expect(result.status == status)
+            #expect(result.errors.contains("calling init") && !result.errors.contains("calling fini"))
+        }
+
         /// Also when the signal comes as soon as the node has announced itself.
         @Test(arguments: [SIGTERM, SIGINT])
         func stopsGracefully(signal: Int32) async throws {
