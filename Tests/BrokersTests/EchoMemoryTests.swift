@@ -16,7 +16,10 @@ import Testing
     private let source: ResourceKey
 
     init() throws {
-        (echoes, url) = (EchoMemory(clock: shard), try #require(BrokerURL("mqtts://broker.example.com")))
+        (echoes, url) = (
+            EchoMemory(clock: shard) { $1.description == "444455556666" },
+            try #require(BrokerURL("mqtts://broker.example.com"))
+        )
         source = ResourceKey(
             .init("mqtt-source"),
             region: "r",
@@ -60,6 +63,11 @@ import Testing
         while count < 20_000, expect("a/\(count)") { count += 1 }
         #expect((13_000..<15_000).contains(count) && expect("a/other", from: AccountID("444455556666")))
         #expect(isEcho("a/0") && expect("a/again"))
+    }
+
+    @Test func anAccountWithoutAGrantCannotHideTheMessagesOfAnother() {
+        #expect(!expect("a/1", from: AccountID("777788889999")) && !isEcho("a/1"))
+        #expect(expect("a/1", from: AccountID("444455556666")) && isEcho("a/1"))
     }
 
     @Test func aPropertyCountsOnlyOnItsTopicAndOnlyWithBuses() {

@@ -67,7 +67,7 @@ package final class AssembledNode {
         replays = Replays(of: archives, settings: ReplaySettings()) { [weak front] in front?.hasWaitingCalls == true }
         webhookSources = SourceCatalog(router)
         brokers = Self.brokers(settings, environment)
-        let echoes = EchoMemory(clock: router.clock)
+        let echoes = EchoMemory(clock: router.clock) { [brokers] in brokers.grant(of: $0, to: $1) != nil }
         brokerSources = BrokerSourceCatalog(router, links: brokers, echoes: echoes)
         brokerDestinations = DestinationCatalog(router, links: brokers, echoes: echoes)
         logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)

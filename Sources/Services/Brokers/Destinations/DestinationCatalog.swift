@@ -35,13 +35,14 @@ package final class DestinationCatalog {
     package let table: ResourceTable<BrokerDestination>
     /// One for each row.
     private(set) var outlets: [ResourceKey: Outlet] = [:]
-    private unowned let router: EventRouter
+    private let context: RouterContext
+    private weak var targets: TargetDispatcher?
     private let links: BrokerLinks
     private let echoes: EchoMemory
     private var isRunning: Bool = false
 
     package init(_ router: EventRouter, links: BrokerLinks, echoes: EchoMemory) {
-        (self.router, self.links, self.echoes) = (router, links, echoes)
+        (context, targets, self.links, self.echoes) = (router.context, router.targets, links, echoes)
         table = ResourceTable(router.context.secretStorage, quota: Self.quota)
         table.onChange = { [weak self] in self?.changed($0) }
         table.onAccountChange = table.onChange
@@ -88,7 +89,7 @@ package final class DestinationCatalog {
                     access: access,
                     topic: change.topic == nil ? current?.topic ?? topic : topic,
                     retains: change.retains ?? current?.retains ?? false,
-                    created: current?.created ?? router.context.clock.wall
+                    created: current?.created ?? context.clock.wall
                 )
             }
             table.put(key, make, completion: completion)
@@ -96,34 +97,27 @@ package final class DestinationCatalog {
     }
 
     private func changed(_ key: ResourceKey) {
-        guard let record = table[key] else {
-            let outlet = outlets.removeValue(forKey: key)
-            outlet?.staysConnected = false
-            return outlet?.stop() ?? ()
-        }
+        guard let record = table[key] else { return outlets.removeValue(forKey: key)?.stop() ?? () }
         let outlet = outlets[key] ?? makeOutlet(key, record)
         outlets[key] = outlet
         outlet.record = record
         // A node that drains, or whose account moves, connects only while it still has something to deliver.
         outlet.staysConnected =
-            isRunning && !router.isDraining && router.context.hosts(key.account)
-            && !router.catalog.state.paused.contains(key.account)
+            isRunning && !context.isDraining && context.hosts(key.account)
+            && !context.catalog.state.paused.contains(key.account)
     }
 
     private func makeOutlet(_ key: ResourceKey, _ record: BrokerDestination) -> Outlet {
-        let context = router.context
         let connection = BrokerConnection(clock: context.clock, port: links, seed: context.generator.next()) {
             [table] in
             table[key]?.access.settings(at: key, in: table) ?? .failure(BrokerProblem(.closed, "it was deleted"))
         }
         return Outlet(key, record, connection: connection, echoes: echoes, clock: context.clock) {
-            [weak router] in router?.targets.delivery.retryNow($0)
+            [weak targets] in targets?.delivery.retryNow($0)
         }
     }
 
-    private func reviewAll() {
-        for key in outlets.keys.sorted(by: { $0.text < $1.text }) { changed(key) }
-    }
+    private var keys: [ResourceKey] { outlets.keys.map { ($0.text, $0) }.sorted { $0.0 < $1.0 }.map(\.1) }
 }
 
 /// The table has the data. This service only starts and stops the connections.
@@ -132,14 +126,14 @@ extension DestinationCatalog: DurableService {
 
     package func start() {
         isRunning = true
-        reviewAll()
+        keys.forEach(changed)
     }
 
-    package func drain(_ isDraining: Bool) { reviewAll() }
+    package func drain(_ isDraining: Bool) { keys.forEach(changed) }
 
     package func stop() {
         isRunning = false
-        reviewAll()
+        for key in keys { outlets[key]?.stop() }
     }
 
     package func inventory(of account: AccountID) -> [String: Int] { [:] }

@@ -115,7 +115,7 @@ final class Outlet {
 extension DeliveryFailure {
     fileprivate static let interrupted: DeliveryFailure = DeliveryFailure(
         code: "CONNECTION_FAILURE",
-        message: "The MQTT destination was changed during the attempt.",
+        message: "This node closed the connection to the broker during the attempt.",
         isRetryable: true,
         isOwn: true,
         retryAfter: .milliseconds(100)

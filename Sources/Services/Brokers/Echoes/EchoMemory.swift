@@ -64,8 +64,12 @@ package final class EchoMemory {
     private var copies: [ResourceKey: (hash: Int, trail: MessageTrail, count: Int, end: Timestamp)] = [:]
     private var isAging: Bool = false
     private let clock: any ClockPort
+    private let isGranted: (BrokerURL, AccountID) -> Bool
 
-    package init(clock: any ClockPort) { self.clock = clock }
+    /// `isGranted` tells whether the operator has granted a broker to an account.
+    package init(clock: any ClockPort, isGranted: @escaping (BrokerURL, AccountID) -> Bool) {
+        (self.clock, self.isGranted) = (clock, isGranted)
+    }
 
     /// The trail of a message that a source has received.
     package func trail(of message: MQTTMessage, at source: ResourceKey) -> MessageTrail {
@@ -85,6 +89,8 @@ package final class EchoMemory {
         guard !trail.isEmpty else { return [] }
         var keys: [Key] = []
         for (source, subscriber) in subscribers(at: url) where message.properties.isEmpty || subscriber.version != .v5 {
+            // A 3.1.1 broker acknowledges even what it forbids, so a stranger at a public one could hide another account's messages.
+            guard source.account == publisher || isGranted(url, publisher) else { continue }
             let copies = subscriber.filters.count { MQTTTopic.filter($0, matches: message.topic) }
             let entry = Entry(trail: trail, publisher: publisher, copies: copies)
             let used = recent.bytes[publisher, default: 0] + older.bytes[publisher, default: 0]
