@@ -205,7 +205,10 @@ import Transport
         #expect(found.contains { $0.contains("uplink.bytesPerSecond must be a whole number from 100") }, "\(found)")
         for (fleet, problem) in [
             ("{manage: [rules]}", "uplink.fleet needs uplink.enrolledBy"),
-            ("{manage: [roles]}", "uplink.fleet.manage takes buses, rules, queues, policies, sources, link, not roles"),
+            (
+                "{manage: [roles]}",
+                "uplink.fleet.manage takes buses, rules, queues, policies, sources, destinations, link, not roles"
+            ),
             ("{secrets: /run}", "uplink.fleet.manage needs at least one of"),
         ] {
             let found = Self.problems(text.replacing("queueEvents: 20", with: "fleet: \(fleet)"))

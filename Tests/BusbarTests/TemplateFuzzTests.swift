@@ -52,7 +52,7 @@ struct TemplateFuzzTests {
             #expect(try stored.render(for: TemplateSamples.shop) == state, "\(text)")
             #expect(try EdgeState(json: JSONValue(parsing: state.json.bytes)) == state, "\(text)")
             #expect(state.diff(from: former).isEmpty == (state.digest == former.digest), "\(text)")
-            #expect(state.resources.allSatisfy { ($0.kind == .source) == ($0.secretName != nil) }, "\(text)")
+            #expect(state.resources.allSatisfy { ($0.kind == .source) == ($0.secretNames.count == 1) }, "\(text)")
         }
         #expect((1..<200).contains(accepted))
     }

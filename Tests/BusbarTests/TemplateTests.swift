@@ -9,11 +9,11 @@ enum TemplateSamples {
     static let accounts = ["700000000001", "000000000002"].compactMap { AccountID($0) }
     static let shop = EdgeFacts(name: "shop-1", accounts: [accounts[0]], labels: ["region": "north"])
 
-    /// The example of the reference page.
-    static func documented() throws -> String {
+    /// An example of the reference page.
+    static func documented(example: Int = 1) throws -> String {
         let page = URL(filePath: #filePath).appending(path: "../../../docs/reference/fleet-templates.md").standardized
         let text = try String(contentsOf: page, encoding: .utf8)
-        return text.components(separatedBy: "```yaml\n")[1].components(separatedBy: "```")[0]
+        return text.components(separatedBy: "```yaml\n")[example].components(separatedBy: "```")[0]
     }
 
     static func state(_ text: String, for edge: EdgeFacts = shop) throws(TemplateError) -> EdgeState {
@@ -45,7 +45,7 @@ struct TemplateTests {
         let rule = state.resources[2].fields
         #expect(rule["Description"] == "Large sales of shop-1 in the north")
         #expect(rule["EventPattern"] == #"{"source":["till"],"detail":{"total":[{"numeric":[">=",99.5]}]}}"#)
-        #expect(state.resources.map(\.secretName) == [nil, nil, nil, "till"])
+        #expect(state.resources.map(\.secretNames) == [[], [], [], ["till"]])
         #expect(state.link == ["metered": true, "bytesPerSecond": 20_000])
     }
 

@@ -128,7 +128,9 @@ import WebhookSources
     @Test(arguments: ManagedPart.allCases) func aStateOutsideOfWhatIsManagedChangesNothing(part: ManagedPart) throws {
         let site = try SiteScene()
         site.manage.remove(part)
-        let failure = try site.apply(Self.shop + #", "link": {"metered": true}"#).failure
+        let rest =
+            #""link": {"metered": true}, "destinations": [{"Name": "d", "Url": "\#(SiteScene.brokerURL)", "Topic": "t"}]"#
+        let failure = try site.apply("\(Self.shop), \(rest)").failure
         #expect(failure?.cause == .refused && failure?.message.hasSuffix("does not list \(part.rawValue)") == true)
         #expect(site.inventory == [] && site.notes == 0)
     }

@@ -1,7 +1,9 @@
 import AWSWire
 import Accounting
 import Assembly
+import Brokers
 import EventModel
+import MQTT
 import MemoryNode
 import MemoryPorts
 import Queues
@@ -17,6 +19,7 @@ import WebhookSources
 final class SiteScene: AuditLog {
     let shard = VirtualShard()
     let store: MemoryStore
+    let broker: MemoryBroker
     let account: AccountID
     var settings = AssemblySettings()
     var manage = Set(ManagedPart.allCases)
@@ -24,22 +27,27 @@ final class SiteScene: AuditLog {
     private(set) var audit: [JSONObject] = []
     private var running: (node: AssembledNode, reconciler: Reconciler)?
 
+    static let brokerURL = "mqtts://10.0.0.5:8883"
     static let queueARN = "arn:aws:sqs:us-east-1:111122223333:"
     static let busARN = "arn:aws:events:us-east-1:111122223333:event-bus/"
 
     init(_ disk: MemoryStore.Image? = nil) throws {
         account = try #require(AccountID("111122223333"))
         store = MemoryStore(disk) { [shard] in shard.post($0) }
+        broker = MemoryBroker(clock: shard)
     }
 
     private var parts: (node: AssembledNode, reconciler: Reconciler) {
         if let running { return running }
-        let environment = MemoryEnvironment(clock: shard, store: store, seed: 3)
+        var environment = MemoryEnvironment(clock: shard, store: store, seed: 3)
+        environment.brokers = broker
         let node = AssembledNode(hosting: [account], settings, in: environment)
+        node.brokers.grants = BrokerURL(Self.brokerURL).map { [BrokerGrant(url: $0, accounts: [.all])] } ?? []
         node.front.trail = AuditTrail(log: self, clock: shard, seed: 1)
         node.start { _ in }
         shard.run()
-        let parts = (node, Reconciler(node.router, front: node.front, sources: node.webhookSources))
+        let brokers = SiteBrokers(node.brokers, sources: node.brokerSources, destinations: node.brokerDestinations)
+        let parts = (node, Reconciler(node.router, front: node.front, sources: node.webhookSources, brokers: brokers))
         running = parts
         return parts
     }
@@ -123,6 +131,8 @@ final class SiteScene: AuditLog {
             "queue \($0.name)"
         }
         names += node.webhookSources.table.keys(of: account).map { "source \($0.name)" }
+        names += node.brokerSources.table.keys(of: account).map { "source \($0.name)" }
+        names += node.brokerDestinations.table.keys(of: account).map { "destination \($0.name)" }
         for bus in catalog.busNames(of: account, region: "us-east-1") {
             if bus != "default" { names.append("bus \(bus)") }
             if catalog.bus(address(bus))?.policy != nil { names.append("policy \(bus)") }

@@ -138,7 +138,9 @@ extension NodeConfiguration {
 
     /// What the cell that has enrolled an edge may change there.
     package struct Fleet: Sendable {
-        package static let parts: [String] = ["buses", "rules", "queues", "policies", "sources", "link"]
+        package static let parts: [String] = [
+            "buses", "rules", "queues", "policies", "sources", "destinations", "link",
+        ]
 
         /// Some of ``parts``.
         package var manage: Set<String>

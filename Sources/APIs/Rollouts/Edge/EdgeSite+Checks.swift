@@ -1,7 +1,9 @@
+import Brokers
 import Delivery
 import EventModel
 import Queues
 import Router
+import ServiceKit
 
 extension EventRouter {
     /// Whether an ARN names a bus or a queue that an account of this cell lacks.
@@ -29,10 +31,18 @@ extension EdgeSite {
         return !Claims.denies(in: policy).isSubset(of: claims.denies)
     }
 
-    /// Why a queue of this edge would refuse the events of a target. Its policy cannot depend on the event.
-    func refusal(byQueueOf piece: Piece) -> String? {
+    /// Whether an ARN names a bus, a queue or an MQTT destination that this edge lacks.
+    func lacks(destination arn: String) -> Bool {
+        guard let key = ARN(arn).flatMap({ ResourceKey(destination: $0) }) else {
+            return router.lacks(destination: arn)
+        }
+        return brokers.destinations[key] == nil
+    }
+
+    /// Why a queue or an MQTT destination of this edge would refuse the events of a target. That cannot depend on the event.
+    func refusal(ofTarget piece: Piece) -> String? {
         guard piece.kind == .target, let target = rule(of: piece)?.targets.first(where: { $0.id == piece.name }),
-            ARN(target.arn).flatMap({ QueueKey($0) }) != nil
+            let arn = ARN(target.arn), QueueKey(arn) != nil || ResourceKey(destination: arn) != nil
         else { return nil }
         let revision = TargetRevision(bus: piece.busAddress, rule: piece.ruleName, target: target)
         let event = ForeseenEvent(envelope: Array("{}".utf8), hops: [])

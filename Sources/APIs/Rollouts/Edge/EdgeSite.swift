@@ -6,6 +6,7 @@ import WebhookSources
 struct EdgeSite {
     let router: EventRouter
     let sources: SourceCatalog
+    let brokers: SiteBrokers
 
     static let waitingDeliveries: String = "deliveries still wait"
 
@@ -13,7 +14,7 @@ struct EdgeSite {
 
     func rule(of piece: Piece) -> Rule? { try? catalog.existingRule(piece.ruleName, on: piece.busAddress) }
 
-    /// Why a bus or a queue is needed for events: a target sends there, or did and has deliveries left.
+    /// Why a bus, a queue or a destination is needed for events: a target sends there, or did and has deliveries left.
     func use(of arn: String) -> String? {
         router.targets.retireUnused()
         let users = catalog.revisions.filter { _, revision in

@@ -7,13 +7,14 @@ import SansIO
 struct Piece: Hashable {
     /// In the order in which pieces are created.
     enum Kind: String, CaseIterable {
-        case bus, policy, queue, rule, target, source
+        case bus, policy, queue, destination, rule, target, source
 
         var row: any PieceKind {
             switch self {
             case .bus: BusKind()
             case .policy: PolicyKind()
             case .queue: QueueKind()
+            case .destination: DestinationKind()
             case .rule: RuleKind()
             case .target: RuleTargetKind()
             case .source: SourceKind()
@@ -24,7 +25,7 @@ struct Piece: Hashable {
     var kind: Kind
     let account: AccountID
     let region: String
-    /// The names of a bus, its rule and its target, as far as needed; or that of a queue or a source.
+    /// The names of a bus, its rule and its target, as far as needed; or that of a queue, a destination or a source.
     var path: [String]
 
     var name: String { path.last ?? "" }
@@ -58,6 +59,7 @@ struct WantedPiece {
         fields[resource.kind.shape.nameField] = .string(resource.name)
         switch resource.kind {
         case .queue: return [wanted(.queue, path, fields)]
+        case .destination: return [wanted(.destination, path, fields)]
         case .source: return [wanted(.source, path, fields)]
         case .bus:
             let policy = fields["Policy"].map { [wanted(.policy, path, ["Policy": $0])] } ?? []

@@ -6,7 +6,7 @@ import WebhookSources
 
 /// What an edge can let its cell manage: the words of `uplink.fleet.manage`.
 package enum ManagedPart: String, CaseIterable, Sendable {
-    case buses, rules, queues, policies, sources, link
+    case buses, rules, queues, policies, sources, destinations, link
 }
 
 /// How far an edge came with a state.
@@ -50,8 +50,8 @@ package final class Reconciler {
     /// The first one runs.
     private var runs: [() -> Void] = []
 
-    package init(_ router: EventRouter, front: APIFront, sources: SourceCatalog) {
-        (site, self.front) = (EdgeSite(router: router, sources: sources), front)
+    package init(_ router: EventRouter, front: APIFront, sources: SourceCatalog, brokers: SiteBrokers) {
+        (site, self.front) = (EdgeSite(router: router, sources: sources, brokers: brokers), front)
     }
 
     /// Applies the resources of a state after all earlier calls. Of its link settings, it only checks that they are allowed.
@@ -60,7 +60,7 @@ package final class Reconciler {
     ///   - state: what the edge should have.
     ///   - manage: what the edge allows.
     ///   - cell: the cell that has sent the state, for the audit log.
-    ///   - secrets: reads the secrets that sources refer to.
+    ///   - secrets: reads the secrets that sources and destinations refer to.
     ///   - completion: receives the outcome on a later turn of the shard.
     package func apply(
         _ state: EdgeState,

@@ -1,4 +1,5 @@
 import AWSWire
+import Brokers
 import EventModel
 import Queues
 import Router
@@ -89,10 +90,13 @@ final class ReconcilerRun {
             guard site.catalog.regions?.contains(piece.region) ?? true, !piece.region.contains("/") else {
                 throw Failure(.refused, "\(piece.title): this edge does not serve region \(piece.region)", line: line)
             }
+            if let text = site.missingGrant(for: wanted) {
+                throw Failure(.refused, "\(piece.title): \(text)", line: line)
+            }
         }
         try checkDestinations(of: pieces)
         let checked = try pieces.map { wanted throws(Failure) in
-            let wanted = try withSecret(wanted, secrets)
+            let wanted = try withSecrets(wanted, secrets)
             if wanted.obstacle == nil { _ = try isOfSite(wanted) }
             try checkDenies(wanted)
             return wanted
@@ -104,15 +108,20 @@ final class ReconcilerRun {
         return checked.filter { !isLate($0.piece) } + checked.filter { isLate($0.piece) }
     }
 
-    /// PutTargets accepts a bus or a queue that does not exist, and the events would be lost.
+    /// PutTargets accepts a bus, a queue or a destination that does not exist, and the events would be lost.
     private func checkDestinations(of pieces: [WantedPiece]) throws(Failure) {
         let declared = Set(
-            pieces.map(\.piece).compactMap {
-                $0.kind == .bus ? $0.busAddress.arn : $0.kind == .queue ? $0.queueKey.description : nil
+            pieces.map(\.piece).compactMap { piece -> String? in
+                switch piece.kind {
+                case .bus: piece.busAddress.arn
+                case .queue: piece.queueKey.description
+                case .destination: piece.destinationKey.destinationARN
+                default: nil
+                }
             }
         )
         for wanted in pieces where wanted.piece.kind == .target {
-            guard let arn = wanted.fields["Arn"]?.string, !declared.contains(arn), site.router.lacks(destination: arn)
+            guard let arn = wanted.fields["Arn"]?.string, !declared.contains(arn), site.lacks(destination: arn)
             else { continue }
             throw Failure(
                 .lasting,
@@ -131,9 +140,9 @@ final class ReconcilerRun {
         throw Failure(.lasting, "\(wanted.piece.title): \(EdgeSite.foreignDeny); \(advice)", line: wanted.line)
     }
 
-    /// Keeps the rollout from going on with a target whose queue refuses its events.
+    /// Keeps the rollout from going on with a target whose events would be refused.
     private func checkPermission(_ wanted: WantedPiece, _ done: @escaping Done) {
-        guard let refusal = site.refusal(byQueueOf: wanted.piece) else { return done(.success(())) }
+        guard let refusal = site.refusal(ofTarget: wanted.piece) else { return done(.success(())) }
         done(.failure(Failure(.lasting, "\(wanted.piece.title): \(refusal)", line: wanted.line)))
     }
 
@@ -146,20 +155,28 @@ final class ReconcilerRun {
 
     private func isHosted(_ account: AccountID) -> Bool { site.catalog.accounts.contains(account) }
 
-    /// Only a source's `Secret` is filled in. From any other field, the cell could have the secret sent to itself.
-    private func withSecret(_ wanted: WantedPiece, _ secrets: Reconciler.Secrets) throws(Failure) -> WantedPiece {
-        guard wanted.piece.kind == .source else { return wanted }
-        guard let name = wanted.fields["Secret"]?.string.flatMap(Placeholders.secretName) else {
-            throw Failure(.refused, "\(wanted.piece.title): Secret must be ${secret.NAME}", line: wanted.line)
-        }
-        var wanted = wanted
-        switch secrets(name) {
-        case .success(let secret): wanted.fields["Secret"] = .string(secret)
-        case .failure(let error):
+    /// Only credentials are filled in. From any other field, the cell could have the secret sent to itself.
+    private func withSecrets(_ given: WantedPiece, _ secrets: Reconciler.Secrets) throws(Failure) -> WantedPiece {
+        let fields = given.hasBroker ? ResourceShape.brokerFiles : given.piece.kind == .source ? ["Secret"] : []
+        var wanted = given
+        for field in fields where field == "Secret" || given.fields[field] != nil {
+            guard let name = given.fields[field]?.string.flatMap(Placeholders.secretName) else {
+                guard ResourceShape.secrets.contains(field) else { continue }
+                throw Failure(.refused, "\(given.piece.title): \(field) must be ${secret.NAME}", line: given.line)
+            }
+            let problem: String
+            switch secrets(name) {
+            // An empty text would remove the credential.
+            case .success("") where given.hasBroker: problem = "its file is empty"
+            case .success(let secret):
+                wanted.fields[field] = .string(secret)
+                continue
+            case .failure(let error): problem = error.message
+            }
             wanted.obstacle = Failure(
                 .lasting,
-                "\(wanted.piece.title): the secret \(name): \(error.message)",
-                line: wanted.line
+                "\(given.piece.title): the secret \(name): \(problem)",
+                line: given.line
             )
         }
         return wanted
@@ -331,7 +348,9 @@ final class ReconcilerRun {
     }
 
     private static func failure(_ error: AWSError, of step: Step, _ piece: Piece, _ line: Int?) -> Failure {
-        let quotesSecret = step.input["Secret"]?.string.map { !$0.isEmpty && error.message.contains($0) } ?? false
+        let quotesSecret = ResourceShape.files.compactMap { step.input[$0]?.string }.contains {
+            !$0.isEmpty && error.message.contains($0)
+        }
         return Failure(
             error.kind == .throttling || error.kind.fault == .receiver ? .passing : .lasting,
             "\(piece.title): \(step.operation): \(quotesSecret ? error.kind.shape : error.message)",

@@ -5,16 +5,16 @@ import EventModel
 package struct DesiredResource: Equatable, Sendable {
     /// In the order in which resources can be created.
     package enum Kind: String, CaseIterable, Sendable {
-        case bus, queue, rule, source
+        case bus, queue, destination, rule, source
     }
 
     package var kind: Kind
     package var account: AccountID
     package var region: String
     package var name: String
-    /// The input of CreateEventBus, CreateQueue, PutRule (with the `Targets` of PutTargets) or CreateSource, name included, as
-    /// on the wire: policies, patterns and queue attributes are strings. A bus may have `Policy`. Rules and sources always
-    /// have `EventBusName`, which is a name. Only the `Secret` of a source refers to a secret: see `secretName`.
+    /// The input of CreateEventBus, CreateQueue, CreateDestination, PutRule (with the `Targets` of PutTargets) or CreateSource,
+    /// name included, as on the wire: policies, patterns and queue attributes are strings. A bus may have `Policy`. Rules and
+    /// sources always have `EventBusName`, which is a name. Only credentials refer to secrets: see `secretNames`.
     package var fields: JSONObject
     /// Where the resource begins in the template's file.
     package var line: Int
@@ -30,8 +30,10 @@ package struct DesiredResource: Equatable, Sendable {
     /// What tells this resource from all others of an edge.
     package var id: String { "\(kind.rawValue)/\(account)/\(region)/\(path)" }
 
-    /// The NAME of a `Secret` that is `${secret.NAME}`. It is safe as the name of a file.
-    package var secretName: String? { fields["Secret"]?.string.flatMap(Placeholders.secretName) }
+    /// The NAME of each credential that is `${secret.NAME}`. It is safe as the name of a file.
+    package var secretNames: [String] {
+        ResourceShape.files.compactMap { fields[$0]?.string.flatMap(Placeholders.secretName) }
+    }
 
     package var json: JSONValue {
         .object([

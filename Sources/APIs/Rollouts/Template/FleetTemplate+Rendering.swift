@@ -146,7 +146,11 @@ struct Renderer {
 
     /// `path` is nil within a document.
     mutating func render(_ node: TemplateNode, at path: [String]?) throws(TemplateError) -> JSONValue {
-        if path == ["sources", "Secret"] { return node.value }
+        if let path, path.count == 2, ResourceShape.files.contains(path[1]),
+            node.text.flatMap(Placeholders.secretName) != nil
+        {
+            return node.value
+        }
         let form = path.map(FieldForm.init) ?? .asWritten
         if form == .document { return .string(try render(try node.parsed(as: path?.last ?? ""), at: nil).text) }
         switch node.content {

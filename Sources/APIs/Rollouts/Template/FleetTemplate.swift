@@ -1,3 +1,4 @@
+import Brokers
 import EventModel
 
 /// The resources and link settings of a group of edges, with placeholders for what differs between them.
@@ -90,10 +91,7 @@ package struct FleetTemplate: Equatable, Sendable {
                 guard entry[shape.nameField] != nil else {
                     throw entry.error("a \(kind.rawValue) needs \(shape.nameField)")
                 }
-                if kind == .source, entry["Secret"]?.text.flatMap(Placeholders.secretName) == nil {
-                    let text = "a source needs Secret: \"${secret.NAME}\", where NAME is a file on the edge"
-                    throw (entry["Secret"] ?? entry).error("\(text). A template cannot contain the secret itself")
-                }
+                try entry.checkSecrets(of: kind)
                 try entry.checkInnerKeys()
                 _ = try renderer.render(entry, at: [shape.section])
             }
@@ -115,6 +113,15 @@ extension TemplateNode {
         let meant = known.first { $0.lowercased() == unknown.key.lowercased() }
         let advice = meant.map { "write \($0)" } ?? "it has \(known.joined(separator: ", "))"
         throw unknown.value.error("\(subject) has no \(isWord ? "key \(unknown.key)" : "such key"): \(advice)")
+    }
+
+    fileprivate func checkSecrets(of kind: DesiredResource.Kind) throws(TemplateError) {
+        let isWebhook = kind == .source && self["Kind"]?.text != BrokerSource.kindName
+        for field in ResourceShape.secrets where self[field] != nil || isWebhook && field == "Secret" {
+            guard self[field]?.text.flatMap(Placeholders.secretName) == nil else { continue }
+            let text = "a \(kind.rawValue) needs \(field): \"${secret.NAME}\", where NAME is a file on the edge"
+            throw (self[field] ?? self).error("\(text). A template cannot contain the secret itself")
+        }
     }
 
     fileprivate func checkInnerKeys() throws(TemplateError) {

@@ -57,7 +57,8 @@ enum Placeholders {
         if name == "edge.name" || name == "edge.account" { return }
         if ["var.", "label."].contains(where: { name.hasPrefix($0) && isName(name.dropFirst($0.count)) }) { return }
         guard !name.hasPrefix("secret.") else {
-            throw TemplateError(line: line, "a secret can only be the whole value of a source's Secret")
+            let fields = ResourceShape.files.joined(separator: ", ")
+            throw TemplateError(line: line, "a secret can only be the whole value of one of \(fields)")
         }
         let known = "${edge.name}, ${edge.account}, ${label.KEY} or ${var.KEY}"
         throw TemplateError(line: line, "\(isName(name) ? "${\(name)}" : "a placeholder") is not \(known)")

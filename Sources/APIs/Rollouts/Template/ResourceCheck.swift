@@ -1,8 +1,10 @@
 import AWSWire
+import Brokers
 import EventModel
 import EventsAPI
 import QueuesAPI
 import RuleCatalog
+import SourcesAPI
 import Webhooks
 
 /// Runs the checks of a resource's operations, and finds the line of what they refuse.
@@ -36,6 +38,7 @@ enum ResourceCheck {
             switch resource.kind {
             case .bus: try EventService.check(bus: resource.fields, at: bus)
             case .queue: try QueueService.check(newQueue: resource.fields)
+            case .destination: try check(destination: resource.fields)
             case .rule: try EventService.check(rule: resource.fields, on: bus)
             case .source: try check(source: resource)
             }
@@ -49,15 +52,39 @@ enum ResourceCheck {
         var input = ConstraintChecker(source.fields)
         _ = input.string("Name", length: 1...64, pattern: .name)
         _ = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
-        let kind = input.string("Kind", required: true, oneOf: SourceDefinition.Kind.allCases.map(\.rawValue))
+        let kind = input.string("Kind", required: true, oneOf: SourceService.kinds)
         let settings = input.object("Settings") ?? [:]
+        let access = BrokerAccess.Change(&input)
         try input.finish()
-        guard let kind = kind.flatMap(SourceDefinition.Kind.init), source.name != ".", source.name != ".." else {
+        guard source.name != ".", source.name != ".." else {
             throw .validation("The name \(source.name) cannot be part of a URL.")
+        }
+        guard let kind = kind.flatMap(SourceDefinition.Kind.init) else {
+            guard source.fields["Secret"] == nil else {
+                throw .validation("The kind mqtt has Password, and no Secret.")
+            }
+            do { _ = try BrokerSourceSettings(settings, name: source.name) } catch { throw .validation(error.message) }
+            return try check(access)
+        }
+        if let field = ResourceShape.brokerFields.first(where: { source.fields[$0] != nil }) {
+            throw .validation("Only the kind mqtt has \(field).")
         }
         do { _ = try SourceDefinition(kind, name: source.name, settings: settings) } catch {
             throw .validation(error.message)
         }
+    }
+
+    private static func check(destination fields: JSONObject) throws(AWSError) {
+        var input = ConstraintChecker(fields)
+        _ = input.string("Name", length: 1...64, pattern: .name)
+        let change = DestinationCatalog.Change(&input, isCreation: true)
+        try input.finish()
+        do { _ = try TopicTemplate(change.topic ?? "") } catch { throw .validation(error.message) }
+        try check(change.access)
+    }
+
+    private static func check(_ access: BrokerAccess.Change) throws(AWSError) {
+        do { try BrokerAccess.check(new: access) } catch { throw AWSError(error) }
     }
 
     /// The operations know no lines. So this descends into the part without which the fault is gone, or else into the only part

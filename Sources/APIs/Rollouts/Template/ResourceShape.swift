@@ -6,6 +6,13 @@ struct ResourceShape {
     /// The other fields, apart from `Account` and `Region`.
     let fields: [String]
 
+    /// The fields that must be `${secret.NAME}`.
+    static let secrets: [String] = ["Secret", "Password", "PrivateKey"]
+    /// The fields that can be `${secret.NAME}`, and those of them that are for an MQTT broker.
+    static let files: [String] = ["Secret"] + brokerFiles
+    static let brokerFiles: [String] = ["Password", "Certificate", "PrivateKey", "Authorities"]
+    static let brokerFields: [String] = ["Url", "Protocol", "ClientId", "Username"] + brokerFiles
+
     /// The keys of the mappings within a resource, by their field. The operations ignore others, which would hide a misspelling.
     static let innerKeys: [String: [String]] = [
         "Tags": ["Key", "Value"],
@@ -27,6 +34,12 @@ extension DesiredResource.Kind {
         switch self {
         case .bus: ResourceShape(section: "buses", nameField: "Name", fields: ["Description", "Policy", "Tags"])
         case .queue: ResourceShape(section: "queues", nameField: "QueueName", fields: ["Attributes", "tags"])
+        case .destination:
+            ResourceShape(
+                section: "destinations",
+                nameField: "Name",
+                fields: ["Topic", "Retain"] + ResourceShape.brokerFields
+            )
         case .rule:
             ResourceShape(
                 section: "rules",
@@ -39,7 +52,7 @@ extension DesiredResource.Kind {
             ResourceShape(
                 section: "sources",
                 nameField: "Name",
-                fields: ["Kind", "EventBusName", "Settings", "Secret"]
+                fields: ["Kind", "EventBusName", "Settings", "Secret"] + ResourceShape.brokerFields
             )
         }
     }
@@ -62,7 +75,7 @@ enum FieldForm {
             ("queues", "Attributes", "Policy", 3), ("queues", "Attributes", "RedrivePolicy", 3),
             ("queues", "Attributes", "RedriveAllowPolicy", 3):
             self = .document
-        case ("link", _, _, 2): self = .literal
+        case ("link", _, _, 2), ("destinations", "Retain", _, 2): self = .literal
         case ("rules", "Targets", _, 4) where path[2] == "RetryPolicy": self = .literal
         case (_, _, _, 2), (_, "Tags", _, 3), ("queues", _, _, 3), ("rules", "Targets", "Id", 3): self = .text
         default: self = .asWritten

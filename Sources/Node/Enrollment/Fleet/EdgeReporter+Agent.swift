@@ -55,7 +55,8 @@ extension NodeConfiguration.Fleet {
         then completion: @escaping (Reconciliation) -> Void
     ) {
         let parts = Set(manage.compactMap(ManagedPart.init))
-        let names = parts.contains(.sources) ? Set(state.resources.compactMap(\.secretName)) : []
+        let names =
+            parts.isDisjoint(with: [.sources, .destinations]) ? [] : Set(state.resources.flatMap(\.secretNames))
         side.run {
             Dictionary(uniqueKeysWithValues: names.map { ($0, secret($0)) })
         } then: { secrets in

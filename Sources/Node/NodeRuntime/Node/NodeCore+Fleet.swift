@@ -22,7 +22,9 @@ extension NodeCore {
         }
         guard let reporter = fleet.reporter else { return fleet.loadRevocations() }
         let loaded = eventLoop.makePromise(of: Void.self)
-        reporter.loadAgent(Reconciler(router, front: front, sources: parts.webhookSources), side: fleet.side) {
+        let brokers = SiteBrokers(parts.brokers, sources: parts.brokerSources, destinations: parts.brokerDestinations)
+        let reconciler = Reconciler(router, front: front, sources: parts.webhookSources, brokers: brokers)
+        reporter.loadAgent(reconciler, side: fleet.side) {
             loaded.completeWith($0.mapError { $0 })
         }
         return fleet.loadRevocations().and(loaded.futureResult).map { _ in }

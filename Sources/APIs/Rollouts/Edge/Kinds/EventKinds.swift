@@ -1,3 +1,4 @@
+import Brokers
 import EventModel
 import Router
 import SansIO
@@ -30,7 +31,8 @@ struct BusKind: PieceKind {
         let source = sources.keys(of: piece.account).first {
             $0.region == piece.region && sources[$0]?.bus == piece.name
         }
-        return source.map { "the source \($0.name) sends to it" } ?? site.use(of: address.arn)
+        let name = source?.name ?? site.brokers.source(beside: piece) { $0.bus == piece.name }
+        return name.map { "the source \($0) sends to it" } ?? site.use(of: address.arn)
     }
 }
 

@@ -1,3 +1,4 @@
+import Brokers
 import EventModel
 import Queues
 import Router
@@ -47,7 +48,8 @@ struct QueueKind: PieceKind {
 
     func obstacle(toDeleting piece: Piece, at site: EdgeSite) -> String? {
         let source = site.router.queues.sources(ofDeadLetterQueue: piece.queueKey).first { $0 != piece.queueKey }
-        return source.map { "it is the dead-letter queue of \($0.name)" } ?? site.use(of: piece.queueKey.description)
+        let name = source?.name ?? site.brokers.source(beside: piece) { $0.settings.deadLetterQueue == piece.name }
+        return name.map { "it is the dead-letter queue of \($0)" } ?? site.use(of: piece.queueKey.description)
     }
 
     /// A dead-letter queue comes before the queues that name it.
