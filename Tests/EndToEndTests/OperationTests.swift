@@ -44,7 +44,7 @@ private let members = (1...3).map { "west/west-\($0)=*" }
 
 /// The manual's commands, as they are written.
 @Suite struct ManualTests {
-    @Test(arguments: ["platform", "forwarding", "edges"])
+    @Test(arguments: ["platform", "forwarding", "edges", "mqtt"])
     func aTutorialPrintsWhatItSays(name: String) async throws {
         expectSuccess(
             try await runWithCluster(
