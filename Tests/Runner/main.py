@@ -224,7 +224,7 @@ class Run:
         options = self.options
         with self.phase("build"):
             is_built = options.skip_build or "BUSBAR_BINARY" in os.environ or self.step("build", "debug", "--product", "busbar")
-            if not (is_built and self.step("install_python_tools", "python")):
+            if not (is_built and self.step("install_python_tools", "python") and self.step("install_mosquitto")):
                 return
         self.build_last_release([END_TO_END])
         words = [f"{TOOLS}/python/bin/python3", "-B", "-u", "Tests/EndToEndTests/Scripts/soak.py", f"--minutes={options.soak}"]

@@ -262,7 +262,7 @@ def rotate_webhook_secret(operator, _):
     operator.disturb()
     flow = operator.load.flow(flows.Source)
     old = flow.secret
-    flow.secret = flow.command("rotate", "hook", "--overlap-seconds", "0")["Secret"]
+    flow.secret = flow.command("source", "rotate", "hook", "--overlap-seconds", "0")["Secret"]
 
     def attempt():
         try:

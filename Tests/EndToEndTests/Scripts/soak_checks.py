@@ -74,11 +74,11 @@ class Ledger:
     def excuse(self, accounts, backup, stop):
         """The cell of `accounts` ran until `stop`, and is restored from a backup that began at `backup`.
 
-        Events from other cells may have reached it after the backup, whenever they were acknowledged.
+        Events from other cells and from a broker may have reached it after the backup, whenever they were acknowledged.
         """
         for flow, events in self._all():
             for event in events:
-                if flow.origin in accounts:
+                if flow.origin in accounts and not flow.has_broker:
                     event.is_excused |= event.offered < stop and (event.acknowledged is None or event.acknowledged > backup)
                 elif flow.destination in accounts or flow.hub in accounts:
                     event.is_excused |= event.offered < stop

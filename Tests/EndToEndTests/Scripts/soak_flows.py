@@ -78,6 +78,8 @@ class Flow:
     is_ordered, is_exact, devices = False, False, 1
     # An account between the origin and the destination.
     hub = None
+    # Whether its events wait outside of all cells on their way.
+    has_broker = False
     seconds_between = 3
     # Whether the last release lacks the service.
     is_new = False
@@ -89,6 +91,11 @@ class Flow:
 
     def client(self, service):
         return self.world.client(self.origin, service)
+
+    def command(self, *arguments):
+        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.world.keys[self.origin]))
+        result = self.world.entrance(self.origin).attempt(*arguments, "--endpoint", API, "--region", REGION, "--json", **key)
+        return json.loads(succeeded(result))
 
     def entry(self, text, bus="default"):
         return harness.entry(0, bus, self.name, text=text)
@@ -272,18 +279,38 @@ class Source(Flow):
 
     def create(self):
         super().create()
-        made = self.command("create", "hook", "--kind", "bearer", "--source", self.name, "--detail-type", "hook")
+        made = self.command("source", "create", "hook", "--kind", "bearer", "--source", self.name, "--detail-type", "hook")
         self.url, self.secret = made["Url"], made["Secret"]
-
-    def command(self, *arguments):
-        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.world.keys[self.origin]))
-        result = self.world.entrance(self.origin).attempt("source", *arguments, "--endpoint", API, "--region", REGION, "--json", **key)
-        return json.loads(succeeded(result))
 
     def send(self, text, secret=None):
         request = urllib.request.Request(self.url, json.dumps({"text": text}).encode(), {"Authorization": f"Bearer {secret or self.secret}"})
         with self.world.entrance(self.origin).place:
             urllib.request.urlopen(request, timeout=40).close()
+
+
+class Mqtt(Flow):
+    """A destination publishes each event to Mosquitto, from where a source takes it to another bus."""
+
+    has_broker, is_new, protocol = True, True, "5"
+
+    def create(self):
+        self.world.grant_broker()
+        broker, password, events = self.world.broker, WORK / "broker.password", self.client("events")
+        password.write_text(broker.users["busbar"])
+        options = ["--url", broker.url, "--protocol", self.protocol, "--username", "busbar", "--password-file", password, "--topic", self.name]
+        events.create_event_bus(Name=self.name)
+        route(events, self.origin, self.name, f"mqtt.{self.name}", self.inbox)
+        self.command("source", "create", self.name, "--kind", "mqtt", "--bus", self.name, *options)
+        wait("the source has subscribed", lambda: broker.subscriptions(self.name))
+        self.arn = self.command("destination", "create", self.name, *options)["Arn"]
+        super().create()
+
+    def target(self):
+        return self.arn
+
+
+class Mqtt311(Mqtt):
+    protocol = "3.1.1"
 
 
 class Session(Flow):
@@ -385,5 +412,5 @@ def all_flows(world):
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
     flows += [Ordered(world, "mill", "rover", hub="nomad"), Ordered(world, "shop", "nomad")]
     flows += [FromTemplate(world, "shop", "west"), ToTemplate(world, "east", "shop")]
-    flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Session)]
+    flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Mqtt, Mqtt311, Session)]
     return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted, Log)]

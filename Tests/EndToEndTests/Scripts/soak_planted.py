@@ -7,7 +7,7 @@ from collections import namedtuple
 import soak_checks as checks
 import soak_plan as plan
 
-Flow = namedtuple("Flow", "name origin destination sink is_ordered is_exact hub devices", defaults=["inbox", False, False, None, 1])
+Flow = namedtuple("Flow", "name origin destination sink is_ordered is_exact hub devices has_broker", defaults=["inbox", False, False, None, 1, False])
 OUT, IN, ELSEWHERE, FIFO = Flow("out", "a", "b"), Flow("in", "b", "a"), Flow("elsewhere", "b", "c"), Flow("fifo", "a", "a", "inbox", True)
 EXACT = Flow("exact", "a", "c", is_ordered=True, is_exact=True, hub="b", devices=2)
 
@@ -30,10 +30,10 @@ class LedgerTests(unittest.TestCase):
         self.assertRegex(*self.ledger.missing(5), r"out: 1 acknowledged .* \[3\]")
 
     def test_a_restore_may_lose_only_what_followed_its_backup(self):
-        for flow, now in itertools.product((OUT, IN, ELSEWHERE), (1, 15, 25)):
+        for flow, now in itertools.product((OUT, IN, ELSEWHERE, Flow("mqtt", "a", "a", has_broker=True)), (1, 15, 25)):
             self.send(flow, now)
         self.ledger.excuse(["a"], backup=10, stop=20)
-        self.assertEqual([text.rpartition(": ")[2] for text in self.ledger.missing(30)], ["[0, 2]", "[2]", "[0, 1, 2]"])
+        self.assertEqual([text.rpartition(": ")[2] for text in self.ledger.missing(30)], ["[0, 2]", "[2]", "[0, 1, 2]", "[2]"])
 
     def test_altered_invented_and_misdirected_events_are_found(self):
         text = self.send(OUT)

@@ -13,8 +13,9 @@ import cluster
 import defaults
 import harness
 import namespaces
+from mosquitto import Broker
 from soak_fleet import Fleet
-from soak_machines import API, CERTS, ENROLLMENT, Edge, Machine, wait
+from soak_machines import API, CERTS, ENROLLMENT, WORK, Edge, Machine, wait
 from soak_offsite import Offsite
 from soak_plan import EDGES, MEMBERS
 
@@ -60,6 +61,7 @@ class World:
         self.hosts |= {ACCOUNTS["rover"]: "west", ACCOUNTS["nomad"]: "east"}
         self.keys, self.fleet = {}, Fleet(self, ACCOUNTS)
         self.offsite = Offsite(self, *bucket)
+        self.broker = Broker(WORK / "broker", users={"busbar": secrets.token_hex(16)}, host=namespaces.HUB).start()
         # Functions that try something revoked, by its description.
         self.revoked = {}
 
@@ -88,6 +90,8 @@ class World:
             "partners": [{"domain": "example.com", "account": ACCOUNTS["west"]}],
             "archives": {"gatherSeconds": 1},
         }
+        if not is_last_release(machine.program):
+            value["mqtt"] = {"brokers": [{"url": self.broker.url, "accounts": [ACCOUNTS["rover"]]}]}
         if machine.cell == "door":
             value |= {"gateway": {"enabled": True}, "identities": None}
         if machine.cell == "west":
@@ -95,6 +99,15 @@ class World:
             value["enrollment"] = {"port": ENROLLMENT, "certificate": str(CERTS / "edge-ca.pem"), "key": str(CERTS / "edge-ca.key")}
             value["relay"] = {"enabled": True}
         return value
+
+    def grant_broker(self):
+        """For the cells that began with the last release, which has no such section."""
+        machines = [machine for cell in ("west", "east") for machine in self.site(cell) if "mqtt" not in machine.extra]
+        for machine in machines:
+            machine.extra["mqtt"] = self.settings(machine)["mqtt"]
+            machine._write_configuration()
+        for machine in machines:
+            machine.run("config", "reload")
 
     def seeds(self, machine):
         return [other for other in (*self.members, self.machines["east"]) if other.cell != machine.cell]
