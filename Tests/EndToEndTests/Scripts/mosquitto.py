@@ -20,8 +20,8 @@ from harness import SLOWDOWN, check, equal, until
 
 # deploy/test unpacks the package unless it is installed.
 _UNPACKED = pathlib.Path(__file__).resolve().parents[3] / ".build-tools/mosquitto/usr"
-_PATH = f"{os.environ['PATH']}:/usr/sbin:{_UNPACKED}/sbin:{_UNPACKED}/bin"
-BROKER, _PASSWD = (shutil.which(name, path=_PATH) or name for name in ("mosquitto", "mosquitto_passwd"))
+PATH = f"{os.environ['PATH']}:/usr/sbin:{_UNPACKED}/sbin:{_UNPACKED}/bin"
+BROKER, _PASSWD = (shutil.which(name, path=PATH) or name for name in ("mosquitto", "mosquitto_passwd"))
 VERSIONS = {"5": "mqttv5", "3.1.1": "mqttv311"}
 _WITH_SCRIPT = ["setpriv", "--pdeathsig", "KILL"]
 _NEW_CERTIFICATE = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30"

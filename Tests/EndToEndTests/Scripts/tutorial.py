@@ -14,6 +14,7 @@ import sys
 
 import by_hand  # noqa: F401
 import free_ports
+import mosquitto
 import pages
 from harness import check
 from runbook import ROOT, WORK
@@ -41,7 +42,7 @@ script.write_text("".join(f"{commands}echo '{END}'\n" for commands, _ in steps))
 
 # A process that a test starts has most signals blocked, and so would the nodes that `kill` is to end.
 signal.pthread_sigmask(signal.SIG_SETMASK, ())
-environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "no_proxy": "*"}
+environment = {**os.environ, "PATH": f"{programs}:{mosquitto.PATH}", "no_proxy": "*"}
 environment.update(TMPDIR=str(WORK), HOME=str(WORK))
 # Readers come from the quickstart's terminal, which names another node.
 environment.update(AWS_PROFILE="a", AWS_ENDPOINT_URL="http://127.0.0.1:1", BUSBAR_ADMIN="http://127.0.0.1:1")
