@@ -191,7 +191,7 @@ struct InitCommand: AsyncParsableCommand {
         }
         let client = try AdminOptions.parse(["--config", node.layout.configuration]).client(nil)
         let deadline = ContinuousClock.now + Self.startLimit
-        // The leader loads its CAs a moment after its election, and the next command needs them.
+        // The leader loads its CAs and edges a moment after its election, and the next command needs them.
         while try client.ifAvailable(\.cell)?.role != .active
             || client.ifAvailable(\.doctor)?.findings.contains(where: { $0.check == "enrollment" }) != false
         {

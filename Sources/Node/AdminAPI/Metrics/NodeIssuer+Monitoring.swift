@@ -10,8 +10,9 @@ extension FleetNode {
     var issuerFindings: [Finding] {
         guard cluster.configuration.enrollment?.nodes != nil else { return [] }
         let own = cluster.identity
-        guard let nodes else {
-            return [Finding(.error, "enrollment", own.node, issuerObstacle, remedy: "Run the command again.")]
+        guard let nodes, !isLoading else {
+            let obstacle = isLoading ? enrollmentObstacle : issuerObstacle
+            return [Finding(.error, "enrollment", own.node, obstacle, remedy: "Run the command again.")]
         }
         if case .failure(let error) = nodes.certifier {
             let remedy = "Correct enrollment.nodes. Until then, no node is renewed or revoked."

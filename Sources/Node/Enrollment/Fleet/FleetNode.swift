@@ -29,7 +29,7 @@ package final class FleetNode {
     /// Nil as long as ``enrollment`` is.
     package internal(set) var rollouts: RolloutService?
     /// True until the first attempt to load the registry and the plan has ended.
-    private(set) var isLoading: Bool
+    package private(set) var isLoading: Bool
     /// The edges whose state is being rendered.
     var fetching: Set<String> = []
     /// Nil without `enrollment.nodes`, and until the records are loaded.
@@ -117,7 +117,8 @@ package final class FleetNode {
         }.nonisolated()
     }
 
-    /// Begins the regular work. A large registry takes long to decode, so a failover does not wait for it.
+    /// Begins the regular work. Completes when the edges and their plan are loaded, so that a command right after the start finds
+    /// them. A large registry takes long to decode, so a failover waits at most a second.
     package func start(members: @escaping () -> [AdvertisedMember], audit: AuditTrail?) -> EventLoopFuture<Void> {
         self.members = members
         schedule(after: .seconds(1))
@@ -125,6 +126,12 @@ package final class FleetNode {
         guard let settings = cluster.configuration.enrollment else { return side.eventLoop.makeSucceededVoidFuture() }
         let ids = members().map(\.id)
         let issuer = startIssuer(settings, audit: audit)
+        let loaded = side.eventLoop.makePromise(of: Void.self)
+        side.eventLoop.scheduleTask(in: .seconds(1)) { loaded.succeed(()) }
+        let finish = { [self] in
+            isLoading = false
+            loaded.succeed(())
+        }
         return read(EdgeRegistry.prefix).and(read(Invitations.Kind.edge.prefix)).assumeIsolated().map {
             [self] edges, tokens in
             side.run {
@@ -143,13 +150,13 @@ package final class FleetNode {
                     )
                     enrollment?.audit = audit
                     enrollment?.refresh()
-                    if let enrollment { startRollouts(enrollment) { [self] in isLoading = false } }
+                    if let enrollment { startRollouts(enrollment, completion: finish) }
                 } catch {
-                    isLoading = false
+                    finish()
                     cluster.log.error("the enrolled edges cannot be read", metadata: ["error": "\(error)"])
                 }
             }
-        }.flatMap { issuer }.nonisolated()
+        }.flatMap { issuer.and(loaded.futureResult).map { _ in } }.nonisolated()
     }
 
     /// Completes when the node CA is ready, so that a command right after the start finds it. A failover waits at most a second.
