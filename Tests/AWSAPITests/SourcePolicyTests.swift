@@ -1,7 +1,7 @@
 import SansIO
 import Testing
 
-/// A webhook source gives nobody a way around a policy.
+/// A source gives nobody a way around a policy.
 @Suite struct SourcePolicyTests {
     @Test func whoeverSetsASecretMustBeAllowedToPutItsEvents() {
         let scene = DenyScene()
@@ -22,6 +22,23 @@ import Testing
                 "must belong"
             )
         )
+    }
+
+    @Test func whoeverChangesAnMQTTSourceMustBeAllowedToPutItsEventsAndLetters() {
+        let scene = DenyScene()
+        let access = "'Name':'m','Kind':'mqtt','Url':'mqtts://broker.example.com'"
+        scene.root("sources:CreateSource", "\(access),'Settings':{'Topics':['t'],'DeadLetterQueue':'dead'}")
+        let update = { scene.error("sources:UpdateSource", "'Name':'m','Url':'mqtts://other.example.com'") }
+        for pair in ["'events:source':'mqtt.m'", "'events:detail-type':'MQTT Message'"] {
+            scene.deny("'Action':'events:PutEvents','Resource':'*','Condition':{'StringEquals':{\(pair)}}")
+            #expect(update().contains("explicit deny"))
+        }
+        scene.deny("'Action':'sqs:SendMessage','Resource':'\(scene.arn("sqs", "dead"))'")
+        #expect(update().contains("explicit deny"))
+        scene.permit("{'Effect':'Allow','Action':'*','NotResource':'\(scene.arn("events", "mqtt-source/*"))'}")
+        #expect(scene.error("sources:DeleteSource", "'Name':'m','Kind':'bearer'").contains("not authorized"))
+        scene.deny(nil)
+        #expect(update() == "")
     }
 
     @Test func anOversizedRequestIsTooLargeAlsoForASourceOfAnotherCell() {

@@ -450,3 +450,27 @@ groups:
           summary: 'The offsite backup has a gap, whose times cannot be restored.'
           description: 'If this repeats, the bucket or the link is too slow for the load.'
           page: docs/operations/offsite.md#outages-and-gaps
+      - alert: BusbarBrokerProblem
+        expr: 'busbar_mqtt_problems > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An MQTT source or destination has a problem.'
+          description: '`busbar doctor` has the reason. A broker keeps only a limited backlog.'
+          page: docs/guides/mqtt.md#problems
+      - alert: BusbarBrokerMessagesDropped
+        expr: 'increase(busbar_mqtt_messages_dropped_total[10m]) > 0 or (busbar_mqtt_messages_dropped_total > 0 unless busbar_mqtt_messages_dropped_total == last_over_time(busbar_mqtt_messages_dropped_total[1h] offset 10m))'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Unusable MQTT messages were not dead-lettered.'
+          description: '`busbar source show` has the reason. Add or fix the source''s dead-letter queue.'
+          page: docs/guides/mqtt.md#unusable-messages
+      - alert: BusbarBrokerSessionLost
+        expr: 'increase(busbar_mqtt_sessions_lost_total[10m]) > 0 or (busbar_mqtt_sessions_lost_total > 0 unless busbar_mqtt_sessions_lost_total == last_over_time(busbar_mqtt_sessions_lost_total[1h] offset 10m))'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: 'An MQTT broker has lost the session of a source, and its backlog.'
+          description: 'Check the broker''s persistence and session expiry.'
+          page: docs/guides/mqtt.md#problems

@@ -62,7 +62,12 @@ export async function sourcePage({ params: [name], signal }) {
     const source = await call("sources", "DescribeSource", { Name: name });
     const isMQTT = source.Kind === "mqtt";
     const counters = isMQTT
-      ? { Accepted: source.Accepted, Echoes: source.Echoes, "Dead letters": source.DeadLettered, Dropped: source.Dropped }
+      ? {
+          Accepted: source.Accepted,
+          Echoes: source.Echoes,
+          "Dead letters": source.DeadLettered,
+          Dropped: source.Dropped,
+        }
       : { Accepted: source.Accepted, Duplicates: source.Duplicates, Ignored: source.Ignored, Refused: source.Refused };
     const queue = source.Settings.DeadLetterQueue;
     const refusals = table(source.Refusals, [
