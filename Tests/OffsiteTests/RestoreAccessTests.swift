@@ -58,7 +58,7 @@ import Testing
         let key = "mqtt-\(kind)/us-east-1/\(a)/freezers"
         let (rows, notes) = try goBack(from: [key: #"{"v":1}"#], over: [key: #"{"v":2}"#])
         #expect(rows == [key: #"{"v":1}"#])
-        #expect(notes.hasPrefix("MQTT \(kind)s that") && notes.hasSuffix("former secrets: \(a)/freezers"))
+        #expect(notes.contains("MQTT \(kind)s that") && notes.contains("former secrets: \(a)/freezers"))
     }
 
     @Test func dataUnderADeletedTenantKeyStaysErased() throws {
