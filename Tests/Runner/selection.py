@@ -11,8 +11,8 @@ END_TO_END: str = "EndToEndTests"
 DURATIONS: Path = Path(__file__).with_name("durations.txt")
 # Tests that may get no CPU time for minutes, and do not delay the fsyncs of others: no time limit, real clock, socket or store.
 WITHOUT_DEADLINES: str = (
-    r"(AWSAPI|AccessPolicy|Accounting|Archiving|Cluster|Consensus|Delivery|Explain|Functions|Gateway|HTTPTargets|Membership"
-    r"|Peer|PeerProtocol|Queue|Replication|Repository|Router|Scheduler|Simulation)Tests\.(?!MembershipFuzzInputTests)"
+    r"(AWSAPI|AccessPolicy|Accounting|Archiving|Brokers|Cluster|Consensus|Delivery|Explain|Functions|Gateway|HTTPTargets|Membership"
+    r"|MQTT|Peer|PeerProtocol|Queue|Replication|Repository|Router|Scheduler|Simulation)Tests\.(?!MembershipFuzzInputTests)"
 )
 
 
