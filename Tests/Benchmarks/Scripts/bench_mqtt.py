@@ -35,9 +35,8 @@ class Bench:
         self.broker = mosquitto.Broker(f"{self.harness.WORK}/broker", settings=[f"max_inflight_messages {options.in_flight}"]).start()
         grant = {"brokers": [{"url": self.broker.url, "accounts": [ACCOUNT]}]}
         self.node = cluster.Node("west", "west-1", [ACCOUNT], extra={"mqtt": grant, "store": {}}).start()
-        address = f"127.0.0.1:{self.node.ports['api']}"
-        self.tenant = scene.Tenant(f"http://{address}")
-        self.new_client = lambda: Client(address, ACCOUNT, Credentials(*self.tenant.key))
+        self.address = f"127.0.0.1:{self.node.ports['api']}"
+        self.tenant = scene.Tenant(f"http://{self.address}")
 
     def topic(self) -> str:
         self.runs += 1
@@ -77,7 +76,7 @@ class Bench:
 
     def source(self, case: str, protocol: str) -> tuple[float, float]:
         """Also the node's microseconds for each message."""
-        name, client = self.topic(), self.new_client()
+        name, client = self.topic(), Client(self.address, ACCOUNT, Credentials(*self.tenant.key))
         queue = self.tenant.inbox(name, {"source": [f"mqtt.{name}"]})
         self.tenant.source("create", name, "--kind", "mqtt", "--url", self.broker.url, "--protocol", protocol, "--topic", name)
         before = cpu_seconds(self.node)
