@@ -5,6 +5,7 @@ import MQTT
 import MemoryNode
 import MemoryPorts
 import Rollouts
+import Router
 import Testing
 
 /// MQTT sources and destinations from templates.
@@ -26,8 +27,16 @@ import Testing
         "bus sensors", "destination commands", "queue unusable", "rule back", "source freezers", "target b",
     ]
 
-    @Test func bothEndsAreCreatedOnceCarryMessagesAndAreRemoved() throws {
+    /// Passwords need a sealing key, or an encrypted store.
+    private func scene() throws -> SiteScene {
         let site = try SiteScene()
+        let environment = MemoryEnvironment(clock: site.shard, store: site.store, seed: 1)
+        site.node.router.sealer = environment.makeSealer(key: Array(repeating: 7, count: 32))
+        return site
+    }
+
+    @Test func bothEndsAreCreatedOnceCarryMessagesAndAreRemoved() throws {
+        let site = try scene()
         site.broker.passwords = ["edge": try #require(site.secrets["till"])]
         try site.converge(Self.shop)
         try site.converge(Self.shop)
@@ -40,7 +49,7 @@ import Testing
     }
 
     @Test func whatARevisionOmitsIsResetExceptForTheClientID() throws {
-        let site = try SiteScene()
+        let site = try scene()
         try site.converge(Self.shop)
         let bare = """
             "destinations": [{"Name": "commands", \(Self.url), "Topic": "out"}],
@@ -59,7 +68,7 @@ import Testing
     }
 
     @Test func credentialsComeFromTheEdgeAndAppearNowhere() throws {
-        let site = try SiteScene()
+        let site = try scene()
         let files = #""Certificate": "${secret.pem}", "PrivateKey": "${secret.key}", "Authorities": "the CAs""#
         let state = Self.shop.replacing(#""Retain": true"#, with: files)
         site.secrets["pem"] = "the certificate"
@@ -77,7 +86,7 @@ import Testing
     }
 
     @Test func theEdgeRefusesAPasswordThatIsNoReference() throws {
-        let site = try SiteScene()
+        let site = try scene()
         var state = try site.state(Self.shop)
         let index = try #require(state.resources.firstIndex { $0.kind == .destination })
         state.resources[index].fields["Password"] = "literal"
@@ -88,7 +97,7 @@ import Testing
     /// A tenant could reach the second one without a grant.
     @Test(arguments: ["mqtts://10.0.0.5:8884", "mqtts://broker.example.com:8883"])
     func aBrokerWithoutAGrantChangesNothingUntilItHasOne(url: String) throws {
-        let site = try SiteScene()
+        let site = try scene()
         let state = Self.shop.replacing(SiteScene.brokerURL, with: url)
         let text = "destination commands: mqtt.brokers of the edge does not grant \(url) to account 111122223333"
         #expect(try site.apply(state).failure == .init(.refused, text, line: 7))
@@ -100,7 +109,7 @@ import Testing
     }
 
     @Test func aTargetNeedsItsDestinationAndARoleThatMayUseIt() throws {
-        let site = try SiteScene()
+        let site = try scene()
         let missing = try site.apply(#""buses": [{"Name": "sensors"}], \#(Self.rule)"#).failure
         #expect(missing?.message.hasSuffix("\(Self.arn) is neither in the template nor on the edge") == true)
         let trust = """
@@ -116,14 +125,14 @@ import Testing
     }
 
     @Test func whatTheSiteOrADeliveryNeedsIsKept() throws {
-        let site = try SiteScene()
+        let site = try scene()
         try site.converge(Self.shop)
         let settings = #""Settings": {"Topics": ["own"], "DeadLetterQueue": "unusable"}"#
         try site.call(
             "sources:CreateSource",
             #"{"Name": "own", "Kind": "mqtt", "EventBusName": "sensors", \#(Self.url), \#(settings)}"#
         )
-        site.broker.publishCode = { _ in 0x97 }
+        site.broker.publishCode = { _ in nil }
         site.broker.publish("in/7", "1")
         site.shard.advance(by: .seconds(1))
         let kept = [
@@ -132,6 +141,7 @@ import Testing
         ]
         #expect(try site.apply("") == Reconciliation(kept: kept))
         site.broker.publishCode = { _ in 0 }
+        site.broker.dropConnections()
         try site.call("sources:DeleteSource", #"{"Name": "own"}"#)
         site.shard.advance(by: .seconds(600))
         try site.converge("")
@@ -142,7 +152,7 @@ import Testing
         let webhook = #""sources": [{"Name": "s", "Kind": "bearer", "Secret": "${secret.till}"}]"#
         let mqtt = #""sources": [{"Name": "s", "Kind": "mqtt", \#(Self.url), "Settings": {"Topics": ["t"]}}]"#
         for (first, second) in [(webhook, mqtt), (mqtt, webhook)] {
-            let site = try SiteScene()
+            let site = try scene()
             try site.converge(first)
             #expect(try site.apply(second).failure?.message.hasSuffix("The source s already exists.") == true)
             #expect(site.inventory == ["source s"])

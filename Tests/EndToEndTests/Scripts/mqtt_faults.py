@@ -48,7 +48,7 @@ class Traffic:
             name, access = f"v{version}", ["--url", self.broker.url, "--protocol", version, "--username", "busbar", "--password-file", password]
             arn = self.command("destination", "create", name, *access, "--topic", f"out/{version}")["Arn"]
             tenant.events.put_rule(Name=name, EventPattern=json.dumps({"detail": {"topic": [f"in/{version}"]}}))
-            targets = [{"Id": "t", "Arn": arn, "InputPath": "$.detail.payload"}]
+            targets = [{"Id": "t", "Arn": arn, "RoleArn": f"arn:aws:iam::{tenant.account}:role/mqtt", "InputPath": "$.detail.payload"}]
             equal(tenant.events.put_targets(Rule=name, Targets=targets)["FailedEntryCount"], 0)
             self.command("source", "create", name, "--kind", "mqtt", *access, "--topic", f"in/{version}")
             until(f"{name} has subscribed", lambda version=version: self.broker.subscriptions(f"in/{version}"), 60)

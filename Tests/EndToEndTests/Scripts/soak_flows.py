@@ -45,9 +45,9 @@ def make_queue(sqs, account, name, **attributes):
     sqs.create_queue(QueueName=name, Attributes={"Policy": tools.policy(statement), "VisibilityTimeout": "10", **attributes})
 
 
-def route(events, account, bus, rule, target, **pattern):
+def route(events, account, bus, rule, target, fields=None, **pattern):
     events.put_rule(Name=rule, EventBusName=bus, EventPattern=json.dumps(pattern or {"source": [rule]}))
-    targets = [{"Id": "t", "Arn": target, "DeadLetterConfig": {"Arn": queue_arn(account, "dead")}}]
+    targets = [{"Id": "t", "Arn": target, "DeadLetterConfig": {"Arn": queue_arn(account, "dead")}, **(fields or {})}]
     equal(events.put_targets(Rule=rule, EventBusName=bus, Targets=targets)["FailedEntryCount"], 0)
 
 
@@ -302,11 +302,8 @@ class Mqtt(Flow):
         route(events, self.origin, self.name, f"mqtt.{self.name}", self.inbox)
         self.command("source", "create", self.name, "--kind", "mqtt", "--bus", self.name, *options)
         wait("the source has subscribed", lambda: broker.subscriptions(self.name))
-        self.arn = self.command("destination", "create", self.name, *options)["Arn"]
-        super().create()
-
-    def target(self):
-        return self.arn
+        arn = self.command("destination", "create", self.name, *options)["Arn"]
+        route(events, self.origin, "default", self.name, arn, {"RoleArn": role_arn(self.origin)})
 
 
 class Mqtt311(Mqtt):

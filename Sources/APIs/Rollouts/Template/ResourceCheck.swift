@@ -77,14 +77,15 @@ enum ResourceCheck {
     private static func check(destination fields: JSONObject) throws(AWSError) {
         var input = ConstraintChecker(fields)
         _ = input.string("Name", length: 1...64, pattern: .name)
-        let change = DestinationCatalog.Change(&input, isCreation: true)
+        let change = DestinationCatalog.Change(&input, isCreation: false)
         try input.finish()
-        do { _ = try TopicTemplate(change.topic ?? "") } catch { throw .validation(error.message) }
         try check(change.access)
+        // A missing topic is reported last, so that the search for a line does not blame it for another field's fault.
+        do { _ = try TopicTemplate(change.topic ?? "") } catch { throw .validation(error.message) }
     }
 
     private static func check(_ access: BrokerAccess.Change) throws(AWSError) {
-        do { try BrokerAccess.check(new: access) } catch { throw AWSError(error) }
+        if let problem = access.problem { throw .validation(problem) }
     }
 
     /// The operations know no lines. So this descends into the part without which the fault is gone, or else into the only part

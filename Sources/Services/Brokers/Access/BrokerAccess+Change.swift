@@ -48,11 +48,6 @@ extension BrokerAccess {
         package init(_ error: ResourceError) { self = .resource(error) }
     }
 
-    /// Checks the fields of a new resource, as far as that needs no node.
-    package static func check(new change: Change) throws(Failure) {
-        _ = try applying(change, to: nil, newID: { "busbar" }, seal: { $0 })
-    }
-
     /// Applies a change. `seal` encrypts a new secret, and `newID` makes a client id.
     static func applying(
         _ change: Change,

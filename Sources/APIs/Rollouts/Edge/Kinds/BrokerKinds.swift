@@ -70,8 +70,8 @@ extension WantedPiece {
     }
 
     func describes<Record>(_ access: BrokerAccess, at key: ResourceKey, in table: ResourceTable<Record>) -> Bool {
-        var input = ConstraintChecker(fieldsWithDefaultAccess)
-        let wanted = BrokerAccess.Change(&input)
+        var input = ConstraintChecker(fields)
+        let wanted = BrokerAccess.Change(&input).replacingAll
         let texts = [
             (wanted.clientID ?? access.clientID, access.clientID), (wanted.username, access.username),
             (wanted.certificate, access.certificate), (wanted.authorities, access.authorities),
