@@ -91,6 +91,21 @@ import Testing
         #expect(session.advance(to: .zero + .seconds(6)).failure?.kind == .timedOut)
     }
 
+    @Test func aSlowMessageBeforeSubAckIsNoTimeout() {
+        var session = MQTTSession(MQTTOptions(version: .v5, clientID: "c", filters: ["a"]), now: .zero)
+        _ = session.get(.connAck(hasSession: true, code: 0, MQTTProperties()))
+        let bytes = MQTTPacket.publish(id: 1, MQTTMessage(topic: "a", payload: Array(repeating: 0, count: 2 << 20)))
+            .encoded(.v5)
+        var now = Timestamp.zero
+        for start in stride(from: 0, to: bytes.count, by: 50_000) {
+            now = now + .seconds(20)
+            #expect(session.advance(to: now).isEmpty)
+            _ = session.receive(Array(bytes.dropFirst(start).prefix(50_000)), now: now)
+        }
+        _ = session.receive(MQTTPacket.pingResp.encoded(.v5), now: now + .seconds(20))
+        #expect(session.advance(to: now + .seconds(30)).failure?.kind == .timedOut)
+    }
+
     @Test func refusalsAreExplainedInPrintableWords() {
         let fresh = MQTTSession(MQTTOptions(version: .v5, clientID: "c"), now: .zero)
         var session = fresh

@@ -18,6 +18,7 @@ package struct MQTTParser {
     }
 
     package var bufferedBytes: Int { buffer.count }
+    var isWithinPacket: Bool { skipping != nil || position < buffer.count }
 
     package mutating func append(_ bytes: [UInt8]) {
         compact()

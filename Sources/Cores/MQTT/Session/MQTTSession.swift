@@ -115,7 +115,10 @@ public struct MQTTSession {
         guard phase != .ended else { return [] }
         heardAt = now
         parser.append(bytes)
-        return poll(now: now)
+        let events = poll(now: now)
+        // SUBACK can be behind a backlog, or behind one huge message that each new connection would bring again.
+        if filters.isWaiting, parser.isWithinPacket || !events.isEmpty { askedAt = now }
+        return events
     }
 
     /// Handles the buffered packets for which there is room.
