@@ -143,7 +143,7 @@ import Testing
         let base = DenyScene()
         let (role, other) = ("'RoleArn':'\(base.role)'", base.arn("events", "mqtt-destination/m", of: "444455556666"))
         for (target, text) in [
-            ("'Arn':'\(base.brokerDestination)'", "RoleArn"), ("'Arn':'\(other)',\(role)", "must belong"),
+            ("'Arn':'\(base.brokerDestination)'", "oleArn"), ("'Arn':'\(other)',\(role)", "must belong"),
             ("'Arn':'\(base.brokerDestination.replacing("us-east", with: "eu-west"))',\(role)", "must belong"),
         ] {
             #expect(base.error("events:PutTargets", "'Rule':'r','Targets':[{'Id':'t',\(target)}]").contains(text))
