@@ -24,10 +24,18 @@ final class BrokerSourceScene {
 
     static let url = "'Url':'mqtts://broker.example.com'"
     static let sourceARN = "arn:aws:events:us-east-1:\(RouterScene.a):mqtt-source/s"
-    let scene = RouterScene(settings: RouterSettings()) { $0.router.sealer = Sealer() }
+    let scene: RouterScene
     let broker: MemoryBroker
 
-    init(_ version: String = "5", keepsLetters: Bool = true, prepare: (MemoryBroker) -> Void = { _ in }) throws {
+    init(
+        _ version: String = "5",
+        keepsLetters: Bool = true,
+        payloadLimit: Int = 1 << 20,
+        prepare: (MemoryBroker) -> Void = { _ in }
+    ) throws {
+        var limits = RouterSettings()
+        limits.quotas.putEventsBytes = payloadLimit
+        scene = RouterScene(settings: limits) { $0.router.sealer = Sealer() }
         broker = MemoryBroker(clock: scene.shard)
         prepare(broker)
         scene.use { [broker] in $0.brokers = broker }

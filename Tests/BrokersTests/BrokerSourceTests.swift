@@ -83,17 +83,15 @@ private let versions = ["5", "3.1.1"]
     }
 
     @Test(arguments: versions) func aCrashAtAnyStepLosesNothing(version: String) throws {
-        let source = try BrokerSourceScene(version) { $0.maximumInFlight = 3 }
+        let source = try BrokerSourceScene(version, payloadLimit: 10) { $0.maximumInFlight = 3 }
         for steps in 0..<25 {
-            let numbers = steps * 10..<steps * 10 + 10
+            let numbers = steps * 10..<steps * 10 + 5
+            source.broker.publish("shop/\(steps)/large", "more than ten bytes")
             source.publish(numbers)
-            source.broker.publish(
-                MQTTMessage(topic: "shop/1", payload: Array(repeating: 0, count: steps % 8 == 0 ? 850_000 : 0))
-            )
             for _ in 0..<steps { _ = source.scene.shard.step() }
             source.crash()
             #expect(Set(source.numbers()).isSuperset(of: numbers) && source.broker.backlog == 0, "\(steps)")
-            #expect(source.scene.drain("dead").isEmpty == (steps % 8 != 0), "\(steps)")
+            #expect(source.scene.bodies("dead").contains { $0.contains("shop/\(steps)/large") }, "\(steps)")
         }
         #expect(source["Problems"] == "[]" && source.broker.sessionIDs == ["c"])
     }

@@ -12,6 +12,7 @@ import shlex
 import subprocess
 
 import cluster
+import free_ports
 import harness
 from browser import Browser
 from cell_members import ACCOUNT, Cell
@@ -51,7 +52,8 @@ def stored():
     return browser.evaluate("indexedDB.databases().then(all => JSON.stringify([all, localStorage, sessionStorage, document.cookie]))")
 
 
-node = start_node()
+absent_broker = f"mqtt://127.0.0.1:{free_ports.reserve()}"
+node = start_node(mqtt={"brokers": [{"url": absent_broker, "accounts": [A]}]})
 a, b, browser = Tenant(node, A), Tenant(node, B), Browser()
 
 part("I published it, and nothing arrived")
@@ -187,6 +189,7 @@ browser.see("Edit target")
 part("markup stays text")
 a("events:CreateArchive", ArchiveName="all", EventSourceArn=bus_arn(A, "marked"))
 a("sources:CreateSource", Name="hook", Kind="bearer")
+a("sources:CreateSource", Name="sensors", Kind="mqtt", Url=absent_broker, Settings={"Topics": [MARKUP], "DeadLetterQueue": "dead"})
 a.schedule("yearly", "cron(0 0 1 1 ? *)", queue_arn(A, MARKUP))
 browser.go("events?bus=marked")
 browser.see("Live")
@@ -196,7 +199,10 @@ a.await_depth("dead", 1)
 pages = ["", "events?bus=marked", f"events/{marked}", "buses", "buses/marked", "buses/marked/rules/marked", "queues/dead"]
 for text in tour(*pages, "dead-letters/dead", "schedules"):
     check(MARKUP.partition("/")[2] in text, text)
-tour("queues", "dead-letters", "sources", "sources/hook", "buses/marked/new-rule", MARKUP, "archives")
+browser.go("sources/sensors")
+browser.see("Connecting")
+browser.see(MARKUP)
+tour("sources/sensors", "queues", "dead-letters", "sources", "sources/hook", "buses/marked/new-rule", MARKUP, "archives")
 browser.click("Sample")
 browser.see(MARKUP)
 

@@ -38,7 +38,7 @@ equal([event["resources"], event["detail"]["topic"]], [[ARN], "shop/17/freezer/2
 until("all three are counted", lambda: [shown()[name] for name in ("Accepted", "DeadLettered")] == [2, 1], 60)
 for command in (["explain", event["id"]], ["map"]):
     until(f"{command[0]} names the source", lambda command=command: "mqtt-source/freezers" in node.run(*command), 60)
-check("MESSAGE_TOO_LARGE" in node.run("dlq", "list", harness.queue_arn(A, "unusable")))
+check("MESSAGE_TOO_LARGE" in node.run("dlq", "list"))
 equal(tenant.receive(unusable)["size"], 2_400_000)
 check("shop/17/freezer/camera" in tenant.source("show", "freezers"))
 
