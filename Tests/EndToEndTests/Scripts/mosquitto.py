@@ -45,6 +45,8 @@ class Broker:
         self.url = f"{'mqtts' if self.tls else 'mqtt'}://{host}:{self.port}"
         self.authorities, self.log_file = self.folder / "ca.pem", self.folder / "log"
         self.process: subprocess.Popen[bytes] | None = None
+        # For the listener at `url`. In `settings`, such a line would open a further listener, on port 1883 of all interfaces.
+        self.listener_settings: list[str] = []
         self._subscribers = 0
         if self.tls:
             self._run(*_NEW_CERTIFICATE.split(), "-subj", "/CN=Mosquitto CA", "-keyout", "ca.key", "-out", "ca.pem")
@@ -69,6 +71,7 @@ class Broker:
         if self.persistence:
             lines += ["persistence true", f"persistence_location {self.folder}/"]
         lines += [*self.settings, f"listener {self.port} {self.host}", f"allow_anonymous {str(self.users is None).lower()}"]
+        lines += self.listener_settings
         if self.tls:
             lines += ["cafile ca.pem", "certfile broker.pem", "keyfile broker.key"]
         if self.certificates:

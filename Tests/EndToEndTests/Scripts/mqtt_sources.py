@@ -44,9 +44,11 @@ check("shop/17/freezer/camera" in tenant.source("show", "freezers"))
 
 part("a lost session and a lowered QoS")
 broker.kill()
-broker.settings.append("max_qos 0")
+broker.listener_settings.append("max_qos 0")
 broker.start()
-until("both show", lambda: all(text in tenant.source("show", "freezers") for text in ("lost the session", "only QoS 0")), 90)
+until("the source is back", lambda: any("lost the session" in text for text in shown()["Problems"]), 60)
+until("it has subscribed again", lambda: shown()["State"] == "subscribed", 60)
+check("only QoS 0" in tenant.source("show", "freezers"), shown())
 check("freezers: The broker" in tenant.source("list"))
 diagnose(node, f"warning mqtt {ARN}")
 series = ['busbar_mqtt_problems{kind="source"}', "busbar_mqtt_sessions_lost_total", 'busbar_mqtt_messages_total{outcome="dead_lettered"}']
