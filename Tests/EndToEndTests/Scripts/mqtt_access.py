@@ -3,9 +3,13 @@
 import by_hand  # noqa: F401
 
 # isort: split
+import contextlib
 import json
+import select
 import socket
+import socketserver
 import subprocess
+import threading
 from pathlib import Path
 
 import cluster
@@ -29,6 +33,22 @@ def write(name: str, text: str) -> str:
     return str(WORK / name)
 
 
+class Tunnel(socketserver.StreamRequestHandler):
+    """A proxy that leads every CONNECT to that port of the hub."""
+
+    def handle(self) -> None:
+        target = self.rfile.readline().split()[1].decode()
+        while self.rfile.readline().strip():
+            pass
+        tunnels.add(target)
+        with socket.create_connection((HUB, int(target.rpartition(":")[2]))) as server, contextlib.suppress(OSError):
+            self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+            other = {server: self.connection, self.connection: server}
+            while data := (end := select.select(list(other), [], [])[0][0]).recv(65_536):
+                other[end].sendall(data)
+
+
+tunnels: set[str] = set()
 obstacle = namespaces.enter()
 check(obstacle is None, obstacle)
 run("ip", "addr", "add", f"{LINK_LOCAL}/32", "dev", "hub")
@@ -105,7 +125,8 @@ create("anonymous", mutual.url, *own)
 expect_problem("misnamed", "hostname mismatch")
 expect_problem("untrusted", "certificate verify failed")
 until("the broker refuses a client without a certificate", lambda: "did not return a certificate" in mutual.log(), 90)
-equal(secure.log().count("u'busbar'"), len(secure.subscriptions("password")), "logins")
+client = secure.subscriptions("password")[0]
+equal([line for line in secure.log().split("\n")[:-1] if "u'busbar'" in line and client not in line], [], "other logins")
 
 part("secrets go to no other server, and are shown nowhere")
 tenant.source("update", "password", "--url", misnamed, fails="supply Password again")
@@ -131,9 +152,21 @@ part("a reload withdraws a grant, and gives it back")
 node.extra["mqtt"] = {"brokers": grants[1:]}
 check("restart" not in reload(), "a restart is needed")
 expect_problem("password", "mqtt.brokers")
-client = secure.subscriptions("password")[0]
 until("the broker sees the close", lambda: f"Client {client} " in secure.log(), 90)
 node.extra["mqtt"] = {"brokers": grants}
 reload()
 expect_flow("password", secure, "granted again")
+node.stop()
+
+part("after a restart, granted brokers are reached through the proxy, and others are still guarded")
+proxy = socketserver.ThreadingTCPServer((HUB, 0), Tunnel)
+proxy.daemon_threads = True
+threading.Thread(target=proxy.serve_forever, daemon=True).start()
+node.extra["proxy"] = {"url": f"http://{HUB}:{proxy.server_address[1]}"}
+node.start()
+expect_flow("password", secure, "through the proxy")
+expect_flow("certificate", mutual, "also through the proxy")
+expect_problem("link", "not allowed")
+found = {f"mqtts://{target}" for target in tunnels.copy()}
+check({named, mutual.url} <= found <= {named, misnamed, mutual.url}, found)
 node.stop()
