@@ -27,7 +27,7 @@ struct MQTTTemplateTests {
         ("DeadLetterQueue:", "Header:", 9, "no setting Header"),
         ("    Certificate: ${secret.client.pem}\n", "", 22, "need each other"),
         ("${var.broker}\n    Cert", "mqtts://edge:hunter2@broker\n    Cert", 20, "Url must be"),
-        ("{$.detail.freezer}", "+", 24, "destination commands"),
+        ("{$.detail.freezer}", "+", 20, "cannot contain the wildcard +"),
     ])
     func aMistakeIsRefusedWithItsLine(old: String, new: String, line: Int, words: String) throws {
         let text = try TemplateSamples.documented(example: 2).replacing(old, with: new)

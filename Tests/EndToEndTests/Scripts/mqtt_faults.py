@@ -6,9 +6,12 @@ The broker repeats only what Busbar has not acknowledged, so a message that neve
 import by_hand  # noqa: F401
 
 # isort: split
+import contextlib
 import itertools
 import json
+import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -22,7 +25,7 @@ from mosquitto import VERSIONS, Broker
 from operator_commands import busbar
 from source_scene import Tenant
 
-BURST = 300
+BURST, LONGEST_STREAM = 200, 3_000
 
 
 class Traffic:
@@ -31,7 +34,7 @@ class Traffic:
     def __init__(self):
         self.broker = Broker(Path(harness.WORK, "broker"), tls=True, users={"busbar": "the-password"}).start()
         self.subscribers = {version: self.broker.subscribe(f"out/{version}") for version in VERSIONS}
-        self.sent, self.received = 0, {version: set() for version in VERSIONS}
+        self.sent, self.first_new, self.received = 0, 0, {version: set() for version in VERSIONS}
 
     def grant(self, account):
         return {"brokers": [{"url": self.broker.url, "accounts": [account], "authorities": str(self.broker.authorities)}]}
@@ -56,11 +59,36 @@ class Traffic:
     def publish(self):
         for version in VERSIONS:
             self.broker.publish_lines(f"in/{version}", (json.dumps({"n": n}) for n in range(self.sent, self.sent + BURST)))
-        self.sent += BURST
+        self.first_new, self.sent = self.sent, self.sent + BURST
+
+    @contextlib.contextmanager
+    def streaming(self):
+        """Publishes steadily during a `with` block, so that a fault in it is likely to meet messages at every stage."""
+        commands = [["mosquitto_pub", *self.broker.client_options(), "-t", f"in/{version}", "-l"] for version in VERSIONS]
+        publishers, ended = [subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0) for command in commands], threading.Event()
+        self.first_new = self.sent
+
+        def feed():
+            while self.sent < self.first_new + LONGEST_STREAM and not ended.wait(0.002):
+                for publisher in publishers:
+                    publisher.stdin.write(b'{"n": %d}\n' % self.sent)
+                self.sent += 1
+
+        with ThreadPoolExecutor(1) as pool:
+            feeder = pool.submit(feed)
+            try:
+                self.await_flow()
+                yield
+            finally:
+                ended.set()
+        feeder.result()
+        for publisher in publishers:
+            publisher.communicate(timeout=120)
+            equal(publisher.returncode, 0, "status of mosquitto_pub")
 
     def await_flow(self):
-        """Returns as soon as the first of the last messages is back, so that a fault is likely to meet the others on their way."""
-        until("messages flow", lambda: any(max(self.returned(version), default=-1) >= self.sent - BURST for version in VERSIONS), 90)
+        """Returns as soon as one of the latest messages is back."""
+        until("messages flow", lambda: any(max(self.returned(version), default=-1) >= self.first_new for version in VERSIONS), 90)
 
     def returned(self, version):
         return {json.loads(payload)["n"] for _, payload in self.subscribers[version].messages()}
@@ -82,12 +110,15 @@ class Traffic:
         return [self.command("source", "show", f"v{version}")["Problems"] for version in VERSIONS]
 
 
-def prepare(node, sealing_key):
+def add_tenant(node, account, sealing_key):
+    """Returns its access key."""
     key = Path(node.directory, "identities.key")
     key.write_text(sealing_key)
     node.extra["identities"] = {"file": f"{node.directory}/identities.json", "sealingKeyFile": str(key)}
     Path(cluster.CERTS, f"{node.name}.pem").unlink(missing_ok=True)
     cluster._certificates("make-cluster-certs", f"{node.cell}/{node.name}=*")
+    made = json.loads(busbar(None, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1", "--config", node._write_configuration()))
+    return made["accessKeyId"], made["secretAccessKey"]
 
 
 def lone_node(traffic):
@@ -101,8 +132,8 @@ def kill():
     node = lone_node(traffic)
     for _ in range(harness.rounds(1, long=10)):
         part("the node is killed with messages in flight, and again while it takes the backlog")
-        traffic.publish()
-        node.kill()
+        with traffic.streaming():
+            node.kill()
         traffic.publish()
         node.launch()
         traffic.await_flow()
@@ -118,9 +149,8 @@ def full_disk():
     node = lone_node(traffic)
     for is_killed in (False, True):
         part("the disk fills up" + (", and the node is killed" if is_killed else ""))
-        traffic.publish()
-        disk.fill()
-        traffic.publish()
+        with traffic.streaming():
+            disk.fill()
         until("the node knows", lambda: harness.page("/readyz", node.admin_url) == (503, "the disk is full\n"), 60)
         traffic.publish()
         until("both sources report it", lambda: all(traffic.problems()), 60)
@@ -148,11 +178,11 @@ def failover():
         part("the leader is killed" if is_killed else "the leader hands over")
         cell.await_whole()
         former = await_leader(cell, cell.members)
-        traffic.publish()
-        if is_killed:
-            former.kill()
-        else:
-            former.run("cell", "hand-over", cell.others(former)[0].name)
+        with traffic.streaming():
+            if is_killed:
+                former.kill()
+            else:
+                former.run("cell", "hand-over", cell.others(former)[0].name)
         traffic.publish()
         traffic.tenant = Tenant(await_leader(cell, cell.others(former)).api_url)
         traffic.expect_all()
@@ -164,10 +194,9 @@ def move():
     traffic = Traffic()
     east = cluster.Node("east", "east-1", ["100000000001"], gossip={}, extra={"mqtt": traffic.grant(B)})
     north = cluster.Node("north", "north-1", ["100000000002"], gossip={"seeds": [east.peer_address]})
-    prepare(east, "ab" * 32)
-    prepare(north, "cd" * 32)
-    made = json.loads(busbar(None, "tenant", "add", B, "--json", "--endpoint", "http://127.0.0.1", "--config", east._write_configuration()))
-    tenants = {node: Tenant(f"http://127.0.0.1:{node.start().ports['api']}", B, (made["accessKeyId"], made["secretAccessKey"])) for node in (east, north)}
+    key = add_tenant(east, B, "ab" * 32)
+    add_tenant(north, A, "cd" * 32)
+    tenants = {node: Tenant(f"http://127.0.0.1:{node.start().ports['api']}", B, key) for node in (east, north)}
     until("the cells know each other", lambda: east.states().get("north-1") == north.states().get("east-1") == "alive", 60)
     traffic.create(tenants[east])
 
@@ -179,12 +208,8 @@ def move():
 
     for origin, destination in ((east, north), (north, east)):
         part(f"the account moves to {destination.cell}")
-        traffic.publish()
-        with ThreadPoolExecutor(1) as pool:
-            moving = pool.submit(origin.run, "account", "move", B, "--to", destination.cell)
-            for _ in range(5):
-                traffic.publish()
-            moving.result()
+        with traffic.streaming():
+            origin.run("account", "move", B, "--to", destination.cell)
         traffic.publish()
         traffic.tenant = tenants[destination]
         traffic.expect_all()
