@@ -108,6 +108,20 @@ import Testing
         #expect(scene.broker.clients.count == 1)
     }
 
+    @Test(arguments: [true, false]) func anAccountThatIsPausedOrGoneHasNoConnection(isPaused: Bool) {
+        let scene = BrokerTargetScene()
+        let (router, accounts) = (scene.base.router, scene.base.api.accounts)
+        for serves in [false, true] {
+            if isPaused {
+                router.note(serves ? nil : .purge, of: accounts[0]) { _ in }
+            } else {
+                router.host(Set(accounts.dropFirst(serves ? 0 : 1)))
+            }
+            scene.wait()
+            #expect(scene.broker.clients.count == (serves ? 1 : 0))
+        }
+    }
+
     @Test func anOrderedRuleKeepsTheOrderOfEachKey() {
         let scene = BrokerTargetScene()
         let tags = "'Tags':[{'Key':'busbar:order-by','Value':'detail.shop'}]"
