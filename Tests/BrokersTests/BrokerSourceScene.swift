@@ -56,7 +56,7 @@ final class BrokerSourceScene {
 
     func crash() {
         scene.shard.crash()
-        broker.dropConnections()
+        broker.forgetClients()
         scene.restart()
         wait()
     }
