@@ -243,7 +243,7 @@ struct DenyTable {
         let schedule = Resource(arn: scene.arn("scheduler", "schedule/default/s"))
         // Each needs its own action, and some an action of the ordinary API too.
         let table: [(String, Resource, String, String?)] = [
-            ("GetMap ExplainEvent TestPattern TestTransformer", none, "", nil),
+            ("GetMap ExplainEvent TestPattern TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers", none, "", nil),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),

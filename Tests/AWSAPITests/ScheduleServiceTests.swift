@@ -52,6 +52,43 @@ import Testing
         return answer.body["Messages"]?.array?.first?.object?["Body"]?.string
     }
 
+    private func inspect(_ operation: String, _ fields: String) -> APIScene.Answer {
+        scene.call(scene.request("BusbarInspect.\(operation)", fields, service: "inspect", as: "a"))
+    }
+
+    /// Seconds from the time of the scene.
+    private func times(_ answer: APIScene.Answer) -> [Int]? {
+        answer.body["times"]?.array?.compactMap(\.integer).map { $0 / 1_000 - Self.now }
+    }
+
+    private static let now = 1_768_480_496
+
+    @Test(arguments: [
+        ("cron(0 * * * ? *)", 0, 9_000, [1_504, 5_104, 8_704]),
+        ("cron(0 * * * ? *)", 5_104, 8_704, [5_104, 8_704]),
+        ("rate(1 minute)", 100, 9_000, [100, 160, 220, 280, 340]),
+        ("at(2026-01-15T13:00:00)", 2_000, 3_000, [1_504]),
+    ])
+    func aDraftHasTheTimesOfItsSchedule(expression: String, start: Int, end: Int, expected: [Int]) {
+        let (start, end) = (Self.now + start, Self.now + end)
+        let draft = inspect("TestSchedule", #"{"expression":"\#(expression)","start":\#(start),"end":\#(end)}"#)
+        #expect(times(draft) == expected, "\(draft.text)")
+        let created = call("POST", "/schedules/s", body(expression, #","StartDate":\#(start),"EndDate":\#(end)"#))
+        #expect(created.status == 200, "\(created.text)")
+        #expect(times(inspect("GetScheduleTimes", #"{"schedule":"s"}"#)) == expected)
+    }
+
+    @Test func aDraftRunsAtOnceOrNamesItsProblem() {
+        #expect(times(inspect("TestSchedule", #"{"expression":"rate(1 minute)"}"#)) == [0, 60, 120, 180, 240])
+        #expect(times(inspect("TestSchedule", #"{"expression":"at(2020-01-01T00:00:00)"}"#)) == [0])
+        #expect(times(inspect("TestSchedule", #"{"expression":"cron(0 0 1 1 ? 2020)"}"#)) == [])
+        let unix = inspect("TestSchedule", #"{"expression":"cron(0 9 * * * *)"}"#)
+        #expect(unix.body["problem"]?.string?.contains("?") == true, "\(unix.text)")
+        let zone = inspect("TestSchedule", #"{"expression":"rate(1 day)","zone":"Mars"}"#)
+        #expect(zone.body["problem"]?.string?.contains("no time zone 'Mars'") == true, "\(zone.text)")
+        #expect(inspect("TestSchedule", #"{"expression":"rate(1 day)","start":1e30}"#).status == 400)
+    }
+
     @Test func aScheduleIsCreatedShownChangedAndDeleted() throws {
         let created = call("POST", "/schedules/s", body("rate(5 minutes)", #","Description":"d""#))
         #expect(created.status == 200, "\(created.text)")

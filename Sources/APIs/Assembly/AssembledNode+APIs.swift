@@ -83,8 +83,13 @@ extension AssembledNode {
         )
     }
 
-    private static func inspection(_ node: AssembledNode, _: any NodeEnvironment) -> any APIService {
-        InspectionService(router: node.router, explainer: node.explainer, archives: node.archives)
+    private static func inspection(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
+        InspectionService(
+            router: node.router,
+            explainer: node.explainer,
+            archives: node.archives,
+            zones: environment.zones
+        )
     }
 
     private static func identity(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {

@@ -5,12 +5,13 @@ import EventTransform
 import Router
 import SansIO
 
-/// Tests of patterns and transformers on events that the caller supplies. An invalid draft is a result, `problem`, and not an error.
+/// Tests of patterns, transformers and schedules that the caller supplies. An invalid draft is a result, `problem`, and not an error.
 extension InspectionService {
     var draftOperations: [DeclaredOperation] {
         [
             operation("TestPattern", on: .account, fields: ["pattern", "events"]).run(testPattern),
             operation("TestTransformer", on: .account, fields: ["bus", "rule", "target", "event"]).run(testTransformer),
+            operation("TestSchedule", on: .account, fields: ["expression", "zone", "start", "end"]).run(testSchedule),
         ]
     }
 

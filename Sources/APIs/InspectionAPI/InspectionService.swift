@@ -5,6 +5,7 @@ import EventModel
 import Explain
 import Queues
 import Router
+import Schedules
 
 /// Shows a tenant what happens in its own account. AWS has no such service; the console and the `busbar` commands are its clients.
 ///
@@ -22,11 +23,12 @@ package final class InspectionService: APIService {
     let router: EventRouter
     let explainer: Explainer
     let archives: ArchiveCatalog
+    let zones: any TimeZones
     /// The searches of the history that each account has in flight.
     var searches: [AccountID: Int] = [:]
 
-    package init(router: EventRouter, explainer: Explainer, archives: ArchiveCatalog) {
-        (self.router, self.explainer, self.archives) = (router, explainer, archives)
+    package init(router: EventRouter, explainer: Explainer, archives: ArchiveCatalog, zones: any TimeZones) {
+        (self.router, self.explainer, self.archives, self.zones) = (router, explainer, archives, zones)
     }
 
     package var model: ServiceModel {
