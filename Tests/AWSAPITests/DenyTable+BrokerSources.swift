@@ -16,8 +16,11 @@ extension DenyTable {
         let bus = DenyRow.Resource(arn: scene.arn("events", "event-bus/default"), isTagged: true)
         let queue = DenyRow.Resource(arn: scene.arn("sqs", "K"), isTagged: true)
         let source = DenyRow.Resource(arn: scene.arn("events", "mqtt-source/m"))
-        return rows("CreateSource UpdateSource", bus, action: "events:PutEvents")
+        return rows("CreateSource UpdateSource ResumeSource", bus, action: "events:PutEvents")
             + rows("CreateSource UpdateSource", queue, action: "sqs:SendMessage")
-            + rows("CreateSource UpdateSource DescribeSource RotateSourceSecret DeleteSource", source)
+            + rows(
+                "CreateSource UpdateSource DescribeSource RotateSourceSecret PauseSource ResumeSource DeleteSource",
+                source
+            )
     }
 }

@@ -246,6 +246,11 @@ struct DenyTable {
             ("GetMap ExplainEvent TestPattern TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers", none, "", nil),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
+            (
+                "ListFunctionWorkers PeekFunctionFailures",
+                Resource(arn: scene.arn("lambda", "function:deployed"), isTagged: true), "'function':'deployed'",
+                "lambda:GetFunction"
+            ),
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
             (
                 "SampleArchive", Resource(arn: scene.arn("events", "archive/a")), "'archive':'a'",
@@ -268,13 +273,16 @@ struct DenyTable {
         var bus = byARN(scene.arn("events", "event-bus/b"), isTagged: true)
         bus.spellings = ["b", bus.arn]
         add(
-            "CreateSource UpdateSource RotateSourceSecret",
+            "CreateSource UpdateSource RotateSourceSecret ResumeSource",
             bus,
             "'Name':'w','Kind':'bearer','EventBusName':'@'",
             action: "events:PutEvents"
         )
         add("ListSources", none, action: "busbar:ListSources")
-        for name in ["CreateSource", "UpdateSource", "DescribeSource", "RotateSourceSecret", "DeleteSource"] {
+        for name in [
+            "CreateSource", "UpdateSource", "DescribeSource", "RotateSourceSecret", "PauseSource", "ResumeSource",
+            "DeleteSource",
+        ] {
             add(
                 name,
                 Resource(arn: scene.arn("events", "webhook-source/w")),

@@ -35,6 +35,23 @@ import Testing
         scene.begin("lambda:Invoke", "'FunctionName':'deployed\(qualifier)'", asRoot: true) { _ in then() }
     }
 
+    @Test func inspectionShowsWorkersAndFailures() throws {
+        let inspect = { (operation: String, field: String) in
+            scene.root("inspect:\(operation)", "'function':'deployed'")[field]?.array?.compactMap(\.object) ?? []
+        }
+        let (received, _) = (wait("a"), wait("b"))
+        invoke()
+        let workers = inspect("ListFunctionWorkers", "workers")
+        let id = try #require(received()?["RequestId"]?.string)
+        #expect(
+            workers.map { $0["name"]?.string } == ["a", "b"] && workers.map { $0["requestId"]?.string } == [id, nil]
+        )
+        call("ReportInvocation", "'Worker':'a','RequestId':'\(id)','Error':'{}'")
+        let failure = try #require(inspect("PeekFunctionFailures", "failures").first)
+        #expect(failure["requestId"]?.string == id && failure["worker"] == "a" && failure["version"] == "$LATEST")
+        #expect(scene.error("inspect:ListFunctionWorkers", "'function':'none'").contains("does not exist"))
+    }
+
     @Test func onlyAChangeMakesANewVersion() {
         #expect(call("PublishVersion")["Version"] == "1")
         call("UpdateFunctionConfiguration", "'Timeout':3")

@@ -18,6 +18,27 @@ import Testing
         #expect(source.broker.connects.count == connects && source["Problems"] == "[]")
     }
 
+    @Test(arguments: ["5", "3.1.1"]) func aPausedSourceLeavesItsMessagesAtTheBroker(version: String) throws {
+        let source = try BrokerSourceScene(version)
+        source.publish(0..<20)
+        try source.call("PauseSource", "'Name':'s'")
+        let before = source.numbers()
+        source.publish(20..<50)
+        try source.call("UpdateSource", "'Name':'s','Settings':{'DetailType':'t'}")
+        source.crash()
+        #expect(source.numbers() == [] && source.broker.clients.isEmpty)
+        #expect(source["State"] == #""paused""# && source["Paused"] == "true" && source["Problems"] == "[]")
+        try source.call("ResumeSource", "'Name':'s'")
+        #expect(before + source.numbers() == Array(0..<50) && source["State"] == #""subscribed""#)
+        try source.call("PauseSource", "'Name':'s'")
+        source.publish(50..<60)
+        try source.call("ResumeSource", "'Name':'s'")
+        #expect(source.numbers() == Array(50..<60))
+        try source.call("PauseSource", "'Name':'s'")
+        try source.call("DeleteSource", "'Name':'s'")
+        #expect(source.broker.sessionIDs == [] && source.error("PauseSource", "'Name':'s'").contains("does not exist"))
+    }
+
     @Test func anotherClientIDBeginsANewSession() throws {
         let source = try BrokerSourceScene()
         try source.call("UpdateSource", "'Name':'s','ClientId':'d'")

@@ -80,6 +80,24 @@ import Testing
         #expect(workers.summary(of: function).running == 1)
     }
 
+    @Test func onlyTheLatestFailuresAreKept() {
+        let error = #"{"errorType":"E","errorMessage":"\#(String(repeating: "é", count: 900))"}"#
+        for number in 0..<30 {
+            ask("a")
+            #expect(invoke("\(number)") == nil && report("\(number)", by: "a", error: number == 29 ? nil : error))
+        }
+        let kept = workers.failures.of(function)
+        #expect(kept.map(\.requestID) == (9..<29).reversed().map { "\($0)" })
+        #expect(kept.allSatisfy { $0.error.hasPrefix("E: é") && $0.error.utf8.count < 1_030 })
+        for number in 0..<95 {
+            let other = FunctionAddress(region: "us-east-1", account: RouterScene.a, name: "g\(number)")
+            ask("a", other)
+            #expect(invoke("1", other) == nil)
+            workers.leave(other, worker: "a")
+        }
+        #expect(workers.failures.of(function).count == 5)
+    }
+
     @Test func anInvocationReturnsAfterItsDeadline() {
         ask("a", timeout: 30)
         #expect(invoke("1") == nil)

@@ -72,6 +72,11 @@ import WebhookSources
         #expect(rule.state == .disabled && rule.pattern == #"{"source":["scale"]}"#)
         let source = try site.call("sources:DescribeSource", #"{"Name": "till"}"#)
         #expect(source["EventBusName"] == "default" && source["Settings"] == .object([:]))
+        #expect(source["ManagedBy"] == "fleet")
+        _ = try site.call("sources:DeleteSource", #"{"Name": "till"}"#)
+        site.shard.advance(by: .seconds(1))
+        _ = try site.call("sources:CreateSource", #"{"Name": "till", "Kind": "bearer"}"#)
+        #expect(try site.call("sources:DescribeSource", #"{"Name": "till"}"#)["ManagedBy"] == nil)
     }
 
     @Test func theDefaultBusGetsAndLosesItsSettings() throws {

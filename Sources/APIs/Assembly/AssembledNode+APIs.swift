@@ -88,6 +88,7 @@ extension AssembledNode {
             router: node.router,
             explainer: node.explainer,
             archives: node.archives,
+            functions: node.functions,
             zones: environment.zones
         )
     }

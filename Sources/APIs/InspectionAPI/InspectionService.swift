@@ -3,6 +3,7 @@ import Archiving
 import Authorization
 import EventModel
 import Explain
+import Functions
 import Queues
 import Router
 import Schedules
@@ -23,18 +24,26 @@ package final class InspectionService: APIService {
     let router: EventRouter
     let explainer: Explainer
     let archives: ArchiveCatalog
+    let functions: FunctionCatalog
     let zones: any TimeZones
     /// The searches of the history that each account has in flight.
     var searches: [AccountID: Int] = [:]
 
-    package init(router: EventRouter, explainer: Explainer, archives: ArchiveCatalog, zones: any TimeZones) {
+    package init(
+        router: EventRouter,
+        explainer: Explainer,
+        archives: ArchiveCatalog,
+        functions: FunctionCatalog,
+        zones: any TimeZones
+    ) {
+        self.functions = functions
         (self.router, self.explainer, self.archives, self.zones) = (router, explainer, archives, zones)
     }
 
     package var model: ServiceModel {
         let groups: [[DeclaredOperation]] = [
             [mapOperation, linkOperation, scheduleOperation, pollerOperation], queueOperations, draftOperations,
-            eventOperations, letterOperations,
+            eventOperations, letterOperations, functionOperations,
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }

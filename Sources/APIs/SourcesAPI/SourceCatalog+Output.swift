@@ -13,7 +13,7 @@ extension SourceCatalog {
             "Url": .string("\(baseURL(call.endpoint))\(key.sourcePath)"), "EventBusName": .string(source.bus),
             "EventSources": .array(source.definition.sources.map(JSONValue.string)),
             "Settings": .object(source.definition.settings), "Deduplicates": .bool(source.definition.deduplicates),
-            "CreationTime": source.created.jsonSeconds,
+            "CreationTime": source.created.jsonSeconds, "Paused": .bool(source.isPaused),
         ]
         output["PreviousSecretExpirationTime"] = source.overlapEnd(after: call.now)?.jsonSeconds
         return output

@@ -59,7 +59,11 @@ extension SourceService {
         if let name = settings.deadLetterQueue { try authorizeLetters(to: name, request) }
         try requireExisting(bus)
         let change = BrokerSourceCatalog.Change(bus: bus.name, settings: settings, access: fields.access)
-        brokers.put(change, at: key, replacing: former) { result in
+        brokers.put(change, at: key, replacing: former, completion: reporting(key, respond))
+    }
+
+    func reporting(_ key: ResourceKey, _ respond: @escaping Respond) -> BrokerSourceCatalog.Completion {
+        { result in
             switch result {
             case .success(let source): respond(.success(source.outline(key)))
             case .failure(.exists): respond(.failure(.existingSource(key)))
@@ -86,7 +90,7 @@ extension BrokerSource {
         var output: JSONObject = [
             "Name": .string(key.name), "Arn": .string(key.sourceARN), "Kind": .string(Self.kindName),
             "EventBusName": .string(bus), "EventSources": .array([.string(settings.source)]),
-            "Settings": .object(settings.object), "CreationTime": created.jsonSeconds,
+            "Settings": .object(settings.object), "CreationTime": created.jsonSeconds, "Paused": .bool(isPaused),
         ]
         access.describe(in: &output)
         return output

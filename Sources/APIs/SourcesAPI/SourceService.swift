@@ -66,8 +66,10 @@ package final class SourceService: APIService {
                 .checking(Self.putEvents, Self.sendMessage).run(update),
             operation("RotateSourceSecret", existing, .change("Name OverlapSeconds -Secret"))
                 .checking(Self.putEvents).run(rotate),
+            operation("PauseSource", existing, .change("Name")).run(pause),
+            operation("ResumeSource", existing, .change("Name")).checking(Self.putEvents).run(resume),
             operation("DeleteSource", existing, .change("Name")).run(delete),
-            operation("DescribeSource", existing, .read).returning(describe),
+            operation("DescribeSource", existing, .read).run(describe),
             AWSOperation("ListSources", action: "busbar:ListSources", on: .account, audit: .read).returning(list),
         ]
         return Self.outline(sources).serving(operations + destinations.operations, decider: router.decider)
@@ -185,6 +187,32 @@ package final class SourceService: APIService {
         )
     }
 
+    private func pause(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        try setPaused(true, request, respond: respond)
+    }
+
+    private func resume(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        try setPaused(false, request, respond: respond)
+    }
+
+    /// Resuming lets events onto the bus, so it needs the right to put them.
+    private func setPaused(_ isPaused: Bool, _ request: Call, respond: @escaping Respond) throws(AWSError) {
+        let key = request.address
+        if let source = brokers.table[key] {
+            let (settings, bus) = (source.settings, key.bus(named: source.bus))
+            if !isPaused {
+                try authorizeEvents(sources: [settings.source], detailTypes: [settings.detailType], to: bus, request)
+            }
+            return brokers.setPaused(isPaused, key, of: source, completion: reporting(key, respond))
+        }
+        guard let source = sources.table[key] else { throw AWSError(ResourceError.notFound(key)) }
+        let (definition, bus) = (source.definition, key.bus(named: source.bus))
+        if !isPaused {
+            try authorizeEvents(sources: definition.sources, detailTypes: definition.detailTypes, to: bus, request)
+        }
+        sources.setPaused(isPaused, key, of: source, completion: reporting(key, nil, request.call, respond))
+    }
+
     private func delete(_ request: Call, respond: @escaping Respond) {
         guard request.address.kind != BrokerSource.kind else {
             return brokers.delete(request.address) { respond($0.map { [:] }.mapError { AWSError($0) }) }
@@ -194,12 +222,12 @@ package final class SourceService: APIService {
         }
     }
 
-    private func describe(_ request: Call) throws(AWSError) -> JSONObject {
+    private func describe(_ request: Call, respond: @escaping Respond) throws(AWSError) {
         let (key, call) = (request.address, request.call)
         guard let output = sources.description(of: key, call) ?? brokers.description(of: key, call) else {
             throw AWSError(ResourceError.notFound(key))
         }
-        return output
+        TemplateMark.add(to: output, of: key, kind: "source", in: router.context.store, respond: respond)
     }
 
     private func list(_ request: Request<AccountID, Void>) throws(AWSError) -> JSONObject {

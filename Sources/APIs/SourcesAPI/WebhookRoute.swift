@@ -44,7 +44,9 @@ enum WebhookRoute {
             JSONValue.object(body).write(to: &response.body)
             response.status = refusal.cause.status
             if refusal.cause == .method { response.headers.append(HTTPField("allow", "POST")) }
-            if response.status >= 429 { response.headers.append(HTTPField("retry-after", "1")) }
+            if response.status >= 429 {
+                response.headers.append(HTTPField("retry-after", refusal.cause == .paused ? "60" : "1"))
+            }
         }
         if method == "HEAD" { response.body = [] }
         return response

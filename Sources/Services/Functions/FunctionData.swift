@@ -22,6 +22,7 @@ final class FunctionData: DurableService {
     func inventory(of account: AccountID) -> [String: Int] { ["functions": functions(of: account).count] }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        workers.failures.forget(account)
         let deltas = functions(of: account).flatMap { router.catalog.state.removal(of: $0) }
         router.catalog.write(whilePaused: deltas, completion: completion)
     }

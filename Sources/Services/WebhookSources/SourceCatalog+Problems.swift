@@ -22,8 +22,8 @@ extension SourceCatalog: OutsideSourceProvider {
                 arn: key.sourceARN,
                 kind: "webhook",
                 bus: key.bus(named: source.bus),
-                isOpen: isOpen,
-                details: [summary] + problems
+                isOpen: isOpen && !source.isPaused,
+                details: [summary] + (source.isPaused ? ["The source is paused"] : []) + problems
             )
         }
     }

@@ -53,6 +53,9 @@ extension SourceCatalog {
         )
         webhook.challenge = definition.challenge(in: request)
         guard webhook.challenge == nil else { return webhook }
+        guard !source.record.isPaused else {
+            throw WebhookRefusal(.paused, "The source is paused. Send this again later.")
+        }
         for event in try definition.events(of: request, at: source.key.sourcePath) {
             try authorize(event, of: webhook)
             webhook.events.append(try compose(event, of: source, now: now, digest: digest))

@@ -146,6 +146,20 @@ package final class SourceCatalog {
         table.put(key, change, completion: completion)
     }
 
+    package func setPaused(
+        _ isPaused: Bool,
+        _ key: ResourceKey,
+        of authorized: WebhookSource,
+        completion: @escaping Completion
+    ) {
+        let change = { (current: WebhookSource?) throws(Failure) -> WebhookSource in
+            var source = try Self.require(current, toMatch: authorized, at: key)
+            source.isPaused = isPaused
+            return source
+        }
+        table.put(key, change, completion: completion)
+    }
+
     private func seal(_ secret: String, for key: ResourceKey) throws(Failure) -> String {
         do { return try table.seal(secret, for: key) } catch { throw Failure(error) }
     }

@@ -8,7 +8,9 @@ struct SourceCommand: ParsableCommand {
         abstract: "Receive events from webhooks, object stores, AWS and MQTT brokers.",
         discussion:
             "A source is a URL with a secret, or a subscription at an MQTT broker. These commands use a tenant's access key, found as the aws command finds it.",
-        subcommands: [Create.self, List.self, Show.self, Update.self, Rotate.self, Delete.self]
+        subcommands: [
+            Create.self, List.self, Show.self, Update.self, Rotate.self, Pause.self, Resume.self, Delete.self,
+        ]
     )
 
     struct Create: ParsableCommand {
@@ -125,6 +127,38 @@ struct SourceCommand: ParsableCommand {
             input["Secret"] = try secret.read()
             let source = try client.call("RotateSourceSecret", input)
             client.show(source, as: SourceText.details(source))
+        }
+    }
+
+    struct Pause: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Stop taking events from a source until it is resumed.",
+            discussion:
+                "A webhook source responds with 503, and some senders, such as GitHub, never retry. An MQTT source disconnects, and leaves its messages at the broker."
+        )
+
+        @Argument(help: "The name of the source.")
+        var name: String
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            let source = try client.call("PauseSource", ["Name": .string(name)])
+            client.show(source, as: ["Paused the source \(name).", SourceText.effectOfPause(on: source)])
+        }
+    }
+
+    struct Resume: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Take events from a paused source again."
+        )
+
+        @Argument(help: "The name of the source.")
+        var name: String
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            let source = try client.call("ResumeSource", ["Name": .string(name)])
+            client.show(source, as: ["Resumed the source \(name)."])
         }
     }
 

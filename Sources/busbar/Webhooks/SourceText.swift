@@ -12,8 +12,9 @@ enum SourceText {
             let fields = ["Name", "Kind", "EventBusName", "Accepted", "Duplicates", "Refused"].map { text(source[$0]) }
             return fields + [latest ?? "-"]
         }
-        let problems = sources.compactMap { source in
-            source["Problems"]?.array?.first.map { "\(text(source["Name"])): \(text($0))" }
+        let problems = sources.compactMap { source -> String? in
+            let first = source["Paused"]?.bool == true ? "The source is paused" : source["Problems"]?.array?.first
+            return first.map { "\(text(source["Name"])): \(text($0))" }
         }
         return TextTable.lines([["NAME", "KIND", "BUS", "ACCEPTED", "DUPLICATES", "REFUSED", "LATEST REFUSAL"]] + rows)
             + (problems.isEmpty ? [] : [""] + problems)
@@ -35,7 +36,9 @@ enum SourceText {
             [$0.key, text($0.value)]
         }
         if source["Deduplicates"]?.bool == false { rows.append(["Deduplication", "none; see --id-from"]) }
-        if let state = source["State"] { rows.append(["State", text(state)]) }
+        if let state = source["Paused"]?.bool == true ? "paused" : source["State"] {
+            rows.append(["State", text(state)])
+        }
         rows += (source["Problems"]?.array ?? []).map { ["Problem", text($0)] }
         rows += ["Accepted", "Duplicates", "Ignored", "Echoes", "Refused", "DeadLettered", "Dropped"].compactMap {
             name in
@@ -56,6 +59,12 @@ enum SourceText {
             lines += [""] + TextTable.lines([["CAUSE", "COUNT", "LATEST", "FROM", "MESSAGE"]] + refused)
         }
         return lines
+    }
+
+    static func effectOfPause(on source: JSONObject) -> String {
+        source["Kind"]?.string == "mqtt"
+            ? "The broker keeps its messages with QoS 1 or 2, up to the broker's own limit."
+            : "Its URL responds with 503. Some senders, such as GitHub, never retry, and the others give up eventually."
     }
 
     private static func refusals(of source: JSONObject) -> [JSONObject] {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import SourcesAPI
 import StorePorts
 
 /// The note that the reconciler has made a piece. It is stored before the piece, and removed after it.
@@ -8,14 +9,15 @@ struct Ownership: Equatable {
     var created: Timestamp?
     var claims: Claims = Claims()
 
-    static let prefix: String = "fleet-made/"
+    static let prefix: String = TemplateMark.prefix
 
     /// Whether a piece that exists is the one that was made, and not one that replaced it on site.
     func covers(_ creation: Timestamp) -> Bool { created ?? creation == creation }
 
     /// No name has a colon.
     static func key(of piece: Piece) -> String {
-        "\(prefix)\(piece.region)/\(piece.account)/\(piece.kind.rawValue)/\(piece.path.joined(separator: ":"))"
+        let path = piece.path.joined(separator: ":")
+        return TemplateMark.rowKey(kind: piece.kind.rawValue, region: piece.region, account: piece.account, path: path)
     }
 
     static func change(_ piece: Piece, to note: Ownership?) -> ConfigurationChange {

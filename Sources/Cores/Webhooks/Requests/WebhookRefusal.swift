@@ -12,6 +12,7 @@ package struct WebhookRefusal: Error, Equatable {
         case unknownBus = "unknown_bus"
         case throttled
         case unavailable
+        case paused
 
         /// EventBridge retries 401, 409, 429 and 5xx, so a wrong secret or a missing bus loses no forwarded event.
         package var status: Int {
@@ -24,7 +25,7 @@ package struct WebhookRefusal: Error, Equatable {
             case .unknownBus: 409
             case .tooLarge: 413
             case .throttled: 429
-            case .unavailable: 503
+            case .unavailable, .paused: 503
             }
         }
     }

@@ -15,6 +15,8 @@ package struct BrokerSource: Sendable {
     package let created: Timestamp
     /// The filters of the broker's session. With them, the next process recognizes a lost session, and filters to unsubscribe.
     var knownFilters: [String] = []
+    /// A paused source is disconnected, and its session at the broker collects the messages.
+    package internal(set) var isPaused: Bool = false
 
     /// Whether a change that was authorized for one may be applied to the other.
     func hasSameDefinition(as other: BrokerSource) -> Bool {
@@ -38,6 +40,7 @@ extension BrokerSource: ResourceRecord {
         let time = Timestamp(milliseconds: Int64(created))
         self.init(name: name, bus: bus, settings: settings, access: access, created: time)
         knownFilters = object["knownFilters"]?.array?.compactMap(\.string) ?? []
+        isPaused = object["paused"]?.bool ?? false
     }
 
     package var object: JSONObject {
@@ -45,6 +48,7 @@ extension BrokerSource: ResourceRecord {
             "name": .string(name), "bus": .string(bus), "settings": .object(settings.object),
             "created": .integer(created.milliseconds), "knownFilters": .array(knownFilters.map(JSONValue.string)),
         ]
+        if isPaused { object["paused"] = true }
         access.write(to: &object)
         return object
     }

@@ -30,7 +30,7 @@ extension BrokerSourceCatalog: OutsideSourceProvider {
     package func troubledSources(limit: Int) -> [(arn: String, problems: [String])] {
         let work = WorkBudget()
         var found: [(arn: String, problems: [String])] = []
-        for key in keys where found.count < limit && state(of: key) != .stopped {
+        for key in keys where found.count < limit && ![.stopped, .paused].contains(state(of: key)) {
             let problems = problems(of: key, work: work)
             if let arn = runners[key]?.route.arn, !problems.isEmpty { found.append((arn, problems)) }
         }
@@ -49,7 +49,8 @@ extension BrokerSourceCatalog: OutsideSourceProvider {
                 kind: BrokerSource.kindName,
                 bus: route.bus,
                 isOpen: [.subscribed, .connected].contains(runner.state) && closure(of: route, work: work) == nil,
-                details: [summary] + problems(of: key, work: work)
+                details: [summary] + (route.record.isPaused ? ["The source is paused"] : [])
+                    + problems(of: key, work: work)
             )
         }
     }

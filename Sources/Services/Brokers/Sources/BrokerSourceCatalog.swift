@@ -75,6 +75,7 @@ package final class BrokerSourceCatalog {
                         access: access,
                         created: current?.created ?? ports.context.clock.wall
                     )
+                    source.isPaused = current?.isPaused ?? false
                     if let current, current.access.hasSameSession(as: access) {
                         source.knownFilters = current.knownFilters
                     }
@@ -83,6 +84,21 @@ package final class BrokerSourceCatalog {
                 table.put(key, revise, completion: completion)
             }
         }
+    }
+
+    package func setPaused(
+        _ isPaused: Bool,
+        _ key: ResourceKey,
+        of authorized: BrokerSource,
+        completion: @escaping Completion
+    ) {
+        let change = { [self] (current: BrokerSource?) throws(Failure) -> BrokerSource in
+            try requireUnchanged(current, since: authorized, at: key)
+            var source = current ?? authorized
+            source.isPaused = isPaused
+            return source
+        }
+        table.put(key, change, completion: completion)
     }
 
     private func requireUnchanged(_ current: BrokerSource?, since authorized: BrokerSource?, at key: ResourceKey)
@@ -129,7 +145,8 @@ package final class BrokerSourceCatalog {
     }
 
     private func review(_ key: ResourceKey) {
-        runners[key]?.run(isServing && !ports.context.isDraining && !ports.context.isPaused(key.account))
+        let isWanted = isServing && table[key]?.isPaused == false
+        runners[key]?.run(isWanted && !ports.context.isDraining && !ports.context.isPaused(key.account))
     }
 
     /// In a repeatable order.

@@ -15,6 +15,8 @@ package enum BrokerSourceState: String, CaseIterable {
     case subscribed
     /// It is connected, but leaves the messages at the broker.
     case holding
+    /// Its owner has paused it.
+    case paused
 }
 
 /// Keeps the connection of one source in line with its record, and with whether this node serves its account.
@@ -39,6 +41,7 @@ final class SourceRunner {
     }
 
     var state: BrokerSourceState {
+        if route.record.isPaused { return .paused }
         guard let status = connection?.status, status.state != .stopped else { return .stopped }
         guard status.state == .connected else { return .connecting }
         if intake.obstacle != nil { return .holding }
@@ -48,6 +51,7 @@ final class SourceRunner {
 
     /// What the connection and the intake have met.
     var problems: [String] {
+        if route.record.isPaused { return [] }
         let texts = (connection?.problems ?? []).map { "\($0.message.prefix(1).uppercased())\($0.message.dropFirst())" }
         return texts + (intake.obstacle.map { [$0] } ?? [])
     }

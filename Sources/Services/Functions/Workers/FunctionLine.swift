@@ -17,6 +17,7 @@ final class FunctionLine {
 
     struct Running {
         var invocation: Invocation
+        var since: Timestamp
         /// When the worker counts as lost.
         var limit: Timestamp
         var completion: (InvocationOutcome) -> Void

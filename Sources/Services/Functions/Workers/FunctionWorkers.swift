@@ -24,6 +24,7 @@ public final class FunctionWorkers {
     private var urlFailures: [FunctionAddress: String] = [:]
     /// The invocations that have succeeded although nothing was known of them here, or no longer.
     private var finished: [AccountID: RecentKeys<Finished>] = [:]
+    package internal(set) var failures: RecentFailures = RecentFailures()
     /// Longer ids are no ids of invocations.
     private static let longestID = 64
     private var lastNumber: UInt64 = 0
@@ -98,6 +99,14 @@ public final class FunctionWorkers {
         summary.timeout = line.stated?.timeout
         summary.handler = line.stated?.handler
         return summary
+    }
+
+    /// The workers of a function by name, each with the invocation that it runs.
+    package func list(of function: FunctionAddress) -> [(name: String, work: (Invocation, since: Timestamp)?)] {
+        guard let line = lines[function] else { return [] }
+        return (line.idle.map(\.request.worker) + line.running.keys).sorted().map { name in
+            (name, line.running[name].map { ($0.invocation, $0.since) })
+        }
     }
 
     /// The workers and invocations of all functions together.
@@ -186,6 +195,7 @@ extension FunctionWorkers {
     private func start(_ waiting: FunctionLine.Waiting, by worker: WorkerRequest, in line: FunctionLine) {
         line.running[worker.worker] = FunctionLine.Running(
             invocation: waiting.invocation,
+            since: clock.now,
             limit: clock.now + timeLimit(of: waiting.invocation, at: worker) + settings.grace,
             completion: waiting.completion
         )
@@ -326,6 +336,7 @@ extension FunctionWorkers {
         guard let running = line.running.removeValue(forKey: worker) else { return }
         line.count(-running.invocation.size)
         line.use.workers -= 1
+        failures.note(outcome, of: running.invocation, by: worker, at: clock.now)
         running.completion(outcome)
     }
 }

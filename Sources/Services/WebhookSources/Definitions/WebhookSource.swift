@@ -16,6 +16,8 @@ package struct WebhookSource: Sendable {
     var sealedSecret: String
     /// The secret before the last rotation, and when it stops working.
     var previous: (sealedSecret: String, end: Timestamp)?
+    /// A paused source refuses authentic requests, so that their senders repeat them.
+    package internal(set) var isPaused: Bool = false
 
     /// When the previous secret stops working; nil if it already has.
     package func overlapEnd(after now: Timestamp) -> Timestamp? { previous.flatMap { now < $0.end ? $0.end : nil } }
@@ -26,7 +28,12 @@ extension WebhookSource: ResourceRecord {
     package static let pluralName: String = "webhook sources"
     /// An earlier leader would refuse webhooks, and move the account without its sources.
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
+    /// No earlier release reads this kind, so its cells refuse the account rather than resume the source.
+    private static let pausedKind: String = "paused"
     package static let sealedFields: [String] = ["secret", "previousSecret"]
+
+    /// An earlier leader would accept the requests to a paused source.
+    package var minimumLogFormat: UInt8 { isPaused ? StoreMark.formatWithLogs : Self.minimumLogFormat }
 
     package init?(_ object: JSONObject) {
         guard let uuid = object["uuid"]?.string, let name = object["name"]?.string, let bus = object["bus"]?.string,
@@ -38,6 +45,7 @@ extension WebhookSource: ResourceRecord {
         else { return nil }
         let time = Timestamp(milliseconds: Int64(created))
         self.init(uuid: uuid, name: name, bus: bus, definition: definition, created: time, sealedSecret: secret)
+        isPaused = object["kind"]?.string == Self.pausedKind
         if let secret = object["previousSecret"]?.string, let end = object["previousEnd"]?.integer {
             previous = (secret, Timestamp(milliseconds: Int64(end)))
         }
@@ -50,11 +58,14 @@ extension WebhookSource: ResourceRecord {
             "settings": .object(definition.settings), "created": .integer(created.milliseconds),
             "secret": .string(sealedSecret),
         ]
-        if let settings = definition.settingsAsHMAC {
+        let preset: JSONValue = .object([
+            "kind": .string(definition.kind.rawValue), "settings": .object(definition.settings),
+        ])
+        if isPaused {
+            (object["preset"], object["kind"], object["settings"]) = (preset, .string(Self.pausedKind), nil)
+        } else if let settings = definition.settingsAsHMAC {
             // A node of a release without this kind must be able to lead the cell, and to adopt the account.
-            object["preset"] = .object([
-                "kind": .string(definition.kind.rawValue), "settings": .object(definition.settings),
-            ])
+            object["preset"] = preset
             (object["kind"], object["settings"]) = (.string(SourceDefinition.Kind.hmac.rawValue), .object(settings))
         }
         object["previousSecret"] = previous.map { .string($0.sealedSecret) }
