@@ -241,6 +241,18 @@ struct DenyTable {
         let queue = Resource(arn: scene.arn("sqs", "K"), spellings: ["K", scene.arn("sqs", "K")], isTagged: true)
         let rule = Resource(arn: scene.arn("events", "rule/b/r"), isTagged: true)
         let schedule = Resource(arn: scene.arn("scheduler", "schedule/default/s"))
+        let archive = Resource(
+            arn: scene.arn("events", "archive/a"),
+            spellings: ["a", scene.arn("events", "archive/a")]
+        )
+        let bus = Resource(arn: scene.arn("events", "event-bus/b"), isTagged: true)
+        for name in ["SampleArchive", "SearchArchive"] {
+            for action in [name, "TailEvents"] { add(name, bus, "'archive':'a'", action: "busbar:\(action)") }
+        }
+        add("SearchArchive", bus, "'archive':'a'", action: "events:StartReplay")
+        for action in ["events:StartReplay", "busbar:SampleArchive"] {
+            add("SearchArchive", archive, "'archive':'@'", action: action)
+        }
         // Each needs its own action, and some an action of the ordinary API too.
         let table: [(String, Resource, String, String?)] = [
             ("GetMap ExplainEvent TestPattern TestSchedule TestTransformer", none, "", nil),
@@ -252,10 +264,7 @@ struct DenyTable {
                 "lambda:GetFunction"
             ),
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
-            (
-                "SampleArchive", Resource(arn: scene.arn("events", "archive/a")), "'archive':'a'",
-                "events:DescribeArchive"
-            ),
+            ("SampleArchive SearchArchive", archive, "'archive':'@'", "events:DescribeArchive"),
             ("GetDeadLetterCauses TestRedrive", queue, "'queue':'@'", "sqs:GetQueueAttributes"),
             ("PeekMessages PeekDeadLetters", queue, "'queue':'@'", "sqs:ReceiveMessage"),
             ("RedriveDeadLetters PurgeDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),

@@ -1,15 +1,13 @@
 import AWSWire
 import Accounting
-import Archiving
 import Authorization
 import EventModel
 import Explain
-import KeyManagement
 import Router
 import SansIO
 import StorePorts
 
-/// The events of the history and of archives.
+/// The events of the history.
 extension InspectionService {
     /// All accounts share the thread that reads the history.
     private static let maximumSearches: Int = 4
@@ -19,14 +17,7 @@ extension InspectionService {
             .init("busbar:ExplainEvent", on: ["event-bus"]), .listRules, .listTargets,
             .init("events:DescribeRule", on: ["event-bus"]), .queue("GetQueueAttributes"),
         ]
-        let archive = Resolver(["archive"], field: "archive", length: 1...48, pattern: .name) { [router] name, call in
-            router.resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
-        }
-        return [
-            operation("ExplainEvent", .data, on: .account, fields: ["id"], asking: readers).run(explainEvent),
-            operation("SampleArchive", .data, on: archive, fields: ["archive", "from", "limit"])
-                .requiring("events:DescribeArchive", on: "archive") { $0.resource }.run(sampleArchive),
-        ]
+        return [operation("ExplainEvent", .data, on: .account, fields: ["id"], asking: readers).run(explainEvent)]
     }
 
     private func explainEvent(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
@@ -77,31 +68,6 @@ extension InspectionService {
             guard let bus = BusAddress(arn: arrival.bus), bus.account == access.call.caller.account else { continue }
             for rule in arrival.rules where !rule.targets.isEmpty {
                 try access.require("events:ListTargetsByRule", on: access.resource(bus.ruleARN(rule.name)))
-            }
-        }
-    }
-
-    /// Reads one page from a time on, and returns its last events.
-    private func sampleArchive(_ request: Call<ArchiveAddress>, respond: @escaping Respond) throws(AWSError) {
-        let (address, call) = (request.address, request.call)
-        var input = ConstraintChecker(call.input)
-        let from = input.time("from") ?? Timestamp(milliseconds: .min)
-        let limit = input.integer("limit", range: 1...100) ?? 100
-        try input.finish()
-        guard let archive = router.catalog.state.archive(address) else {
-            throw AWSError(.resourceNotFound, "Archive \(address.name) does not exist.")
-        }
-        try access(of: request).requireWholeEvents(on: router.resources.bus(archive.bus).resource)
-        try access(of: request).requireKey(of: address.keyed, for: .bus(archive.bus.arn))
-        archives.exportEvents(of: archive, from: from, before: .distantFuture, after: nil) { result in
-            switch result {
-            case .failure(let error):
-                respond(.failure(AWSError(.illegalStatus, "Archive \(address.name) cannot be read: \(error.reason)")))
-            case .success(let page):
-                let events = page.events.suffix(limit).map {
-                    JSONValue.string(String(decoding: $0.envelope, as: UTF8.self))
-                }
-                respond(.success(["events": .array(events), "isDamaged": .bool(!page.damage.isEmpty)]))
             }
         }
     }

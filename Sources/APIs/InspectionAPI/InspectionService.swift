@@ -28,6 +28,8 @@ package final class InspectionService: APIService {
     let zones: any TimeZones
     /// The searches of the history that each account has in flight.
     var searches: [AccountID: Int] = [:]
+    /// The same for searches of archives.
+    var scans: [AccountID: Int] = [:]
 
     package init(
         router: EventRouter,
@@ -43,7 +45,7 @@ package final class InspectionService: APIService {
     package var model: ServiceModel {
         let groups: [[DeclaredOperation]] = [
             [mapOperation, linkOperation, scheduleOperation, pollerOperation], queueOperations, draftOperations,
-            eventOperations, letterOperations, functionOperations,
+            eventOperations, archiveOperations, letterOperations, functionOperations,
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }

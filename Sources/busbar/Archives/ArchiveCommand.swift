@@ -7,8 +7,8 @@ import SansIO
 struct ArchiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "archive",
-        abstract: "Export and import archived events.",
-        subcommands: [Export.self, Import.self]
+        abstract: "Search, export and import archived events.",
+        subcommands: [ArchiveSearchCommand.self, Export.self, Import.self]
     )
 
     struct Export: AsyncParsableCommand {
