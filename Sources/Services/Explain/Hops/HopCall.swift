@@ -33,7 +33,11 @@ struct HopCall {
 
     private func unreachable(_ reason: String) -> HopReport {
         let text = "That cell is unreachable, so the rest is unknown: \(reason)"
-        return .gap(.unreachable, text, advice: "repeat the question later; or \(HopReport.askThere(question.id))")
+        return .gap(
+            .unreachable,
+            text,
+            advice: "repeat the question later; or \(prose: HopReport.askThere(question.id))"
+        )
     }
 
     /// An earlier release reports on its own bus, but checks only the sender. So only the sender's operator gets its report.
@@ -48,7 +52,7 @@ struct HopCall {
         forwarder.inquire(entry, to: owner, timeout: Explainer.questionTimeout) { told in
             let lines = HopReport.limited(told.split(separator: "\n").map(String.init))
             report.lines = lines + [text]
-            if let first = lines.first { report.finding.cause.text += " It says: \(first)" }
+            if let first = lines.first { report.finding.cause.diagnosis += " It says: \(first)" }
         } completion: { result in
             if case .failure(let failure) = result { report = unreachable(failure.message) }
             completion(report)

@@ -14,6 +14,10 @@ extension HopReport {
             "lines": .array(Self.limited(lines).map(JSONValue.string)),
             "hops": .array(hops.prefix(Self.maximumHops).map(\.json)),
         ]
+        for (name, prose) in [("textParts", finding.cause.diagnosis), ("adviceParts", finding.cause.guidance)]
+        where prose.text.utf8.count <= Self.maximumLineLength {
+            object[name] = prose.json
+        }
         object["place"] = finding.place.map(JSONValue.string)
         return JSONValue.object(object).bytes
     }
@@ -27,7 +31,11 @@ extension HopReport {
         let finding = Finding(
             // No report hides an event that the asking cell has given up itself.
             rank: max(1, rank),
-            cause: .init(kind: Self.kind(object["kind"]), text: Self.line(text), advice: Self.line(advice)),
+            cause: .init(
+                kind: Self.kind(object["kind"]),
+                text: Prose(Self.line(text), parts: object["textParts"]),
+                advice: Prose(Self.line(advice), parts: object["adviceParts"])
+            ),
             place: object["place"]?.string.map(Self.line),
             status: Self.status(object["placeStatus"])
         )

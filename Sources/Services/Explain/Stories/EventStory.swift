@@ -20,9 +20,18 @@ public struct EventStory: Sendable, Equatable {
         /// The kind.
         public var kind: Kind
         /// One or two sentences.
-        public var text: String
+        public var text: String { diagnosis.text }
         /// What to do; empty if there is nothing to do.
-        public var advice = ""
+        public var advice: String { guidance.text }
+        /// The text and the advice, with their names and commands.
+        var diagnosis: Prose
+        var guidance: Prose
+        /// The steps of the advice that a client can take, in their order.
+        var remedies: [Remedy] = []
+
+        init(kind: Kind, text: Prose, advice: Prose = "") {
+            (self.kind, diagnosis, guidance) = (kind, text, advice)
+        }
     }
 
     /// An event on one bus. A message from a rule of another cell has its queue as the bus, and one rule without a name.
@@ -58,6 +67,9 @@ public struct EventStory: Sendable, Equatable {
         public enum Outcome: String, Sendable {
             case matched, unmatched, disabled
         }
+
+        /// Stands for a name that the history lacks.
+        static let deleted: String = "(deleted)"
 
         /// The name.
         public var name: String
@@ -174,6 +186,8 @@ extension EventStory {
             "id": .string(id),
             "cause": .object([
                 "kind": .string(cause.kind.rawValue), "text": .string(cause.text), "advice": .string(cause.advice),
+                "textParts": cause.diagnosis.json, "adviceParts": cause.guidance.json,
+                "remedies": .array(cause.remedies.map(\.json)),
             ]),
             "buses": .array(arrivals.map(\.json)), "notes": .array(notes.map(JSONValue.string)),
             "hops": .array(hops.map(\.json)),

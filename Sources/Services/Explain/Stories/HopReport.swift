@@ -60,13 +60,16 @@ struct HopReport: Sendable, Equatable {
     }
 
     /// A report that only says why there is no story.
-    static func gap(_ status: EventStory.Hop.Status, _ text: String, advice: String) -> HopReport {
+    static func gap(_ status: EventStory.Hop.Status, _ text: String, advice: Prose) -> HopReport {
         // A part that should be there and is missing matters more than a delivery that succeeded.
         let rank = status == .unreachable ? 5 : 8
-        let finding = Finding(rank: rank, cause: .init(kind: .unknown, text: text, advice: advice), status: status)
+        let cause = EventStory.Cause(kind: .unknown, text: "\(text)", advice: advice)
+        let finding = Finding(rank: rank, cause: cause, status: status)
         return HopReport(status: status, finding: finding, lines: [text])
     }
 
     /// The advice if this cell cannot learn more.
-    static func askThere(_ id: String) -> String { "a node of that cell tells the rest: busbar explain \(id)" }
+    static func askThere(_ id: String) -> Prose {
+        "a node of that cell tells the rest: \(command: "busbar explain \(id)")"
+    }
 }

@@ -7,12 +7,13 @@ extension StoryCause {
         var found: [(cause: Cause, finding: Finding)] = []
         for arrival in arrivals {
             if let report = arrival.report {
-                let text = "The cell that hosts \(short(arrival.bus)) has taken the event in."
+                let text: Prose = "The cell that hosts \(place: arrival.bus) has taken the event in."
                 found.append(cause(after: text, report.finding, at: arrival.bus))
             }
             for target in arrival.rules.flatMap(\.targets) where target.outcome == .delivered {
                 guard let report = target.report, let owner = ARN(target.arn)?.account else { continue }
-                let text = "The cell that hosts account \(owner) has taken the event in for \(short(target.arn))."
+                let text: Prose =
+                    "The cell that hosts account \(name: owner) has taken the event in for \(place: target.arn)."
                 found.append(cause(after: text, report.finding, at: target.arn))
             }
         }
@@ -20,13 +21,13 @@ extension StoryCause {
     }
 
     /// Names the first hop and the one that matters, however many lie between them.
-    private func cause(after opening: String, _ finding: Finding, at place: String) -> (Cause, Finding) {
-        var sentences = [opening]
-        if let last = finding.place { sentences.append("The event went on to \(short(last)).") }
-        if finding.status == .explained { sentences.append(finding.place == nil ? "It says:" : "Its cell says:") }
-        sentences.append(finding.cause.text)
+    private func cause(after opening: Prose, _ finding: Finding, at place: String) -> (Cause, Finding) {
+        var text: Prose = opening
+        if let last = finding.place { text += " The event went on to \(place: last)." }
+        if finding.status == .explained { text += finding.place == nil ? " It says:" : " Its cell says:" }
+        text += " " + finding.cause.diagnosis
         var passed = finding
         passed.place = finding.place ?? place
-        return (Cause(kind: .elsewhere, text: sentences.joined(separator: " "), advice: finding.cause.advice), passed)
+        return (Cause(kind: .elsewhere, text: text, advice: finding.cause.guidance), passed)
     }
 }

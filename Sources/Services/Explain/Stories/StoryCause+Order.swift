@@ -3,21 +3,22 @@ import Router
 import StorePorts
 
 extension StoryCause {
-    func inOrder(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
-        let text = "Rule \(rule.name) is ordered, so the delivery to \(short(target.arn)) waits for "
+    func inOrder(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart, _ arrival: EventStory.Arrival) -> Cause {
+        let text: Prose =
+            "Rule \(rule: rule, of: arrival) is ordered, so the delivery to \(place: target.arn) waits for "
         guard let blocker = target.blocker, !target.awaitsEarlierRevision else {
-            let earlier = "the events that were accepted before the target or the rule's order was changed."
+            let earlier: Prose = "the events that were accepted before the target or the rule's order was changed."
             return Cause(
                 kind: .ordered,
                 text: text + earlier,
-                advice: "fix the target; `busbar top` shows its last failure."
+                advice: "fix the target; \(code: "`busbar top`") shows its last failure."
             )
         }
         return Cause(
             kind: .ordered,
-            text: text + "event \(blocker), which has the same key.",
-            advice: "ask why that one has not arrived: busbar explain \(blocker)"
-        )
+            text: text + "event \(name: blocker), which has the same key.",
+            advice: "ask why that one has not arrived: \(command: "busbar explain \(blocker)")"
+        ).offering(.explain, blocker)
     }
 }
 

@@ -32,9 +32,9 @@ struct StoryCause {
             (cause, finding) = later
         }
         if let names = missingNames, !arrivals.isEmpty {
-            let doubt = " But this may not be all: the records of \(names) are missing."
-            cause.text += doubt
-            finding.cause.text += doubt
+            let doubt: Prose = " But this may not be all: the records of \(name: names) are missing."
+            cause.diagnosis += doubt
+            finding.cause.diagnosis += doubt
         }
         return (cause, finding)
     }
@@ -61,8 +61,9 @@ struct StoryCause {
             let isWanted = arrival.rules.contains { $0.outcome == .matched && !$0.isManaged }
             if arrival.refusal.isEmpty, !isWanted { causes.append((5, unwanted(arrival))) }
             if let empty = arrival.rules.first(where: { $0.outcome == .matched && $0.targets.isEmpty }) {
-                let text = "Rule \(empty.name) matched, but it has no targets."
-                causes.append((5, Cause(kind: .noTargets, text: text, advice: "add a target with put-targets.")))
+                let text: Prose = "Rule \(rule: empty, of: arrival) matched, but it has no targets."
+                let cause = Cause(kind: .noTargets, text: text, advice: "add a target with \(code: "put-targets").")
+                causes.append((5, cause.offering(.addTarget, arrival.arn(of: empty))))
             }
         }
         // Of equal ranks the first counts.
@@ -71,27 +72,30 @@ struct StoryCause {
 
     private var unknown: Cause {
         guard router.history != nil else {
-            let advice = "set store.historyMegabytes in the configuration of the node; it is 0 now."
+            let advice: Prose = "set \(code: "store.historyMegabytes") in the configuration of the node; it is 0 now."
             return Cause(kind: .unknown, text: "This node keeps no history of events.", advice: advice)
         }
         // Another cell asks about a message by the id of its delivery, which the user has never seen.
         if let names = missingNames {
+            let event: Prose = isForPeer ? "the event" : "event \(name: id)"
             return Cause(
                 kind: .unknown,
                 text:
-                    "Nothing is known of \(isForPeer ? "the event" : "event \(id)"), but the records of \(names) are missing.",
-                advice: "start \(names) again, and repeat the question."
+                    "Nothing is known of \(prose: event), but the records of \(name: names) are missing.",
+                advice: "start \(name: names) again, and repeat the question."
             )
         }
+        let lack: Prose = isForPeer ? "no record of the event" : "no event with the id \(name: id)"
         let reach = limits.since.map { "It reaches back to \(EventStory.text($0))" } ?? "It is empty"
         return Cause(
             kind: .unknown,
             text:
-                "The history of this cell has \(isForPeer ? "no record of the event" : "no event with the id \(id)"). \(reach).",
+                "The history of this cell has \(prose: lack). \(reach).",
             advice: isForPeer
-                ? "if the account has moved since then, ask its former cell, which keeps the history: busbar explain \(id)"
-                : "take the EventId from the response of PutEvents, and ask the cell or edge where the event was put. An entry that was "
-                    + "refused has no id; its response has the reason. If it was put on another account's bus, its owner can ask."
+                ? "if the account has moved since then, ask its former cell, which keeps the history: \(command: "busbar explain \(id)")"
+                : "take the \(code: "EventId") from the response of \(code: "PutEvents"), and ask the cell or edge "
+                    + "where the event was put. An entry that was refused has no id; its response has the reason. "
+                    + "If it was put on another account's bus, its owner can ask."
         )
     }
 }
@@ -101,14 +105,19 @@ extension StoryCause {
     private func refusal(_ arrival: EventStory.Arrival) -> (Int, Cause) {
         guard !arrival.isSourcePending else {
             let source = name(of: arrival.bus)
-            let text = "The event source \(source) was pending, so the event was dropped."
-            let advice =
-                "account \(ARN(arrival.bus)?.account ?? "") must accept the source with create-event-bus --name \(source) "
-                + "--event-source-name \(source), or use activate-event-source if it has that bus. Then put the event again."
-            return (3, Cause(kind: .sourcePending, text: text, advice: advice))
+            let text: Prose = "The event source \(name: source) was pending, so the event was dropped."
+            let create = "create-event-bus --name \(source) --event-source-name \(source)"
+            let advice: Prose =
+                "account \(name: ARN(arrival.bus)?.account ?? "") must accept the source with \(code: create), or use "
+                + "\(code: "activate-event-source") if it has that bus. Then put the event again."
+            return (3, Cause(kind: .sourcePending, text: text, advice: advice).offering(.acceptSource, arrival.busARN))
         }
-        let text = "There is no \(short(arrival.bus)), so none of its rules saw the event."
-        var advice = "put the event to a bus that exists, or create this one."
+        let text: Prose = "There is no \(place: arrival.bus), so none of its rules saw the event."
+        var cause = Cause(
+            kind: .busMissing,
+            text: text,
+            advice: "put the event to a bus that exists, or create this one."
+        )
         if !isForPeer, let address = BusAddress(arn: arrival.bus) {
             let names = router.catalog.state.busNames(of: address.account, region: address.region)
             let near = names.prefix(1_000).filter {
@@ -117,25 +126,28 @@ extension StoryCause {
                 Spelling.distance($0, address.name) < Spelling.distance($1, address.name)
             }
             if let near, Spelling.isNear(near, address.name) {
-                advice = "put the event to bus \(near), or create this one."
+                let arn = BusAddress(region: address.region, account: address.account, name: near).arn
+                cause.guidance = "put the event to bus \(name: near, of: arn), or create this one."
+                cause = cause.offering(.sendAgain, arn)
             }
         }
-        return (3, Cause(kind: .busMissing, text: text, advice: advice))
+        return (3, cause.offering(.createBus, arrival.busARN))
     }
 
     private func renamed(_ arrival: EventStory.Arrival, _ newID: String) -> Cause {
-        let text = "The event went to \(short(arrival.bus)). In \(arrival.region) it has the id \(newID)."
-        return Cause(kind: .elsewhere, text: text, advice: "ask for that id: busbar explain \(newID)")
+        let text: Prose = "The event went to \(place: arrival.bus). In \(arrival.region) it has the id \(name: newID)."
+        return Cause(kind: .elsewhere, text: text, advice: "ask for that id: \(command: "busbar explain \(newID)")")
+            .offering(.explain, newID)
     }
 
     private func disabled(_ arrival: EventStory.Arrival) -> Cause? {
         guard let rule = arrival.rules.first(where: { $0.outcome == .disabled && $0.wouldMatch }) else { return nil }
         return Cause(
             kind: .ruleDisabled,
-            text: "Rule \(rule.name) was disabled. Its pattern matches the event.",
-            advice: "enable the rule, and put the event again: aws --endpoint-url \"$AWS_ENDPOINT_URL\" events "
-                + "enable-rule --name \(rule.name) --event-bus-name \(name(of: arrival.bus))"
-        )
+            text: "Rule \(rule: rule, of: arrival) was disabled. Its pattern matches the event.",
+            advice: "enable the rule, and put the event again: "
+                + "\(aws: "events enable-rule --name \(rule.name) --event-bus-name \(name(of: arrival.bus))")"
+        ).offering(.enableRule, arrival.arn(of: rule)).offering(.sendAgain, arrival.busARN)
     }
 
     /// No rule wanted the event. The rule with a value that is nearly right is the most probable one, then one of another bus.
@@ -143,31 +155,38 @@ extension StoryCause {
         let bus = name(of: arrival.bus)
         let rules = arrival.rules.filter { !$0.isManaged && $0.outcome == .unmatched }
         if let changed = rules.first(where: \.wouldMatch) {
-            let text = "Rule \(changed.name) matches such events now, but it was made or changed after this one came."
-            return Cause(kind: .ruleChanged, text: text, advice: "put the event again.")
+            let text: Prose =
+                "Rule \(rule: changed, of: arrival) matches such events now, but it was made or changed after this one came."
+            return Cause(kind: .ruleChanged, text: text, advice: "put the event again.").offering(
+                .sendAgain,
+                arrival.busARN
+            )
         }
         let near = rules.first { $0.failures.contains(where: Spelling.isMistake) }
         if near == nil, !isForPeer, let other = ruleOfOtherBus(arrival) { return other }
         guard let rule = near ?? (rules.count == 1 ? rules.first : nil) else {
             guard !rules.isEmpty else {
-                let text = "Bus \(bus) has no enabled rule that an event could match."
+                let text: Prose = "Bus \(name: bus, of: arrival.busARN) has no enabled rule that an event could match."
                 return Cause(
                     kind: .noRules,
                     text: text,
                     advice: "put the event to the bus with your rule, or make a rule."
-                )
+                ).offering(.createRule, arrival.busARN)
             }
-            let text = "None of the \(rules.count) rules of bus \(bus) matches the event."
-            let advice = "compare the event with the reason at your rule below, and correct the pattern or the event."
-            return Cause(kind: .patternMismatch, text: text, advice: advice)
+            let text: Prose =
+                "None of the \(rules.count) rules of bus \(name: bus, of: arrival.busARN) matches the event."
+            let advice: Prose =
+                "compare the event with the reason at your rule below, and correct the pattern or the event."
+            return Cause(kind: .patternMismatch, text: text, advice: advice).offering(.createRule, arrival.busARN)
         }
         let failure = rule.failures.first(where: Spelling.isMistake) ?? rule.failures.first
-        let reason = failure?.description ?? rule.reasons.first ?? "its pattern has other values"
+        let other = rule.reasons.first ?? "its pattern has other values"
+        let reason: Prose = if let failure { "\(failure: failure)" } else { "\(other)" }
         return Cause(
             kind: .patternMismatch,
-            text: "The pattern of rule \(rule.name) does not match: \(reason).",
+            text: "The pattern of rule \(rule: rule, of: arrival) does not match: \(prose: reason).",
             advice: "correct the pattern of the rule or the event, and put the event again."
-        )
+        ).offering(.editPattern, arrival.arn(of: rule)).offering(.sendAgain, arrival.busARN)
     }
 
     /// A rule of another bus of the account that asks for such events by source and detail type.
@@ -193,10 +212,10 @@ extension StoryCause {
                 return Cause(
                     kind: .wrongBus,
                     text:
-                        "The event went to bus \(address.name), where no rule wants it. Rule \(name) of bus \(bus.name) asks for such "
-                        + "events.",
-                    advice: "put the event to that bus: EventBusName=\(bus.name)"
-                )
+                        "The event went to bus \(name: address.name, of: arrival.bus), where no rule wants it. "
+                        + "Rule \(name: name, of: bus.ruleARN(name)) of bus \(name: bus.name, of: bus.arn) asks for such events.",
+                    advice: "put the event to that bus: \(code: "EventBusName=\(bus.name)")"
+                ).offering(.sendAgain, bus.arn)
             }
         }
         return nil
@@ -213,7 +232,7 @@ extension StoryCause {
         _ arrival: EventStory.Arrival
     ) -> (Int, Cause) {
         // An archive is never the reason why another target did not get the event.
-        if target.isArchive { return (10, archiving(target, rule)) }
+        if target.isArchive { return (10, archiving(target, rule, arrival)) }
         switch target.outcome {
         case .deadLettered, .dropped:
             var cause = failure(of: target, rule, arrival)
@@ -221,62 +240,69 @@ extension StoryCause {
                 let name = ARN(letter.queue)?.resource ?? letter.queue
                 if letter.isGone || [.consumed, .gone].contains(target.report?.finding.cause.kind) {
                     let end = letter.end ?? "it is not there any more"
-                    cause.text += " The event was in the dead-letter queue \(name), but \(end)."
-                    cause.advice = "\(sentence(cause.advice)) Then put the event again."
+                    cause.diagnosis +=
+                        " The event was in the dead-letter queue \(name: name, of: letter.queue), but \(end)."
                 } else {
-                    cause.text += " The event is in the dead-letter queue \(name)."
-                    cause.advice =
-                        "\(sentence(cause.advice)) Then send it there, with the other letters of the rule: busbar dlq redrive "
-                        + "\(name) --rule \(rule.name)"
+                    cause.diagnosis += " The event is in the dead-letter queue \(name: name, of: letter.queue)."
+                    cause.guidance =
+                        "\(prose: cause.guidance.sentence) Then send it there, with the other letters of the rule: "
+                        + "\(command: "busbar dlq redrive \(name) --rule \(rule.name)")"
+                    return (0, cause.offering(.redrive, letter.queue, rule: arrival.arn(of: rule)))
                 }
             } else {
-                cause.text += " The event is lost, because the target has no dead-letter queue that took it."
-                cause.advice = "\(sentence(cause.advice)) Then put the event again."
+                cause.diagnosis += " The event is lost, because the target has no dead-letter queue that took it."
             }
-            return (0, cause)
+            cause.guidance = cause.guidance.sentence + " Then put the event again."
+            return (0, cause.offering(.sendAgain, arrival.busARN))
         case .discarded:
-            let text =
-                "Rule \(rule.name) matched, but its target \(short(target.arn)) does not exist, so the event was discarded."
-            return (
-                0, Cause(kind: .targetMissing, text: text, advice: "create the bus, or give the rule another target.")
+            let text: Prose =
+                "Rule \(rule: rule, of: arrival) matched, but its target \(place: target.arn) does not exist, so the event was discarded."
+            let cause = Cause(
+                kind: .targetMissing,
+                text: text,
+                advice: "create the bus, or give the rule another target."
             )
-        case .waiting where target.blocker != nil || target.awaitsEarlierRevision: return (1, inOrder(target, rule))
+            return (0, cause.offeringToCreate(target).offeringToEdit(target, rule, arrival))
+        case .waiting where target.blocker != nil || target.awaitsEarlierRevision:
+            return (1, inOrder(target, rule, arrival))
         case .waiting where target.code.isEmpty: return (2, inFlight(target))
-        case .waiting: return (1, waiting(target, rule))
+        case .waiting: return (1, waiting(target, rule, arrival))
         case .delivered: return delivered(target)
         case .unknown:
-            let text =
-                "Rule \(rule.name) matched, but the history has no outcome of the delivery to \(short(target.arn))."
+            let text: Prose =
+                "Rule \(rule: rule, of: arrival) matched, but the history has no outcome of the delivery to \(place: target.arn)."
             return (6, Cause(kind: .lost, text: text, advice: "look at the target. Nothing waits for it any more."))
         }
     }
 
     private func inFlight(_ target: EventStory.TargetPart) -> Cause {
-        var cause = Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is in flight.")
+        var cause = Cause(kind: .underWay, text: "The delivery to \(place: target.arn) is in flight.")
         guard router.isInAnotherCell(target.arn) else { return cause }
         if let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
             let slowness = router.forwarder?.slowness(to: owner)
         {
-            cause.text += " The link to its cell is slow: \(slowness)."
-            cause.advice = "wait: the attempt continues as long as the link makes progress."
+            cause.diagnosis += " The link to its cell is slow: \(slowness)."
+            cause.guidance = "wait: the attempt continues as long as the link makes progress."
         } else {
-            cause.advice =
-                "ask again shortly: an attempt waits for an unreachable cell before it fails. `busbar doctor` shows whether "
+            cause.guidance =
+                "ask again shortly: an attempt waits for an unreachable cell before it fails. \(code: "`busbar doctor`") shows whether "
                 + "the link is down or refused."
         }
         return cause
     }
 
-    private func archiving(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
-        let archive = "The archive of rule \(rule.name)"
+    private func archiving(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart, _ arrival: EventStory.Arrival)
+        -> Cause
+    {
+        let archive: Prose = "The archive of rule \(rule: rule, of: arrival)"
         return switch target.outcome {
-        case .delivered: Cause(kind: .delivered, text: "\(archive) has taken the event.")
+        case .delivered: Cause(kind: .delivered, text: "\(prose: archive) has taken the event.")
         case .waiting where KeyFault.isPause(target.message):
-            Cause(kind: .keyUnavailable, text: "\(archive) cannot take the event yet: \(sentence(target.message))")
-        case .waiting: Cause(kind: .underWay, text: "\(archive) has not taken the event yet.")
-        case .unknown: Cause(kind: .unknown, text: "\(archive) matched, but the history has no outcome.")
+            Cause(kind: .keyUnavailable, text: "\(prose: archive) cannot take the event yet: \(quote: target.message)")
+        case .waiting: Cause(kind: .underWay, text: "\(prose: archive) has not taken the event yet.")
+        case .unknown: Cause(kind: .unknown, text: "\(prose: archive) matched, but the history has no outcome.")
         case .deadLettered, .dropped, .discarded:
-            Cause(kind: .targetRefused, text: "\(archive) did not take the event.")
+            Cause(kind: .targetRefused, text: "\(prose: archive) did not take the event.")
         }
     }
 
@@ -286,30 +312,31 @@ extension StoryCause {
         _ rule: EventStory.RulePart,
         _ arrival: EventStory.Arrival
     ) -> Cause {
-        let place = short(target.arn)
         if target.code == "NO_PERMISSIONS", let cause = refusal(of: target, rule, arrival) { return cause }
         switch target.code {
         case "FAILED_TO_ASSUME_ROLE":
             return Cause(
                 kind: .roleRefused,
-                text: "Rule \(rule.name) may not use its role for \(place): \(sentence(target.message))",
+                text:
+                    "Rule \(rule: rule, of: arrival) may not use its role for \(place: target.arn): \(quote: target.message)",
                 advice:
-                    "let events.amazonaws.com assume the role in the trust policy of the role, or give the target another role."
-            )
+                    "let \(code: "events.amazonaws.com") assume the role in the trust policy of the role, or give the target another role."
+            ).offeringToEdit(target, rule, arrival)
         case "NO_RESOURCE":
             return Cause(
                 kind: .targetMissing,
-                text: "Rule \(rule.name) matched, but its target \(place) does not exist any more.",
-                advice: "create the target again, or give the rule another one with put-targets."
-            )
+                text:
+                    "Rule \(rule: rule, of: arrival) matched, but its target \(place: target.arn) does not exist any more.",
+                advice: "create the target again, or give the rule another one with \(code: "put-targets")."
+            ).offeringToCreate(target).offeringToEdit(target, rule, arrival)
         default:
             let tries = target.attempts.count > 1 ? " after \(target.attempts.count) attempts" : ""
             return Cause(
                 kind: .targetRefused,
                 text:
-                    "Target \(place) of rule \(rule.name) did not take the event\(tries): \(sentence(target.message))",
+                    "Target \(place: target.arn) of rule \(rule: rule, of: arrival) did not take the event\(tries): \(quote: target.message)",
                 advice: "fix the target."
-            )
+            ).offeringToEdit(target, rule, arrival)
         }
     }
 
@@ -320,22 +347,24 @@ extension StoryCause {
         _ arrival: EventStory.Arrival
     ) -> Cause? {
         let deed: String
-        var advice: String
+        var advice: Prose
         if isQueue(target) {
             deed = "send to"
             advice =
-                "allow events.amazonaws.com the action sqs:SendMessage in the policy of the queue, for the rule as aws:SourceArn."
+                "allow \(code: "events.amazonaws.com") the action \(code: "sqs:SendMessage") in the policy of the queue, "
+                + "for the rule as \(code: "aws:SourceArn")."
         } else if BusAddress(arn: target.arn) != nil {
             let account = BusAddress(arn: arrival.bus).map { "\($0.account)" } ?? "ACCOUNT"
             deed = "put events to"
-            advice =
-                "the owner of that bus must allow it: aws --endpoint-url \"$AWS_ENDPOINT_URL\" events put-permission "
-                + "--event-bus-name \(name(of: target.arn)) --action events:PutEvents "
+            let arguments =
+                "events put-permission --event-bus-name \(name(of: target.arn)) --action events:PutEvents "
                 + "--principal \(account) --statement-id \(account)"
+            advice = "the owner of that bus must allow it: \(aws: arguments)"
         } else if ARN(target.arn)?.service == "lambda" {
             deed = "invoke"
             advice =
-                "allow events.amazonaws.com the action lambda:InvokeFunction with add-permission, for the rule as source-arn."
+                "allow \(code: "events.amazonaws.com") the action \(code: "lambda:InvokeFunction") with "
+                + "\(code: "add-permission"), for the rule as \(code: "source-arn")."
         } else {
             return nil
         }
@@ -343,26 +372,35 @@ extension StoryCause {
         if target.message.contains("no identity-based policy allows") {
             advice = "allow this action in a policy of the role that the target has in the rule."
         }
-        let text = "Rule \(rule.name) may not \(deed) \(short(target.arn)): \(sentence(target.message))"
-        return Cause(kind: .permissionMissing, text: text, advice: advice)
+        let text: Prose =
+            "Rule \(rule: rule, of: arrival) may not \(deed) \(place: target.arn): \(quote: target.message)"
+        let cause = Cause(kind: .permissionMissing, text: text, advice: advice)
+        // A statement for the service neither covers a role nor overrides a Deny.
+        guard let definition = router.catalog.state.revision(target.key)?.target.definition,
+            definition["RoleArn"] == nil,
+            let source = arrival.arn(of: rule), BusAddress(arn: target.arn) == nil,
+            !target.message.contains("explicit deny")
+        else { return cause.offeringToEdit(target, rule, arrival) }
+        return cause.offering(.allowRule, target.arn, rule: source)
     }
 
-    private func waiting(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
-        let place = short(target.arn)
+    private func waiting(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart, _ arrival: EventStory.Arrival)
+        -> Cause
+    {
         let next = target.next.map { " The next attempt is due at \(EventStory.text($0))." } ?? ""
         if KeyFault.isPause(target.message) {
             return Cause(
                 kind: .keyUnavailable,
-                text: "A key cannot be used, so the event waits for \(place): \(sentence(target.message))",
+                text: "A key cannot be used, so the event waits for \(place: target.arn): \(quote: target.message)",
                 advice: "the key's owner must enable it, or allow its use. Waiting uses up no attempts."
             )
         }
         if target.waitsForNode {
             return Cause(
                 kind: .nodeProblem,
-                text: "The node has a problem, so the event waits for \(place): \(sentence(target.message))",
+                text: "The node has a problem, so the event waits for \(place: target.arn): \(quote: target.message)",
                 advice:
-                    "correct the node; its log and `busbar cell status` name the cause. Waiting uses up no attempts."
+                    "correct the node; its log and \(code: "`busbar cell status`") name the cause. Waiting uses up no attempts."
             )
         }
         if router.isInAnotherCell(target.arn), let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
@@ -370,7 +408,7 @@ extension StoryCause {
         {
             return Cause(
                 kind: .cellAway,
-                text: "This edge has no uplink, so the event waits for \(place): \(obstacle)",
+                text: "This edge has no uplink, so the event waits for \(place: target.arn): \(obstacle)",
                 advice: "correct that on this edge. The event then goes there by itself."
             )
         }
@@ -378,13 +416,13 @@ extension StoryCause {
             isAway(target, owner)
         {
             if let obstacle = explainer.describeCell(owner).lazy.compactMap(LinkObstacle.init(line:)).first {
-                let text = "The event waits for \(place): \(obstacle.problem)."
+                let text: Prose = "The event waits for \(place: target.arn): \(obstacle.problem)."
                 return Cause(kind: .cellAway, text: text, advice: "\(obstacle.remedy).\(next)")
             }
             return Cause(
                 kind: .cellAway,
                 text:
-                    "The cell of account \(owner) cannot be reached, so the event waits for \(place): \(sentence(target.message))",
+                    "The cell of account \(name: owner.description) cannot be reached, so the event waits for \(place: target.arn): \(quote: target.message)",
                 advice: "start that cell, or fix the network to it. The event then goes there by itself.\(next)"
             )
         }
@@ -392,15 +430,16 @@ extension StoryCause {
             return Cause(
                 kind: .throttled,
                 text:
-                    "Target \(place) of rule \(rule.name) takes no more at the moment, so the event waits: \(sentence(target.message))",
+                    "Target \(place: target.arn) of rule \(rule: rule, of: arrival) takes no more at the moment, so the event waits: \(quote: target.message)",
                 advice: "let the target take more, or send it less. The event is tried again by itself.\(next)"
             )
         }
         return Cause(
             kind: .targetFailing,
-            text: "Target \(place) of rule \(rule.name) fails, so the event waits: \(sentence(target.message))",
+            text:
+                "Target \(place: target.arn) of rule \(rule: rule, of: arrival) fails, so the event waits: \(quote: target.message)",
             advice: "fix the target. The event is tried again by itself.\(next)"
-        )
+        ).offeringToEdit(target, rule, arrival)
     }
 
     /// Whether the last attempt did not reach the cell of the target. A cell that answers can have other reasons to put an event off.
@@ -411,37 +450,40 @@ extension StoryCause {
 
     private func delivered(_ target: EventStory.TargetPart) -> (Int, Cause) {
         if let message = target.placed { return outcome(of: message) }
-        let place = short(target.arn)
         let time = target.attempts.last.map { " at \(EventStory.text($0.at))" } ?? ""
-        return (9, Cause(kind: .delivered, text: "Target \(place) has taken the event\(time)."))
+        return (9, Cause(kind: .delivered, text: "Target \(place: target.arn) has taken the event\(time)."))
     }
 
     /// What became of the event in the last queue that had it.
     private func outcome(of message: PlacedMessage) -> (Int, Cause) {
-        let place = short(message.queue)
         if let source = message.source { return (1, receivedTooOften(message, source)) }
         if let cause = polled(message) { return cause }
         if let time = message.deleted {
-            let text = "A consumer took the event from \(place), and deleted the message at \(EventStory.text(time))."
+            let text: Prose =
+                "A consumer took the event from \(place: message.queue), and deleted the message at \(EventStory.text(time))."
             return (6, Cause(kind: .consumed, text: text, advice: "look for another program that reads this queue."))
         }
         if message.isGone {
             let end = message.end ?? "it is not there any more, and no consumer is known to have deleted it"
-            let advice =
+            let advice: Prose =
                 "put the event again. A queue loses messages when it is purged or deleted, and after its retention period; a "
                 + "FIFO queue takes no repetitions."
-            return (5, Cause(kind: .gone, text: "The event came to \(place), but \(end).", advice: advice))
+            return (
+                5, Cause(kind: .gone, text: "The event came to \(place: message.queue), but \(end).", advice: advice)
+            )
         }
         if let time = message.received {
-            let text =
-                "A consumer received the event from \(place) at \(EventStory.text(time)), and has not deleted the message."
-            let advice =
+            let text: Prose =
+                "A consumer received the event from \(place: message.queue) at \(EventStory.text(time)), and has not deleted the message."
+            let advice: Prose =
                 "look at the log of the consumer. The queue gives the message again when its visibility timeout is over."
             return (6, Cause(kind: .received, text: text, advice: advice))
         }
         // The member that does not answer may know of a consumer.
-        let text = "The event is in \(place)\(limits.missing.isEmpty ? ", and nobody has received it" : "")."
-        let advice = "start a consumer. Messages leave the queue when it is purged, and after its retention period."
+        let text: Prose =
+            "The event is in \(place: message.queue)\(limits.missing.isEmpty ? ", and nobody has received it" : "")."
+        let advice: Prose =
+            "start a consumer. Messages leave the queue when it is purged, and after its retention period."
         return (7, Cause(kind: .inQueue, text: text, advice: advice))
     }
 
@@ -450,26 +492,16 @@ extension StoryCause {
         return Cause(
             kind: .receivedTooOften,
             text:
-                "Consumers received the event from \(short(source)) too often without deleting the message, so it went to the "
-                + "dead-letter queue \(ARN(message.queue)?.resource ?? message.queue).\(end)",
+                "Consumers received the event from \(place: source) too often without deleting the message, so it went to the "
+                + "dead-letter queue \(name: ARN(message.queue)?.resource ?? message.queue, of: message.queue).\(end)",
             advice: message.isGone
                 ? "look at the log of the consumer, and put the event again."
                 : "look at the log of the consumer. Then move the messages of the queue back: "
-                    + "aws --endpoint-url \"$AWS_ENDPOINT_URL\" sqs start-message-move-task --source-arn \(message.queue)"
-        )
-    }
-
-    /// A target in few words: the kind and the name, with the account of a bus.
-    func short(_ arn: String) -> String {
-        if let bus = BusAddress(arn: arn) { return "bus \(bus.name) of account \(bus.account)" }
-        guard let parts = ARN(arn) else { return arn }
-        let name = parts.resource.split(separator: "/").dropFirst().first.map(String.init) ?? parts.resource
-        return parts.service == "sqs" ? "queue \(parts.resource)" : name
+                    + "\(aws: "sqs start-message-move-task --source-arn \(message.queue)")"
+        ).offering(.moveBack, message.isGone ? nil : message.queue)
     }
 
     private func isQueue(_ target: EventStory.TargetPart) -> Bool { ARN(target.arn)?.service == "sqs" }
-
-    private func sentence(_ text: String) -> String { text.hasSuffix(".") ? text : text + "." }
 }
 
 /// Compares words that may have a typing mistake.

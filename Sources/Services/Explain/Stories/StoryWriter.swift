@@ -147,7 +147,7 @@ final class StoryWriter {
     /// Adds a delivery to the rule that it belongs to.
     private func add(_ part: EventStory.TargetPart, to arrival: inout EventStory.Arrival) {
         let arn = facts.places[part.key]?.rule ?? state.revision(part.key)?.ruleARN ?? ""
-        let name = arn.split(separator: "/").last.map(String.init) ?? "(deleted)"
+        let name = arn.split(separator: "/").last.map(String.init) ?? EventStory.RulePart.deleted
         if let index = arrival.rules.firstIndex(where: { $0.name == name }) {
             arrival.rules[index].outcome = .matched
             arrival.rules[index].reasons = []
