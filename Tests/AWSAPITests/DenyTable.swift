@@ -209,6 +209,13 @@ struct DenyTable {
         for name in ["Create", "Update", "Describe", "Delete"].map({ $0 + "Destination" }) {
             add(name, Resource(arn: scene.brokerDestination), fields, action: "busbar:\(name)")
         }
+        let pausable = [
+            ("Destination", "busbar", scene.brokerDestination, "m"), ("Connection", "events", scene.connection, "c"),
+            ("ApiDestination", "events", scene.destination, "d"),
+        ]
+        for (noun, prefix, arn, name) in pausable {
+            add("Pause\(noun) Resume\(noun)", Resource(arn: arn), "'Name':'\(name)'", action: "\(prefix):Update\(noun)")
+        }
     }
 
     private mutating func addSchedules() {

@@ -32,6 +32,7 @@ struct ServiceFixture: Sendable {
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "mqtt-source": brokerSources, "mqtt-subscriptions": brokerSources,
         "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections, "calls": calls,
+        "paused-endpoints": pausedEndpoints,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000
@@ -137,6 +138,14 @@ struct ServiceFixture: Sendable {
         try $0.call("events", "CreateApiDestination", "'Name':'d','ConnectionArn':'\(connection)',\(endpoint)")
     } read: {
         try $0.send("events", "DescribeApiDestination", "'Name':'d'").body
+    }
+
+    static let pausedEndpoints = Self(evidence: "'Paused':true") {
+        try destinations.fill($0)
+        try $0.call("sources", "PauseConnection", "'Name':'c'")
+        try $0.call("sources", "PauseApiDestination", "'Name':'d'")
+    } read: {
+        try connections.read($0) + destinations.read($0)
     }
 
     static let functions = Self(evidence: "lambda:InvokeFunction") {

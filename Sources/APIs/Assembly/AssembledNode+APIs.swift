@@ -79,6 +79,7 @@ extension AssembledNode {
             sources: node.webhookSources,
             brokers: node.brokerSources,
             destinations: node.brokerDestinations,
+            endpointOperations: node.outbound.endpoints.pauseOperations,
             digest: environment.digest
         )
     }

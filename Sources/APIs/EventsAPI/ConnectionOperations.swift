@@ -8,7 +8,7 @@ extension EventService {
     private typealias ConnectionRequest = Request<ResourceKey, Endpoints.ConnectionChange>
 
     var connectionOperations: [DeclaredOperation] {
-        let (connection, named) = (endpoint(.connection, type: "connection"), AuditRule.change("Name"))
+        let (connection, named) = (endpoints.resolver(.connection), AuditRule.change("Name"))
         let states = [
             "CREATING", "UPDATING", "DELETING", "AUTHORIZED", "DEAUTHORIZED", "AUTHORIZING", "DEAUTHORIZING", "ACTIVE",
             "FAILED_CONNECTIVITY",
@@ -42,20 +42,13 @@ extension EventService {
         ]
     }
 
-    /// The connection or API destination of the caller's account in `Name`.
-    func endpoint(_ kind: ResourceKey.Kind, type: String) -> Resolver<ResourceKey> {
-        Resolver([type], field: "Name", length: 1...64, pattern: .name) { [self] name, call in
-            endpoints.resolve(ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
-        }
-    }
-
     private func putConnection(isCreation: Bool) -> DeclaredOperation {
         let unused = IgnoredField("AuthParameters", "only the credentials for the AuthorizationType are kept") {
             Self.hasUnusedCredentials($0, type: $1["AuthorizationType"]?.string)
         }
         return AWSOperation(
             isCreation ? "CreateConnection" : "UpdateConnection",
-            on: endpoint(.connection, type: "connection"),
+            on: endpoints.resolver(.connection),
             audit: .change("Name Description AuthorizationType KmsKeyIdentifier -AuthParameters")
         ) { checker -> Endpoints.ConnectionChange in
             var change = Endpoints.ConnectionChange()
@@ -130,6 +123,7 @@ extension Connection {
         output.put("Name", key.name)
         output.put("StateReason", stateReason)
         output.put("AuthorizationType", authorization.rawValue)
+        if pause.isOn { output["Paused"] = true }
         return output
     }
 

@@ -8,7 +8,7 @@ import ServiceKit
 extension EventService {
     private typealias DestinationRequest = Request<ResourceKey, Endpoints.DestinationChange>
 
-    private var destination: Resolver<ResourceKey> { endpoint(.apiDestination, type: "api-destination") }
+    private var destination: Resolver<ResourceKey> { endpoints.resolver(.apiDestination) }
 
     var destinationOperations: [DeclaredOperation] {
         [
@@ -126,6 +126,7 @@ extension EventService {
         output.put("InvocationEndpoint", destination.endpoint)
         output.put("HttpMethod", destination.method)
         output.put("InvocationRateLimitPerSecond", .integer(destination.rate))
+        if destination.pause.isOn { output["Paused"] = true }
         return output
     }
 }

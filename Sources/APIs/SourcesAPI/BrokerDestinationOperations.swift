@@ -26,7 +26,16 @@ extension DestinationCatalog {
                 }
             }
         }
-        return changes + [
+        let pauses = [true, false].map { isPaused in
+            let name = isPaused ? "PauseDestination" : "ResumeDestination"
+            return AWSOperation(name, action: "busbar:UpdateDestination", on: destination, audit: .change("Name"))
+                .run { [self] request, respond in
+                    setPaused(isPaused, at: request.address) { result in
+                        respond(result.map { _ in [:] }.mapError { AWSError($0, request.address) })
+                    }
+                }
+        }
+        return changes + pauses + [
             AWSOperation(
                 "DeleteDestination",
                 action: "busbar:DeleteDestination",
@@ -91,7 +100,7 @@ extension BrokerDestination {
     fileprivate func outline(_ key: ResourceKey) -> JSONObject {
         var output: JSONObject = [
             "Name": .string(key.name), "Arn": .string(key.destinationARN), "Topic": .string(topic.text),
-            "Retain": .bool(retains), "CreationTime": created.jsonSeconds,
+            "Retain": .bool(retains), "CreationTime": created.jsonSeconds, "Paused": .bool(isPaused),
         ]
         access.describe(in: &output)
         return output

@@ -32,6 +32,8 @@ package final class SourceService: APIService {
     let router: EventRouter
     let brokers: BrokerSourceCatalog
     private let destinations: DestinationCatalog
+    /// Those on connections and API destinations that AWS lacks.
+    private let endpointOperations: [DeclaredOperation]
     private let digest: any SigV4Digest
     private let sources: SourceCatalog
 
@@ -40,9 +42,10 @@ package final class SourceService: APIService {
         sources: SourceCatalog,
         brokers: BrokerSourceCatalog,
         destinations: DestinationCatalog,
+        endpointOperations: [DeclaredOperation],
         digest: any SigV4Digest
     ) {
-        self.destinations = destinations
+        (self.destinations, self.endpointOperations) = (destinations, endpointOperations)
         (self.router, self.sources, self.brokers, self.digest) = (router, sources, brokers, digest)
         sources.isNameTaken = { [weak table = brokers.table] in table?.hasSource(namedLike: $0) == true }
         brokers.isNameTaken = { [weak table = sources.table] in table?.hasSource(namedLike: $0) == true }
@@ -72,7 +75,10 @@ package final class SourceService: APIService {
             operation("DescribeSource", existing, .read).run(describe),
             AWSOperation("ListSources", action: "busbar:ListSources", on: .account, audit: .read).returning(list),
         ]
-        return Self.outline(sources).serving(operations + destinations.operations, decider: router.decider)
+        return Self.outline(sources).serving(
+            operations + destinations.operations + endpointOperations,
+            decider: router.decider
+        )
     }
 
     /// The kinds share their names, but not their resource type. Handlers act on the type that the policies saw.

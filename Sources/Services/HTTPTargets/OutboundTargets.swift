@@ -15,7 +15,8 @@ public final class OutboundTargets {
         let http = OutboundHTTP(clients)
         external = ExternalServices(http: http)
         endpoints = Endpoints(router.context, http: http, digest: digest)
-        router.durableServices.add(endpoints.connections, endpoints.destinations, SigningRequirement(endpoints))
+        let (signing, pausing) = endpoints.requirements
+        router.durableServices.add(endpoints.connections, endpoints.destinations, signing, pausing)
         router.register(ServiceTarget.self, backend: external)
         router.register(PublishTarget.self, backend: external)
         router.register(EndpointTarget.self, backend: endpoints)

@@ -7,7 +7,7 @@ struct DestinationCommand: ParsableCommand {
         abstract: "Publish events to an MQTT broker.",
         discussion:
             "A destination is a broker and a topic. Its ARN can be the target of rules, schedules and pipes. These commands use a tenant's access key, found as the aws command finds it.",
-        subcommands: [Create.self, List.self, Show.self, Update.self, Delete.self]
+        subcommands: [Create.self, List.self, Show.self, Update.self, Pause.self, Resume.self, Delete.self]
     )
 
     private static let topicHelp: ArgumentHelp = "The topic, with paths in braces: 'shop/{$.detail.shop}/command'."
@@ -91,6 +91,49 @@ struct DestinationCommand: ParsableCommand {
             let destination = try client.call("UpdateDestination", input)
             client.show(destination, as: DestinationText.details(destination))
         }
+    }
+
+    struct PauseOptions: ParsableArguments {
+        enum Kind: String, CaseIterable, ExpressibleByArgument {
+            case mqtt, api, connection
+        }
+
+        @Argument(help: "The name of the destination or connection.")
+        var name: String
+        @Option(help: "An MQTT destination, an API destination, or a connection with all its API destinations.")
+        var kind: Kind = .mqtt
+        @OptionGroup var client: SourceClientOptions
+
+        func run(_ verb: String) throws {
+            let (operation, noun) =
+                switch kind {
+                case .mqtt: ("Destination", "destination")
+                case .api: ("ApiDestination", "API destination")
+                case .connection: ("Connection", "connection")
+                }
+            let response = try client.call(verb + operation, ["Name": .string(name)])
+            client.show(response, as: ["\(verb)d the \(noun) \(name)."])
+        }
+    }
+
+    struct Pause: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Stop sending to a destination. Its events wait, and do not expire."
+        )
+
+        @OptionGroup var options: PauseOptions
+
+        func run() throws { try options.run("Pause") }
+    }
+
+    struct Resume: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Send to a paused destination again."
+        )
+
+        @OptionGroup var options: PauseOptions
+
+        func run() throws { try options.run("Resume") }
     }
 
     struct Delete: ParsableCommand {

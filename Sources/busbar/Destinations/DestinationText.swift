@@ -6,17 +6,19 @@ enum DestinationText {
     static func table(_ destinations: [JSONObject]) -> [String] {
         guard !destinations.isEmpty else { return ["There are no destinations in this region."] }
         let rows = destinations.map { destination in
-            ["Name", "Url", "Topic", "Connected", "Published", "Failed"].map { text(destination[$0]) }
+            ["Name", "Url", "Topic", "Paused", "Connected", "Published", "Failed"].map { text(destination[$0]) }
                 + [text(destination["Problems"]?.array?.first)]
         }
-        return TextTable.lines([["NAME", "URL", "TOPIC", "CONNECTED", "PUBLISHED", "FAILED", "PROBLEM"]] + rows)
+        return TextTable.lines(
+            [["NAME", "URL", "TOPIC", "PAUSED", "CONNECTED", "PUBLISHED", "FAILED", "PROBLEM"]] + rows
+        )
     }
 
     static func details(_ destination: JSONObject) -> [String] {
         let labels: KeyValuePairs<String, String> = [
             "Name": "Name", "Arn": "ARN", "Url": "URL", "Topic": "Topic", "Retain": "Retain", "Protocol": "Protocol",
             "ClientId": "Client id", "Username": "User name", "HasPassword": "Password",
-            "Certificate": "Client certificate", "Authorities": "Own CAs", "Connected": "Connected",
+            "Certificate": "Client certificate", "Authorities": "Own CAs", "Connected": "Connected", "Paused": "Paused",
             "Published": "Published", "Failed": "Failed attempts",
         ]
         var rows = labels.compactMap { field, label in

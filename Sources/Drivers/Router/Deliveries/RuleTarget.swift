@@ -12,7 +12,7 @@ import StorePorts
 package final class RuleTarget {
     package let revision: TargetRevision
     package let input: TargetInput
-    let retryPolicy: RetryPolicy
+    package let retryPolicy: RetryPolicy
     /// The ARN of the dead-letter queue, if there is one.
     package let deadLetterQueue: String?
     package let roleARN: String?

@@ -10,6 +10,9 @@ package struct BrokerDestination {
     package let topic: TopicTemplate
     package let retains: Bool
     package let created: Timestamp
+    package var isPaused: Bool = false
+    /// When the last pause ended.
+    var resumed: Timestamp?
 }
 
 extension BrokerDestination: ResourceRecord {
@@ -25,12 +28,16 @@ extension BrokerDestination: ResourceRecord {
             let created = object["created"]?.integer
         else { return nil }
         self.init(access: access, topic: topic, retains: retains, created: Timestamp(milliseconds: Int64(created)))
+        isPaused = object["paused"]?.bool ?? false
+        resumed = object["resumed"]?.integer.map { Timestamp(milliseconds: Int64($0)) }
     }
 
     package var object: JSONObject {
         var object: JSONObject = [
             "topic": .string(topic.text), "retain": .bool(retains), "created": .integer(created.milliseconds),
         ]
+        if isPaused { object["paused"] = true }
+        object["resumed"] = resumed.map { .integer($0.milliseconds) }
         access.write(to: &object)
         return object
     }

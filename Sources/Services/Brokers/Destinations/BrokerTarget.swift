@@ -2,6 +2,7 @@ import Authorization
 import Delivery
 import EventModel
 import MQTT
+import RetryControl
 import Router
 import SansIO
 import ServiceKit
@@ -61,13 +62,28 @@ final class BrokerTarget: TargetKind {
         PayloadGrowth(copies: target.growth.copies, constant: target.growth.constant + TopicTemplate.maximumBytes)
     }
 
-    /// The destination, if it exists and the role may publish to it.
+    private var record: BrokerDestination? { place.flatMap { destinations.outlets[$0.address]?.record } }
+
+    var isResting: Bool { record?.isPaused == true }
+
+    /// Deliveries do not expire during a pause, and for their maximum age after it.
+    func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
+        let policy = target.retryPolicy
+        let wasPaused = record?.resumed.map { host.clock.wall - $0 < policy.maximumEventAge } ?? false
+        return isResting || wasPaused ? policy.lasting(.seconds(10 * 365 * 86_400)) : policy
+    }
+
+    /// The destination, if it exists, is not paused, and the role may publish to it.
     private func outlet() -> Result<Outlet, DeliveryFailure> {
         guard let place, place.address.account == target.account, let outlet = destinations.outlets[place.address]
         else {
             return .failure(
                 .permanent("NO_RESOURCE", "The MQTT destination does not exist: \(target.revision.target.arn).")
             )
+        }
+        guard !outlet.record.isPaused else {
+            let text = "The MQTT destination \(place.address.name) is paused."
+            return .failure(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
         }
         let refusal = host.authorizer.refusal(of: Self.action, on: place.resource, from: target)
         return refusal.map { .failure($0) } ?? .success(outlet)
@@ -111,7 +127,7 @@ final class BrokerTarget: TargetKind {
 
     func foresee(_ event: ForeseenEvent) -> TargetForecast {
         switch outlet() {
-        case .failure(let failure): return .failed(failure)
+        case .failure(let failure): return isResting ? .waiting([failure.message]) : .failed(failure)
         case .success(let outlet):
             return target.foresee(event, at: host.clock.wall) { bytes in
                 do throws(DeliveryFailure) {

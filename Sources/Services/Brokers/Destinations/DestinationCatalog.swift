@@ -89,11 +89,28 @@ package final class DestinationCatalog {
                     access: access,
                     topic: change.topic == nil ? current?.topic ?? topic : topic,
                     retains: change.retains ?? current?.retains ?? false,
-                    created: current?.created ?? context.clock.wall
+                    created: current?.created ?? context.clock.wall,
+                    isPaused: current?.isPaused ?? false,
+                    resumed: current?.resumed
                 )
             }
             table.put(key, make, completion: completion)
         }
+    }
+
+    /// A paused destination stays connected, and its deliveries wait.
+    package func setPaused(
+        _ isPaused: Bool,
+        at key: ResourceKey,
+        completion: @escaping (Result<BrokerDestination, Failure>) -> Void
+    ) {
+        let make = { [context] (current: BrokerDestination?) throws(Failure) -> BrokerDestination in
+            guard var destination = current else { throw Failure(.notFound(key)) }
+            if destination.isPaused, !isPaused { destination.resumed = context.clock.wall }
+            destination.isPaused = isPaused
+            return destination
+        }
+        table.put(key, make, completion: completion)
     }
 
     private func changed(_ key: ResourceKey) {

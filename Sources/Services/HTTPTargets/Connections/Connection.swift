@@ -62,6 +62,7 @@ public struct Connection: Sendable, Equatable {
     var isSigning: Bool = false
     /// The ARN of the key that ``keyIdentifier`` named. The secrets are encrypted under it before they are sealed.
     package var boundKey: String?
+    package var pause: EndpointPause = EndpointPause()
 }
 
 extension Connection: ResourceRecord {
@@ -70,7 +71,7 @@ extension Connection: ResourceRecord {
     package static let sealedFields: [String] = ["secret"]
 
     /// An earlier leader would use up the retries of deliveries that it cannot sign.
-    package var minimumLogFormat: UInt8 { isSigning ? StoreMark.formatWithIAM : 0 }
+    package var minimumLogFormat: UInt8 { max(isSigning ? StoreMark.formatWithIAM : 0, pause.minimumLogFormat) }
 
     /// The ARN of the connection of this name.
     public func arn(_ key: ResourceKey) -> String { key.arn(uuid: uuid) }
@@ -90,6 +91,7 @@ extension Connection: ResourceRecord {
         object["secretUuid"] = secretUUID.map(JSONValue.string)
         object["boundKey"] = boundKey.map(JSONValue.string)
         if isSigning { object["signing"] = true }
+        pause.write(to: &object)
         return object
     }
 
@@ -114,7 +116,8 @@ extension Connection: ResourceRecord {
             sealed: object["secret"]?.string,
             secretUUID: object["secretUuid"]?.string,
             isSigning: object["signing"]?.bool ?? false,
-            boundKey: object["boundKey"]?.string
+            boundKey: object["boundKey"]?.string,
+            pause: EndpointPause(stored: object)
         )
     }
 }
@@ -137,6 +140,7 @@ public struct APIDestination: Sendable, Equatable {
     public var method: String
     /// Requests a second.
     public var rate: Int
+    package var pause: EndpointPause = EndpointPause()
 
     /// `InvocationRateLimitPerSecond` unless it is given (spec: control §4.9).
     public static let defaultRate = 300
@@ -153,6 +157,7 @@ public struct APIDestination: Sendable, Equatable {
             "rate": .integer(rate),
         ]
         object["description"] = description.map(JSONValue.string)
+        pause.write(to: &object)
         return object
     }
 }
@@ -160,6 +165,8 @@ public struct APIDestination: Sendable, Equatable {
 extension APIDestination: ResourceRecord {
     package static let kind: ResourceKey.Kind = .apiDestination
     package static let pluralName: String = "API destinations"
+
+    package var minimumLogFormat: UInt8 { pause.minimumLogFormat }
 
     /// Reads the form in the store.
     package init?(_ object: JSONObject) {
@@ -176,7 +183,8 @@ extension APIDestination: ResourceRecord {
             connection: connection,
             endpoint: endpoint,
             method: method,
-            rate: rate
+            rate: rate,
+            pause: EndpointPause(stored: object)
         )
     }
 }

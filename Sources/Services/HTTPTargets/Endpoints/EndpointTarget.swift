@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import EventTransform
 import KeyManagement
+import RetryControl
 import Router
 import SansIO
 import ServiceKit
@@ -81,17 +82,37 @@ final class EndpointTarget: HTTPTarget {
         }
     }
 
+    /// Empty if the destination was deleted, also if another one has its name now.
+    private var pauses: [EndpointPause] {
+        guard let (key, uuid) = place?.address, endpoints.destination(key)?.uuid == uuid else { return [] }
+        return endpoints.pauses(of: key)
+    }
+
+    var isResting: Bool { pauses.contains(where: \.isOn) }
+
+    func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
+        let policy = target.retryPolicy
+        let isProtected = pauses.contains { $0.protects(within: policy.maximumEventAge, now: host.clock.wall) }
+        return isProtected ? policy.lasting(.seconds(10 * 365 * 86_400)) : policy
+    }
+
     func way() -> Result<Way, DeliveryFailure> {
         guard let place, case let (key, uuid) = place.address, let destination = endpoints.destination(key),
             destination.uuid == uuid
         else { return .failure(.permanent("NO_RESOURCE", "The API destination does not exist: \(arn).")) }
+        let found = endpoints.connection(arn: destination.connection)
+        if destination.pause.isOn || found?.connection.pause.isOn == true {
+            let what = destination.pause.isOn ? "API destination \(key.name)" : "connection \(found?.key.name ?? "")"
+            let text = "The \(what) is paused."
+            return .failure(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+        }
         if let failure = host.authorizer.refusal(of: Self.action, on: place.resource, from: target) {
             return .failure(failure)
         }
         let unusable = { (text: String) in
             DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true, retryWithin: .seconds(60))
         }
-        guard let found = endpoints.connection(arn: destination.connection) else {
+        guard let found else {
             return .failure(unusable("The API destination's connection does not exist: \(destination.connection)."))
         }
         let name = found.key.name

@@ -123,9 +123,10 @@ public final class Endpoints {
         return (key, connection)
     }
 
-    /// Whether rules can use a destination: its connection exists and is authorized (spec: control §4.9).
+    /// Whether rules can use a destination: its connection exists and is authorized (spec: control §4.9), and neither is paused.
     public func isActive(_ destination: APIDestination) -> Bool {
-        connection(arn: destination.connection)?.connection.state == .authorized
+        guard let connection = connection(arn: destination.connection)?.connection else { return false }
+        return connection.state == .authorized && !connection.pause.isOn && !destination.pause.isOn
     }
 
     /// The credentials of a connection; nil when it has none that this node can open.

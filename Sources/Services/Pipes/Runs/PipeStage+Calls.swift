@@ -9,6 +9,10 @@ extension PipeStage {
     func capacity(in router: EventRouter, _ functions: any FunctionPort) -> Result<Int, DeliveryFailure> {
         let kind = sender.kind
         if let pause = sender.keyPause { return .failure(pause) }
+        if destination != .function, kind.isResting {
+            let text = "\(arn) is paused."
+            return .failure(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+        }
         let mayRead = pollGate(in: router)
         guard mayRead == .success(true) else { return mayRead.map { _ in 0 } }
         guard destination == .function, wantsResponse, !sender.isExternal,

@@ -3,16 +3,15 @@ import PeerProtocol
 import ServiceKit
 import StorePorts
 
-/// Keeps an account with a signing connection from moving to a cell that cannot sign. The connections' table owns the data.
-final class SigningRequirement: DurableService {
-    let name: String = "signed-webhooks"
-    private let endpoints: Endpoints
+/// Keeps an account from moving to a cell that would ignore a feature of its endpoints. Their tables own the data.
+final class EndpointRequirement: DurableService {
+    let name: String
+    private let isUsed: (AccountID) -> Bool
 
-    init(_ endpoints: Endpoints) { self.endpoints = endpoints }
+    init(name: String, isUsed: @escaping (AccountID) -> Bool) { (self.name, self.isUsed) = (name, isUsed) }
 
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
-        let signs = endpoints.connections.keys(of: account).contains { endpoints.connection($0)?.isSigning == true }
-        if signs { offer.services[name] = format }
+        if isUsed(account) { offer.services[name] = format }
     }
 
     func inventory(of account: AccountID) -> [String: Int] { [:] }
