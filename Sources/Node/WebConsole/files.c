@@ -7,6 +7,9 @@
 #define END , 0}},
 
 static const busbar_console_file files[] = {
+    BEGIN("api/catalog.js")
+#embed "web/api/catalog.js"
+    END
     BEGIN("api/client.js")
 #embed "web/api/client.js"
     END
@@ -118,6 +121,9 @@ static const busbar_console_file files[] = {
     BEGIN("ui/chart.js")
 #embed "web/ui/chart.js"
     END
+    BEGIN("ui/choice.js")
+#embed "web/ui/choice.js"
+    END
     BEGIN("ui/code.js")
 #embed "web/ui/code.js"
     END
@@ -148,11 +154,20 @@ static const busbar_console_file files[] = {
     BEGIN("ui/names.js")
 #embed "web/ui/names.js"
     END
+    BEGIN("ui/resources.js")
+#embed "web/ui/resources.js"
+    END
+    BEGIN("ui/role-picker.js")
+#embed "web/ui/role-picker.js"
+    END
     BEGIN("ui/shell.js")
 #embed "web/ui/shell.js"
     END
     BEGIN("ui/table.js")
 #embed "web/ui/table.js"
+    END
+    BEGIN("ui/target-picker.js")
+#embed "web/ui/target-picker.js"
     END
     BEGIN("ui/widgets.js")
 #embed "web/ui/widgets.js"

@@ -15,7 +15,7 @@ FLAGS = [
     "--remote-debugging-pipe", "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
     "--host-resolver-rules=MAP insecure.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.*",
 ]
-SCOPE = "(document.querySelector('dialog[open]') ?? document.body)"
+SCOPE = "([...document.querySelectorAll('dialog[open]')].pop() ?? document.body)"
 
 
 class Browser:
@@ -109,6 +109,15 @@ class Browser:
         for name, text in fields.items():
             self.wait(f"[...{SCOPE}.querySelectorAll('[name={name}]')].some(e => (e.focus(), e.select(), true))")
             self.send("Input.insertText", text=text)
+
+    def choose(self, **fields):
+        """Selects options by their text, in menus by their name or that of the field which they fill."""
+        for name, label in fields.items():
+            self.wait(
+                f"[...{SCOPE}.querySelectorAll('select:is([name={name}], [data-for={name}]):enabled option')]"
+                f".filter(e => e.text === {json.dumps(label)})"
+                ".some(e => (e.selected = true, e.parentNode.dispatchEvent(new Event('input', {bubbles: true})), true))"
+            )
 
     def sign_in(self, origin, **fields):
         self.open(f"{origin}/console/")

@@ -16,6 +16,8 @@ interface View {
 
 interface Section {
   title: string;
+  /** The heading of the group that begins with this section. */
+  group?: string;
   icon: import("./ui/icons.js").IconName;
   /** By path, with `*` for a parameter. The navigation links to the first. */
   pages: Record<string, (view: View) => Promise<Content>>;

@@ -8,6 +8,7 @@ const services = {
   events: ["AWSEvents", "1.1"],
   sqs: ["AmazonSQS", "1.0"],
   monitoring: ["GraniteServiceVersion20100801", "1.0"],
+  logs: ["Logs_20140328", "1.1"],
   sources: ["BusbarSources", "1.1"],
   inspect: ["BusbarInspect", "1.1"],
 };
@@ -19,15 +20,28 @@ const services = {
  * @param {Parameters<typeof sign>[2]} unsigned
  * @param {AbortSignal} [signal]
  */
-async function signed(service, unsigned, signal) {
+async function signedText(service, unsigned, signal) {
   const { signer, region } = tenant();
   const options = await sign(signer, { service, region, time: now() }, unsigned);
   try {
-    return parseObject(await request(unsigned.url, { ...options, signal }));
+    return await request(unsigned.url, { ...options, signal });
   } catch (error) {
     if (error instanceof APIError && /ExpiredToken|UnrecognizedClient|InvalidClientToken/.test(error.code)) expire();
     throw error;
   }
+}
+
+/** @param {Parameters<typeof signedText>} parameters */
+export const signed = async (...parameters) => parseObject(await signedText(...parameters));
+
+/**
+ * Returns XML.
+ * @param {string} Action
+ * @param {Record<string, string | undefined>} fields
+ */
+export function callIAM(Action, fields) {
+  const headers = { "content-type": "application/x-www-form-urlencoded" };
+  return signedText("iam", { url: "/", headers, body: canonicalQuery({ Action, Version: "2010-05-08", ...fields }) });
 }
 
 /**

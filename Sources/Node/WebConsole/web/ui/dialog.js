@@ -19,7 +19,7 @@ export function dialog(title, ...body) {
     padded(body),
   );
   element.addEventListener("close", () => element.remove());
-  element.querySelector("input:not([readonly]), textarea")?.setAttribute("autofocus", "");
+  element.querySelector("input:not([readonly], [hidden]), select, textarea")?.setAttribute("autofocus", "");
   document.body.append(element);
   element.showModal();
   return element;
@@ -61,6 +61,7 @@ export function formDialog(title, options) {
  * @param {() => unknown} done
  */
 export function destructive(label, consequence, call, done) {
-  const options = { label, style: "danger", fields: h("p", "", consequence), request: () => call, done };
+  const fields = h("p", "", consequence);
+  const options = { label, style: "danger", fields, service: call.service, request: () => call, done };
   return button(label, () => formDialog(`${label}?`, options), "caution");
 }

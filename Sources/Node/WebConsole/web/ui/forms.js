@@ -38,8 +38,77 @@ export function select(name, options, chosen) {
   );
 }
 
+/**
+ * Two fields side by side, where there is room.
+ * @param {Content[]} fields
+ */
+export const pair = (...fields) => h("div", "pair", fields);
+
+/**
+ * A write-only value. The `aws` command of its form has a placeholder instead.
+ * @param {string} name
+ * @param {boolean} isKept Whether there is a stored one, which stays if this is left empty.
+ * @param {Fields} [attributes]
+ */
+export const secret = (name, isKept, attributes) =>
+  input(name, "", {
+    type: "password",
+    autocomplete: "new-password",
+    "data-secret": true,
+    placeholder: isKept && "Unchanged if left empty",
+    required: !isKept,
+    ...attributes,
+  });
+
+/**
+ * Its value is "on", or missing.
+ * @param {string} name
+ * @param {string} label
+ * @param {boolean} [checked]
+ */
+export const checkbox = (name, label, checked) =>
+  h("label", "check", h("input", { type: "checkbox", name, checked }), label);
+
+/**
+ * Shows the fields that belong to the choice in a menu. The others are neither validated nor submitted.
+ * @param {HTMLSelectElement} menu
+ * @param {Record<string, Content>} parts By value of the menu.
+ */
+export function variants(menu, parts) {
+  return Object.entries(parts).map(([value, content]) => {
+    const part = h("fieldset", "stack", content);
+    const show = () => {
+      part.hidden = part.disabled = menu.value !== value;
+    };
+    menu.addEventListener("input", show);
+    show();
+    return part;
+  });
+}
+
+/**
+ * Fields that most users leave alone. They are submitted even while they are folded away.
+ * @param {string} title
+ * @param {Content[]} fields
+ */
+export function advanced(title, ...fields) {
+  const details = h("details", "", h("summary", "", title), h("div", "stack", fields));
+  details.addEventListener("invalid", () => details.setAttribute("open", ""), true);
+  return details;
+}
+
 /** @param {HTMLFormElement} element */
 export const valuesOf = (element) => /** @type {Values} */ (Object.fromEntries(new FormData(element)));
+
+/** @param {HTMLFormElement} element */
+function valuesWithoutSecrets(element) {
+  const values = valuesOf(element);
+  for (const control of element.querySelectorAll("[data-secret]")) {
+    const name = control.getAttribute("name") ?? "";
+    values[name] &&= "SECRET";
+  }
+  return values;
+}
 
 /**
  * A form that shows its failure and keeps what was typed.
@@ -57,6 +126,7 @@ export function form(fields, { label, style = "primary", extra }, run) {
     fill(problem);
     await run(valuesOf(element)).catch((error) => fill(problem, failure(error)));
     submit.disabled = false;
+    problem.firstElementChild?.scrollIntoView({ block: "nearest" });
   });
   return element;
 }
@@ -66,6 +136,7 @@ export function form(fields, { label, style = "primary", extra }, run) {
  * @property {string} label
  * @property {string} [style]
  * @property {Content} fields
+ * @property {Call["service"]} [service] Needed for Busbar's own services, which `aws` does not know.
  * @property {(values: Values) => Call} request
  * @property {(values: Values) => Promise<boolean>} [review] Decides whether the call is made.
  * @property {(output: Fields, values: Values) => void} done
@@ -75,7 +146,7 @@ export function form(fields, { label, style = "primary", extra }, run) {
  * A form that makes one call, and can show it as an `aws` command.
  * @param {CallForm} options
  */
-export function callForm({ label, style, fields, request, review, done }) {
+export function callForm({ label, style, fields, service, request, review, done }) {
   const shown = h("div", { class: "stack", hidden: true });
   const toggle = button(
     "Show aws command",
@@ -86,14 +157,15 @@ export function callForm({ label, style, fields, request, review, done }) {
     },
     "quiet",
   );
-  const element = form(fields, { label, style, extra: toggle }, async (values) => {
+  const extra = service !== "sources" && service !== "inspect" && toggle;
+  const element = form(fields, { label, style, extra }, async (values) => {
     const planned = request(values);
     if (!review || (await review(values))) done(await call(planned.service, planned.operation, planned.input), values);
   });
   function showCommand() {
     if (shown.hidden) return;
     try {
-      const text = command(request(valuesOf(element)));
+      const text = command(request(valuesWithoutSecrets(element)));
       const copy = () => navigator.clipboard.writeText(text).then(() => toast("Copied"));
       fill(shown, code(text), actions(button("Copy", copy)));
     } catch (error) {

@@ -36,14 +36,15 @@ function regionMenu(region) {
  */
 export function shell(session, sections, current) {
   const main = h("main", { class: "stack", tabindex: -1 });
-  const links = sections.map((section) =>
+  const links = sections.map((section) => [
+    section.group && h("small", "muted", section.group),
     h(
       "a",
       { href: `#/${Object.keys(section.pages)[0]}`, "aria-current": section === current && "page" },
       icon(section.icon),
       section.title,
     ),
-  );
+  ]);
   const menu = button(
     [icon("menu"), "Menu"],
     () => {
