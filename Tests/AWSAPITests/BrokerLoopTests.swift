@@ -1,6 +1,8 @@
 import EventModel
 import MQTT
 import MemoryNode
+import MemoryPorts
+import SansIO
 import Testing
 
 /// Sources and destinations at one broker do not loop.
@@ -56,6 +58,33 @@ import Testing
         scene.put("{}")
         scene.wait(60)
         #expect(scene.published.count == 16)
+    }
+
+    @Test(arguments: [("3.1.1", "5"), ("5", "3.1.1"), ("3.1.1", "3.1.1")])
+    func aLoopThroughAnotherURLOfTheBrokerEnds(ofSource: String, ofTarget: String) {
+        let fields = "'Url':'mqtts://alias.example.com','Topic':'t','Protocol':'\(ofTarget)'"
+        let scene = BrokerTargetScene(fields, target: "'InputPath':'$.detail.payload'")
+        createSource("all", "t", ofSource, bus: "default", in: scene)
+        for payload in ["7", "7", "8"] { scene.broker.publish("t", payload) }
+        scene.wait(5)
+        let shown = scene.base.root("sources:DescribeSource", "'Name':'all'")
+        #expect(scene.published.count == 3 * 16 && scene.broker.backlog == 0)
+        #expect(shown["Dropped"]?.integer == 3 && shown["Refusals"]?.text.contains("LOOP_DETECTED") == true)
+        #expect(shown["Problems"]?.text.contains("A loop with a destination") == true)
+    }
+
+    /// Without a pause, it is the missing echo of the first message that tells the brokers apart.
+    @Test(arguments: [1_000, 10]) func forwardingToAnotherBrokerIsNoLoop(pause: Int) {
+        let fields = "'Url':'mqtts://other.example.com','Topic':'t'"
+        let scene = BrokerTargetScene(fields, target: "'InputPath':'$.detail.payload'")
+        createSource("all", "t", "3.1.1", bus: "default", in: scene)
+        scene.broker.relaysClients = false
+        for payload in [pause == 10 ? "0" : "7"] + Array(repeating: "7", count: 39) {
+            scene.broker.publish("t", payload)
+            scene.base.api.shard.advance(by: .milliseconds(pause))
+        }
+        scene.wait()
+        #expect(scene.published.count == 40)
     }
 
     @Test func aDestinationCannotTakeTheSessionOfASource() {

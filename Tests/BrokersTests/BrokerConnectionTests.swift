@@ -59,6 +59,27 @@ import Testing
         #expect(client.problems.isEmpty)
     }
 
+    /// A DISCONNECT with the code 0x80 and the reason "x", and a packet that is malformed.
+    @Test(
+        arguments: [
+            ([0xE0, 6, 0x80, 4, 0x1F, 0, 1, 0x78], "unspecified error (x)"),
+            ([0xFF, 0xFF, 0xFF, 0xFF, 0xFF], "invalid MQTT"),
+        ] as [([UInt8], String)]
+    )
+    func aRecurringProblemShowsWithItsReasonUntilAConnectionLasts(bytes: [UInt8], reason: String) throws {
+        let client = try ConnectedClient(.v5)
+        client.start()
+        for _ in 1...3 {
+            client.broker.inject(bytes)
+            client.shard.advance(by: .seconds(5))
+        }
+        #expect(
+            client.connection.status.isReady && client.connection.problems.map { $0.message.contains(reason) } == [true]
+        )
+        client.shard.advance(by: .seconds(60))
+        #expect(client.problems.isEmpty)
+    }
+
     @Test func garbageEndsOnlyTheConnection() throws {
         let client = try ConnectedClient(.v311)
         client.start()

@@ -106,6 +106,17 @@ import Testing
         #expect(source.broker.connects.count == 1 && source.broker.filters(of: "c") == ["shop/#"])
     }
 
+    @Test func filtersMayOverlapOnlyWithVersion5() throws {
+        let source = try BrokerSourceScene("3.1.1")
+        let (both, refusal) = ("'Settings':{'Topics':['a/#','b','a/+/c']}", "a/# and a/+/c overlap")
+        let creation = "'Name':'n','Kind':'mqtt','Protocol':'3.1.1',\(BrokerSourceScene.url),\(both)"
+        #expect(source.error("CreateSource", creation).contains(refusal))
+        #expect(source.error("UpdateSource", "'Name':'s',\(both)").contains(refusal))
+        try source.call("UpdateSource", "'Name':'s','Protocol':'5',\(both)")
+        #expect(source.error("UpdateSource", "'Name':'s','Protocol':'3.1.1'").contains(refusal))
+        #expect(source.error("UpdateSource", "'Name':'s','ResetSettings':['Topics']").contains("no default"))
+    }
+
     @Test func anAccountHasAQuotaOfSources() throws {
         let source = try BrokerSourceScene()
         for number in 1..<100 { try source.create("'Name':'s\(number)',\(topics)") }

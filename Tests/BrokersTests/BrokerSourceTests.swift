@@ -1,9 +1,12 @@
 import Accounting
 import Assembly
+import Cluster
+import Delivery
 import EventModel
 import MQTT
 import MemoryNode
 import MemoryPorts
+import PeerProtocol
 import SansIO
 import ServiceKit
 import Testing
@@ -13,6 +16,22 @@ import Testing
 @testable import RouterTestSupport
 
 private let versions = ["5", "3.1.1"]
+
+private final class DeadLinks: PeerLinkPort {
+    func exchange(
+        _ body: [UInt8],
+        path: String,
+        with peer: PeerAddress,
+        timeout: Duration,
+        completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
+    ) {}
+
+    func openChannel(
+        path: String,
+        with peer: PeerAddress,
+        completion: @escaping (Result<any PeerChannel, PeerLinkError>) -> Void
+    ) {}
+}
 
 /// A source acknowledges only what is durable, and leaves everything else at the broker.
 @Suite struct BrokerSourceTests {
@@ -141,6 +160,41 @@ private let versions = ["5", "3.1.1"]
         #expect((20...60).contains(source.broker.acknowledged.count))
         source.wait(10)
         #expect(source.details().count == 100)
+    }
+
+    @Test(arguments: [(5, 200_000), (1_000, 1_000)]) func devicesLeaveRoomForTheCallsOfTheAccount(
+        count: Int,
+        bytes: Int
+    ) throws {
+        let source = try BrokerSourceScene()
+        source.scene.router.ledger.apply([RouterScene.a: [.kilobytesPerSecond: 20]])
+        let usage = source.scene.router.ledger[RouterScene.a]
+        for _ in 0..<count { source.broker.publish("shop/1", String(repeating: "x", count: bytes)) }
+        for second in 1...70 {
+            source.wait(1)
+            try #require(usage.beginCall(bytes: 4_000) == nil, "\(second)")
+            usage.endCall()
+            #expect(source.broker.acknowledged.count * bytes <= (second + 1) * 20_480)
+        }
+        #expect(source.broker.backlog == 0 && source.details().count == count)
+    }
+
+    @Test func aFullQueueOfATargetLeavesTheMessagesAtTheBroker() throws {
+        let source = try BrokerSourceScene()
+        var peers = PeerSettings(trustDomain: "example.com")
+        peers.queues.maximumDeliveries = 5
+        source.scene.settings.router.peers = peers
+        source.scene.use { $0.network = MemoryNetwork(of: "spiffe://example.com/cell/c/node/n", links: DeadLinks()) }
+        source.crash()
+        let remote = "arn:aws:events:us-east-1:777788889999:event-bus/default"
+        source.scene.putRule("far", pattern: #"{"version":["0"]}"#, on: source.scene.bus("b"), targets: [(remote, [:])])
+        source.publish(0..<5)
+        #expect(source.numbers() == Array(0..<5))
+        source.publish(5..<10)
+        #expect(source.numbers() == [] && source.broker.backlog == 5 && source["State"] == #""holding""#)
+        #expect(source["Problems"].contains("The queue for \(remote) is full"))
+        source.scene.router.context.backlogs?.limits.maximumDeliveries = nil
+        #expect(source.numbers() == Array(5..<10) && source.broker.backlog == 0 && source["Refused"] == "0")
     }
 
     @Test func whatWaitsCountsInTheLedgerAndIsBounded() throws {

@@ -31,12 +31,24 @@ import Testing
 
     private func expect(_ topic: String, at other: BrokerURL? = nil, from account: AccountID? = nil) -> Bool {
         let message = MQTTMessage(topic: topic, payload: [1])
-        return !echoes.expect(message, trail: trail, at: other ?? url, from: account ?? source.account).isEmpty
+        let destination = ResourceKey(
+            BrokerDestination.kind,
+            region: "r",
+            account: account ?? source.account,
+            name: "d"
+        )
+        let expected = echoes.expect(message, trail: trail, at: other ?? url, from: destination)
+        echoes.settle(expected, isPublished: true, mayHaveArrived: true)
+        return !expected.keys.isEmpty
     }
 
     private func isEcho(_ topic: String, payload: UInt8 = 1, _ properties: [MQTTMessage.Property] = []) -> Bool {
         let message = MQTTMessage(topic: topic, payload: [payload], properties: properties)
         return echoes.trail(of: message, at: source).isEcho(on: Self.bus)
+    }
+
+    private func mayBeEcho(_ topic: String) -> Bool {
+        echoes.rounds(of: MQTTMessage(topic: topic, payload: [1]), at: source, idleSince: shard.now) != nil
     }
 
     @Test func eachPublishHidesOneEqualMessageUntilItExpires() {
@@ -50,18 +62,25 @@ import Testing
         #expect(!isEcho("a/2"))
     }
 
-    @Test func overlappingFiltersMayBringACopyEach() {
-        #expect(expect("a/both") && expect("a/both"))
-        #expect((0..<5).map { _ in isEcho("a/both") } == [true, true, true, true, false])
-        #expect(expect("a/both") && isEcho("a/both"))
-        shard.advance(by: .seconds(3))
-        #expect(!isEcho("a/both"))
+    @Test func aCopyForAFurtherFilterIsOnlyAPossibleEcho() {
+        #expect(expect("a/both") && isEcho("a/both") && !isEcho("a/both"))
+        #expect(mayBeEcho("a/both") && !mayBeEcho("a/both"))
+    }
+
+    @Test func possibleEchoesComeInOrderAndFromTheSameAccount() {
+        let other = BrokerURL("mqtts://other.example.com")
+        #expect(!expect("a/1", at: other, from: AccountID("444455556666")) && !mayBeEcho("a/1"))
+        for topic in ["a/1", "a/2", "a/3"] { _ = expect(topic, at: other) }
+        #expect(["a/2", "a/1", "a/2"].map(mayBeEcho) == [false, true, true])
+        shard.advance(by: .seconds(31))
+        #expect(!mayBeEcho("a/3"))
     }
 
     @Test func anAccountCanFillOnlyItsOwnPart() {
         var count = 0
         while count < 20_000, expect("a/\(count)") { count += 1 }
         #expect((13_000..<15_000).contains(count) && expect("a/other", from: AccountID("444455556666")))
+        #expect(echoes.subscribers[source]?.overflowedAt != nil)
         #expect(isEcho("a/0") && expect("a/again"))
     }
 

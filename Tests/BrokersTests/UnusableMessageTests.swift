@@ -43,6 +43,25 @@ import Testing
         #expect(source["DeadLettered"] == "1" && source["Dropped"] == "0")
     }
 
+    @Test(arguments: ["MESSAGE_UNREADABLE", "MESSAGE_TOO_COMPLEX"])
+    func aMessageThatCannotBeReadOrMatchedIsDeadLettered(code: String) throws {
+        let source = try BrokerSourceScene()
+        for rule in 0..<10 {
+            let ranges = (0..<150).map { #"{"numeric":[">",\#(rule * 150 + $0)]}"# }.joined(separator: ",")
+            let pattern = #"{"detail":{"payload":[\#(ranges)]}}"#
+            source.scene.putRule("n\(rule)", pattern: pattern, on: source.scene.bus("b"), targets: [])
+        }
+        source.publish(0..<1)
+        if code == "MESSAGE_UNREADABLE" {
+            source.broker.publish("shop/+", "1")
+        } else {
+            source.broker.publish("shop/1", "[\(String(repeating: "0,", count: 10_000))0]")
+        }
+        source.publish(1..<2)
+        #expect(source.numbers() == [0, 1] && source.broker.backlog == 0 && source.broker.connects.count == 1)
+        #expect(source.scene.drain("dead").map { $0.attribute("ERROR_CODE") } == [code])
+    }
+
     @Test func theLargestJSONBecomesAnEvent() throws {
         let source = try BrokerSourceScene()
         source.broker.publish("shop/1", "\"\(String(repeating: "x", count: (1 << 20) - 2))\"")

@@ -16,6 +16,15 @@ struct MQTTTemplateTests {
         #expect(fields["Protocol"] == "5" && fields["Retain"]?.bool == true)
     }
 
+    @Test func filtersMayOverlapOnlyWithVersion5() throws {
+        let text = try TemplateSamples.documented(example: 2).replacing("Topics: [", with: "Topics: ['#', ")
+        _ = try TemplateSamples.state(text)
+        let error = try #require(throws: TemplateError.self) {
+            try TemplateSamples.state(text.replacing("Kind: mqtt", with: "Kind: mqtt\n    Protocol: 3.1.1"))
+        }
+        #expect(error.message.contains("overlap"), "\(error)")
+    }
+
     @Test(arguments: [
         ("${secret.broker-password}", "hunter2", 15, "a source needs Password: \"${secret.NAME}\""),
         ("${secret.client.key}", "[hunter2]", 23, "a destination needs PrivateKey"),

@@ -19,6 +19,18 @@ import Testing
     ])
     func invalidFiltersHaveAReason(filter: String) { #expect(MQTTTopic.problem(ofFilter: filter) != nil) }
 
+    @Test(arguments: [
+        ("a/#", "a/+/b", true), ("a/#", "a", true), ("a/+", "a", false), ("a/+", "+/b", true), ("a/+", "a/+/b", false),
+        ("a/+/b", "a/+/c", false), ("a/+/#", "a", false), ("a/+", "a/", true), ("#", "$SYS/#", false),
+        ("$SYS/+", "$SYS/a", true), ("$share/g/a/+", "a/b", true), ("\u{E9}", "e\u{301}", false),
+        ("a/#", "ab/#", false),
+    ])
+    func filtersOverlap(first: String, second: String, overlap: Bool) {
+        #expect(
+            MQTTTopic.filter(first, overlaps: second) == overlap && MQTTTopic.filter(second, overlaps: first) == overlap
+        )
+    }
+
     @Test func namesHaveNoWildcardsAndFitIntoAPacket() {
         let noncharacter = String(decoding: [0xFDD0], as: UTF16.self)
         for name in ["", "a/+", "#", "a\n", noncharacter, "\u{1FFFE}", String(repeating: "é", count: 32_768)] {

@@ -33,6 +33,8 @@ package final class MemoryBroker: BrokerPort {
     package var readBytes: Int = 65_536
     /// Whether all that clients send is lost.
     package var isSilent: Bool = false
+    /// False keeps the messages of clients from the subscribers, as if these were at another broker.
+    package var relaysClients: Bool = true
 
     /// Every dial, including the failed ones.
     package private(set) var dials: [BrokerDial] = []
@@ -149,7 +151,7 @@ package final class MemoryBroker: BrokerPort {
             stream.send(.step(.pubAck, id: id, code: code, MQTTProperties()))
             guard code < 0x80 else { return }
             published.append(message)
-            publish(message)
+            if relaysClients { publish(message) }
         case .step(.pubAck, let id, _, _) where session.inFlight.first?.id == id:
             acknowledged.append(session.inFlight.removeFirst().message)
             sendQueued(of: session)

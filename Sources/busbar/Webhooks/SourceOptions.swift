@@ -87,8 +87,8 @@ struct SourceSettingOptions: ParsableArguments {
 
     /// The API's name for an option: `IdFrom` for `id-from`.
     static func setting(of option: String) -> String {
-        option == "source"
-            ? "Sources" : option.split(separator: "-").map { "\($0.prefix(1).uppercased())\($0.dropFirst())" }.joined()
+        ["source": "Sources", "topic": "Topics"][option]
+            ?? option.split(separator: "-").map { "\($0.prefix(1).uppercased())\($0.dropFirst())" }.joined()
     }
 
     var object: JSONObject {

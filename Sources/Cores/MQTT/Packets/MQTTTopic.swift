@@ -66,6 +66,22 @@ public enum MQTTTopic {
         return rest.isEmpty
     }
 
+    /// Whether some topic matches both valid filters.
+    public static func filter(_ filter: String, overlaps other: String) -> Bool {
+        let (first, second) = (unshared(filter), unshared(other))
+        for (a, b) in [(first, second), (second, first)] where a.first == UInt8(ascii: "$") {
+            if b.first.map(isWildcard) == true { return false }
+        }
+        let levels = [first, second].map { $0.split(separator: slash, omittingEmptySubsequences: false) }
+        for (a, b) in zip(levels[0], levels[1]) {
+            if a.first == hash || b.first == hash { return true }
+            guard a.first == plus || b.first == plus || a.elementsEqual(b) else { return false }
+        }
+        // `a/#` also matches `a`.
+        let common = min(levels[0].count, levels[1].count)
+        return levels.allSatisfy { $0.count == common || $0[common].first == hash }
+    }
+
     /// Whether the filter is that of a shared subscription, which gets no retained messages (MQTT 5.0 §4.8.2).
     public static func isShared(_ filter: String) -> Bool { filter.utf8.starts(with: "$share/".utf8) }
 

@@ -34,7 +34,7 @@ enum ReasonCode {
     static func problem(ofDisconnect code: UInt8, _ properties: MQTTProperties) -> BrokerProblem {
         code == 0x8E
             ? BrokerProblem(.evicted, "another client connected with the same client id")
-            : BrokerProblem(.closed, "the broker closed the connection: \(text(code, properties))")
+            : BrokerProblem(.disconnected, "the broker closed the connection: \(text(code, properties))")
     }
 
     /// Nil for success, which includes a message that has no subscribers.

@@ -16,6 +16,8 @@ public struct BrokerProblem: Error, Hashable, Sendable, CustomStringConvertible 
         case refused
         /// The connection ended.
         case closed
+        /// The broker ended the connection, and said why.
+        case disconnected
         /// The broker did not respond in time.
         case timedOut
         /// The broker violated the protocol.

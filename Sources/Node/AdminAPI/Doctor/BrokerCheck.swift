@@ -6,10 +6,13 @@ package enum BrokerCheck {
     private static let maximumResources: Int = 100
 
     package static func findings(_ node: AssembledNode) -> [Finding] {
-        let remedy = "See docs/guides/mqtt.md#problems. A broker keeps only a limited backlog."
         let sources = node.brokerSources.troubledSources(limit: maximumResources)
-        return (sources + node.brokerDestinations.troubled.prefix(maximumResources)).map {
-            Finding(.warning, "mqtt", $0.arn, $0.problems.joined(separator: "; "), remedy: remedy)
+        let destinations = Array(node.brokerDestinations.troubled.prefix(maximumResources))
+        return [
+            (sources, "See docs/guides/mqtt.md#problems. A broker keeps only a limited backlog."),
+            (destinations, "See docs/guides/mqtt-targets.md#delivery. Events wait until their retry policy ends."),
+        ].flatMap { resources, remedy in
+            resources.map { Finding(.warning, "mqtt", $0.arn, $0.problems.joined(separator: "; "), remedy: remedy) }
         }
     }
 }

@@ -122,7 +122,9 @@ package final class BrokerLinks: BrokerPort {
 
     private func obstacle(to dial: BrokerDial) -> BrokerProblem? {
         if isStopped { return Self.stopped }
-        if let text = refusal(of: dial.url, for: dial.account) { return BrokerProblem(.notAllowed, text) }
+        if let text = refusal(of: dial.url, for: dial.account) {
+            return BrokerProblem(.notAllowed, "the broker \(text)")
+        }
         guard counts[dial.account, default: 0] >= Self.maximumConnections - links.count else { return nil }
         return BrokerProblem(.overloaded, "the account has used up its share of this node's connections to brokers")
     }

@@ -87,7 +87,7 @@ public final class BrokerConnection {
     public func start() {
         guard status.state == .stopped else { return }
         (status.state, status.since, failures, shortConnections, unexplainedCloses) = (.connecting, clock.now, 0, 0, 0)
-        (status.lastProblem, status.lastProblemAt, status.eviction, status.subscriptions) = (nil, nil, nil, [])
+        (status.lastProblem, status.lastProblemAt, status.recurring, status.subscriptions) = (nil, nil, nil, [])
         setTimer(after: .zero) { $0.dial() }
     }
 
@@ -274,7 +274,7 @@ public final class BrokerConnection {
         var problem = cause
         if status.state == .connected {
             if clock.now - status.since >= BrokerStatus.stableTime {
-                (shortConnections, unexplainedCloses, status.eviction) = (0, 0, nil)
+                (shortConnections, unexplainedCloses, status.recurring) = (0, 0, nil)
             }
             shortConnections += 1
             // MQTT 3.1.1 has no way to say why. A broker also closes the connection for a message that it dislikes.
@@ -283,11 +283,13 @@ public final class BrokerConnection {
                 let text = "the broker keeps closing the connection; another client may be using the same client id"
                 problem = BrokerProblem(.evicted, text)
             }
-            if problem.kind == .evicted { status.eviction = problem }
+            if problem.kind == .evicted || problem.kind != .closed && shortConnections >= 3 {
+                status.recurring = problem
+            }
             status.since = clock.now
         } else {
             failures += 1
-            status.eviction = nil
+            status.recurring = nil
         }
         (status.state, status.lastProblem, status.lastProblemAt) = (.waiting, problem, clock.now)
         close(problem)

@@ -17,7 +17,7 @@ public struct BrokerStatus: Equatable, Sendable {
 
     /// How long a lost session counts as a problem.
     public static let lostSessionNotice: Duration = .seconds(24 * 3600)
-    /// A connection that lasts this long resets the backoff, and ends the suspicion that another client has its id.
+    /// A connection that lasts this long resets the backoff, and ends a recurring problem.
     static let stableTime: Duration = .seconds(60)
 
     /// Where the connection is.
@@ -34,7 +34,8 @@ public struct BrokerStatus: Equatable, Sendable {
     public internal(set) var sessionLostAt: Timestamp?
     /// How many connections the broker has accepted.
     public internal(set) var connections: UInt64 = 0
-    var eviction: BrokerProblem?
+    /// What is likely to end the next connection too, although the broker accepts it.
+    var recurring: BrokerProblem?
     var keepsSession: Bool = true
 
     /// The status of a connection that was never started.
@@ -47,8 +48,8 @@ public struct BrokerStatus: Equatable, Sendable {
     public func problems(at now: Timestamp) -> [BrokerProblem] {
         guard state != .stopped else { return [] }
         var problems: [BrokerProblem] = []
-        if state != .connected, let lastProblem, lastProblem.kind != .evicted { problems.append(lastProblem) }
-        if let eviction, state != .connected || now - since < Self.stableTime { problems.append(eviction) }
+        if state != .connected, let lastProblem, lastProblem != recurring { problems.append(lastProblem) }
+        if let recurring, state != .connected || now - since < Self.stableTime { problems.append(recurring) }
         for subscription in subscriptions {
             if case .refused(let reason) = subscription.state {
                 let text = "the broker refused the subscription to \(subscription.filter): \(reason)"

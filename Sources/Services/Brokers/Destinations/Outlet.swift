@@ -91,17 +91,19 @@ final class Outlet {
         connection.start()
         var message = MQTTMessage(topic: topic, payload: payload, isRetained: record.retains)
         if record.access.version == .v5, !trail.isEmpty { message.properties = [trail.property(topic: topic)] }
-        let expected = echoes.expect(message, trail: trail, at: record.access.url, from: key.account)
+        let expected = echoes.expect(message, trail: trail, at: record.access.url, from: key)
         let connections = connection.status.connections - (isConnected ? 1 : 0)
         connection.publish(message) { [self, stops] problem in
             defer { stopIfIdle() }
             guard let problem else {
                 activity.published += 1
+                echoes.settle(expected, isPublished: true, mayHaveArrived: true)
                 return completion(.delivered)
             }
             let isRefusal = [.publishRejected, .publishFailed, .qosLowered, .overloaded].contains(problem.kind)
-            // Otherwise the broker may have the message, although it has not acknowledged it.
-            if isRefusal || connection.status.connections == connections { echoes.withdraw(expected) }
+            // The broker may have the message, although it has not acknowledged it.
+            let mayHaveArrived = !isRefusal && connection.status.connections != connections
+            echoes.settle(expected, isPublished: false, mayHaveArrived: mayHaveArrived)
             guard problem.kind != .closed || stops == self.stops else { return completion(.failed(.interrupted)) }
             if !isRefusal, let target, stalled.count < Self.maximumStalled { stalled.insert(target) }
             // The broker's own words follow in parentheses, and may quote an event that is under a tenant's key.

@@ -9,11 +9,15 @@ import ServiceKit
 /// It ignores the message if the trail ``MessageTrail/isEcho(on:)`` its bus, and otherwise stores the trail with the event.
 ///
 /// MQTT 5 carries the trail in a user property. If either end uses 3.1.1, a hash of topic and payload is remembered instead.
+/// A message without a trail may still be one of the ``PossibleEchoes``.
 package final class EchoMemory {
-    package struct Subscriber {
+    package final class Subscriber {
         let url: BrokerURL
         let version: MQTTVersion
         let filters: [String]
+        var possible: PossibleEchoes = PossibleEchoes()
+        /// When an echo last could not be remembered.
+        var overflowedAt: Timestamp?
 
         package init(url: BrokerURL, version: MQTTVersion, filters: [String]) {
             (self.url, self.version, self.filters) = (url, version, filters)
@@ -26,11 +30,17 @@ package final class EchoMemory {
         let hash: Int
     }
 
+    /// What was remembered of one publish.
+    struct Expectation {
+        var keys: [Key] = []
+        var lines: [PossibleEchoes.Line] = []
+    }
+
+    private typealias Sources = [(key: ResourceKey, value: Subscriber)]
+
     private struct Entry {
         let trail: MessageTrail
         let publisher: AccountID
-        /// A broker may send a message once for each filter that matches.
-        let copies: Int
 
         var bytes: Int { 192 + trail.bytes }
     }
@@ -51,17 +61,14 @@ package final class EchoMemory {
     static let period: Duration = .seconds(150)
     /// For each publishing account. Further messages are not remembered: evicting the oldest would drop those that arrive next.
     static let maximumBytes: Int = 4 << 20
-    private static let copyWindow: Duration = .seconds(2)
 
     /// The sources of this node.
     package var subscribers: [ResourceKey: Subscriber] = [:] {
-        didSet { byBroker = nil }
+        didSet { index = nil }
     }
-    private var byBroker: [BrokerURL: [(key: ResourceKey, value: Subscriber)]]?
+    private var index: (byBroker: [BrokerURL: Sources], byAccount: [AccountID: Sources])?
     private var recent: Generation = Generation()
     private var older: Generation = Generation()
-    /// The last echo of each source, while further copies of it may follow.
-    private var copies: [ResourceKey: (hash: Int, trail: MessageTrail, count: Int, end: Timestamp)] = [:]
     private var isAging: Bool = false
     private let clock: any ClockPort
     private let isGranted: (BrokerURL, AccountID) -> Bool
@@ -74,46 +81,72 @@ package final class EchoMemory {
     /// The trail of a message that a source has received.
     package func trail(of message: MQTTMessage, at source: ResourceKey) -> MessageTrail {
         if let trail = MessageTrail(of: message) { return trail }
-        guard !recent.entries.isEmpty || !older.entries.isEmpty || !copies.isEmpty else { return MessageTrail() }
-        let (key, now) = (Key(source: source, hash: Self.hash(message)), clock.now)
-        let last = copies.removeValue(forKey: source).flatMap { $0.hash == key.hash && now < $0.end ? $0 : nil }
-        let entry = older.take(key) ?? recent.take(key)
-        guard let trail = entry?.trail ?? last?.trail else { return MessageTrail() }
-        let count = (last?.count ?? 0) + (entry?.copies ?? 0) - 1
-        if count > 0 { copies[source] = (key.hash, trail, count, now + Self.copyWindow) }
-        return trail
+        guard !recent.entries.isEmpty || !older.entries.isEmpty else { return MessageTrail() }
+        let key = Key(source: source, hash: Self.hash(message))
+        return (older.take(key) ?? recent.take(key))?.trail ?? MessageTrail()
     }
 
-    /// Remembers a message for the sources that will receive it without its trail.
-    func expect(_ message: MQTTMessage, trail: MessageTrail, at url: BrokerURL, from publisher: AccountID) -> [Key] {
-        guard !trail.isEmpty else { return [] }
-        var keys: [Key] = []
-        for (source, subscriber) in subscribers(at: url) where message.properties.isEmpty || subscriber.version != .v5 {
+    /// The rounds that a message without a trail has made, if it may be an echo. `idleSince` is now for a source that has work.
+    func rounds(of message: MQTTMessage, at source: ResourceKey, idleSince: Timestamp) -> UInt8? {
+        guard let subscriber = subscribers[source], !subscriber.possible.isEmpty else { return nil }
+        return subscriber.possible.take(hash: Self.hash(message), idleSince: idleSince, now: clock.now)
+    }
+
+    /// Remembers a message for the sources that will or may receive it without its trail. The caller must settle the result.
+    func expect(_ message: MQTTMessage, trail: MessageTrail, at url: BrokerURL, from destination: ResourceKey)
+        -> Expectation
+    {
+        var expected = Expectation()
+        guard !trail.isEmpty else { return expected }
+        let (publisher, rounds) = (destination.account, min(trail.rounds, MessageTrail.maximumRounds) + 1)
+        var known: Int?
+        for (source, subscriber) in subscribers(at: url, orOf: publisher)
+        where message.properties.isEmpty || subscriber.version != .v5 {
             // A 3.1.1 broker acknowledges even what it forbids, so a stranger at a public one could hide another account's messages.
             guard source.account == publisher || isGranted(url, publisher) else { continue }
-            let copies = subscriber.filters.count { MQTTTopic.filter($0, matches: message.topic) }
-            let entry = Entry(trail: trail, publisher: publisher, copies: copies)
-            let used = recent.bytes[publisher, default: 0] + older.bytes[publisher, default: 0]
-            guard entry.copies > 0, used + entry.bytes <= Self.maximumBytes else { continue }
-            let key = Key(source: source, hash: keys.first?.hash ?? Self.hash(message))
-            recent.entries[key, default: []].append(entry)
-            recent.bytes[publisher, default: 0] += entry.bytes
-            keys.append(key)
+            // Only the first copy is certain, if the filters of an MQTT 5 source overlap.
+            var count = subscriber.filters.count { MQTTTopic.filter($0, matches: message.topic) }
+            guard count > 0 else { continue }
+            let key = Key(source: source, hash: known ?? Self.hash(message))
+            known = key.hash
+            if subscriber.url == url {
+                if remember(Entry(trail: trail, publisher: publisher), at: key) {
+                    expected.keys.append(key)
+                    count -= 1
+                } else {
+                    subscriber.overflowedAt = clock.now
+                }
+            }
+            guard count > 0, source.account == publisher else { continue }
+            expected.lines.append(
+                subscriber.possible.add(hash: key.hash, rounds: rounds, count: count, from: destination, now: clock.now)
+            )
         }
-        if !keys.isEmpty { age() }
-        return keys
+        return expected
     }
 
-    /// Forgets a message that the broker did not take, so that an equal one from a device is not mistaken for it.
-    func withdraw(_ keys: [Key]) {
-        for key in keys { _ = recent.take(key) ?? older.take(key) }
+    /// Notes the outcome of a publish. What the broker did not take is forgotten, so that an equal message of a device is not mistaken for it.
+    func settle(_ expected: Expectation, isPublished: Bool, mayHaveArrived: Bool) {
+        for line in expected.lines { line.settle(isPublished: isPublished, now: clock.now) }
+        guard !mayHaveArrived else { return }
+        for key in expected.keys { _ = recent.take(key) ?? older.take(key) }
     }
 
-    private func subscribers(at url: BrokerURL) -> [(key: ResourceKey, value: Subscriber)] {
-        if byBroker == nil {
-            byBroker = Dictionary(grouping: subscribers.sorted { $0.key.text < $1.key.text }, by: \.value.url)
+    private func remember(_ entry: Entry, at key: Key) -> Bool {
+        let used = recent.bytes[entry.publisher, default: 0] + older.bytes[entry.publisher, default: 0]
+        guard used + entry.bytes <= Self.maximumBytes else { return false }
+        recent.entries[key, default: []].append(entry)
+        recent.bytes[entry.publisher, default: 0] += entry.bytes
+        age()
+        return true
+    }
+
+    private func subscribers(at url: BrokerURL, orOf account: AccountID) -> Sources {
+        if index == nil {
+            let all = subscribers.sorted { $0.key.text < $1.key.text }
+            index = (Dictionary(grouping: all, by: \.value.url), Dictionary(grouping: all, by: \.key.account))
         }
-        return byBroker?[url] ?? []
+        return (index?.byBroker[url] ?? []) + (index?.byAccount[account] ?? []).lazy.filter { $0.value.url != url }
     }
 
     private func age() {
@@ -122,8 +155,7 @@ package final class EchoMemory {
         _ = clock.schedule(after: Self.period) { [weak self] in
             guard let self else { return }
             (older, recent, isAging) = (recent, Generation(), false)
-            copies = copies.filter { [now = clock.now] in now < $0.value.end }
-            if !older.entries.isEmpty || !copies.isEmpty { age() }
+            if !older.entries.isEmpty { age() }
         }
     }
 

@@ -11,10 +11,15 @@ package struct MessageTrail: Equatable {
     /// Other cells refuse events with longer hops.
     private static let longestARN: Int = 384
 
+    /// A possible echo is refused after as many rounds as a message may pass pipes.
+    static let maximumRounds: UInt8 = 16
+
     /// The ARNs of the buses, oldest first.
     package private(set) var hops: [String] = []
-    /// The trace header, if it counts the pipes that the event has passed; otherwise empty.
+    /// The trace header, if it counts rounds; otherwise empty.
     package private(set) var traceHeader: String = ""
+    /// The pipes that the event has passed, and the times that it may have been an echo.
+    private(set) var rounds: UInt8 = 0
 
     /// The trail of a message that no destination has published.
     package init() {}
@@ -26,8 +31,16 @@ package struct MessageTrail: Equatable {
                 && BusAddress(arn: $0) != nil
         }
         if !traceHeader.isEmpty, let trace = TraceContext(header: traceHeader), trace.pipes > 0 {
-            self.traceHeader = trace.header
+            (self.traceHeader, rounds) = (trace.header, trace.pipes)
         }
+    }
+
+    /// The trail of a possible echo. It may come from a device, so it has no buses, and a trace of its own.
+    init(rounds: UInt8, at time: Timestamp, using generator: inout some RandomNumberGenerator) {
+        let seconds = UInt64(truncatingIfNeeded: time.milliseconds / 1_000)
+        var trace = TraceContext(high: seconds << 32 | generator.next() >> 32, low: generator.next())
+        trace.pipes = rounds
+        (traceHeader, self.rounds) = (trace.header, rounds)
     }
 
     /// Reads the user property; nil without one, or if it is for another topic, as when a device copies properties into its response.

@@ -8,6 +8,7 @@ package struct MessageRejection: Error, Equatable {
         case unreadable = "MESSAGE_UNREADABLE"
         case tooComplex = "MESSAGE_TOO_COMPLEX"
         case denied = "NO_PERMISSIONS"
+        case loop = "LOOP_DETECTED"
         /// A message with QoS 0 was still waiting when its connection ended.
         case disconnected = "CONNECTION_ENDED"
     }

@@ -45,6 +45,11 @@ package struct BrokerSourceSettings: Sendable {
     /// The settings after an update. They are not validated yet.
     package func object(with changes: JSONObject, resetting resets: [String]) throws(Invalid) -> JSONObject {
         try Self.requireKnown(resets + changes.members.map(\.key))
+        guard !resets.contains("Topics") else {
+            throw Invalid(
+                "Topics has no default, so it cannot be reset. Give the filters that replace the present ones."
+            )
+        }
         var result = object
         for name in Self.names {
             let isReset = resets.contains(name)
@@ -52,6 +57,21 @@ package struct BrokerSourceSettings: Sendable {
             result[name] = isReset ? nil : changes[name] ?? object[name]
         }
         return result
+    }
+
+    /// Why a source with this protocol cannot have these filters.
+    ///
+    /// A broker sends a message once, or once for each filter that matches. With 3.1.1, echoes are recognized by counting them.
+    package func problem(with version: MQTTVersion) -> String? {
+        guard version == .v311 else { return nil }
+        for (index, topic) in topics.enumerated() {
+            guard let earlier = topics[..<index].first(where: { MQTTTopic.filter($0, overlaps: topic) }) else {
+                continue
+            }
+            return
+                "The topic filters \(earlier) and \(topic) overlap. With Protocol 3.1.1, a topic may match only one filter."
+        }
+        return nil
     }
 
     private static func requireKnown(_ given: [String]) throws(Invalid) {

@@ -16,6 +16,8 @@ final class SourceIntake {
     private struct Arrival {
         let received: ReceivedMessage
         let trail: MessageTrail
+        /// Whether it is a possible echo that has made too many rounds.
+        let isLooping: Bool
     }
 
     private typealias Rejected = (arrival: Arrival, rejection: MessageRejection)
@@ -31,6 +33,8 @@ final class SourceIntake {
     private static let pauses: ClosedRange<Duration> = .milliseconds(10)...(.seconds(1))
     /// A shorter delay is ordinary flow control.
     private static let noticeableDelay: Duration = .seconds(1)
+    /// How long a loop, or an overflow of the echo memory, counts as a problem.
+    private static let loopNotice: Duration = .seconds(3_600)
 
     var route: SourceRoute
     let activity: BrokerSourceActivity
@@ -50,6 +54,10 @@ final class SourceIntake {
     private var hasTurn: Bool = false
     private var hold: (reason: String, since: Timestamp)?
     private var retry: TimerToken?
+    private var allowance: SourceAllowance = SourceAllowance()
+    /// When a message last arrived, or a write ended.
+    private var activeAt: Timestamp = .zero
+    private var loopedAt: Timestamp?
 
     init(_ route: SourceRoute, ports: SourcePorts, echoes: EchoMemory, total: BrokerSourceActivity) {
         (self.route, self.ports, self.echoes) = (route, ports, echoes)
@@ -59,15 +67,34 @@ final class SourceIntake {
     /// Why the messages stay at the broker; nil while they flow.
     var obstacle: String? { hold.flatMap { clock.now - $0.since >= Self.noticeableDelay ? $0.reason : nil } }
 
+    var problems: [String] {
+        let notices = [
+            (loopedAt, "A loop with a destination was cut. Give both the same Url, or use MQTT 5 for both"),
+            (
+                echoes.subscribers[route.key]?.overflowedAt,
+                "Too many echoes were outstanding, so some may have entered the bus again. Use MQTT 5 at both ends"
+            ),
+        ]
+        let recent = notices.compactMap { time, text in time.flatMap { clock.now - $0 < Self.loopNotice ? text : nil } }
+        return (obstacle.map { [$0] } ?? []) + recent
+    }
+
     func receive(_ messages: [ReceivedMessage]) {
         var ignored: [ReceivedMessage.Receipt] = []
+        let idleSince = isWriting || !waiting.isEmpty || !rejected.isEmpty ? clock.now : activeAt
+        activeAt = clock.now
         for received in messages {
-            let trail = echoes.trail(of: received.message, at: route.key)
+            var (trail, isLooping) = (echoes.trail(of: received.message, at: route.key), false)
+            if trail.isEmpty, let rounds = echoes.rounds(of: received.message, at: route.key, idleSince: idleSince) {
+                trail = MessageTrail(rounds: rounds, at: clock.wall, using: &ports.context.generator)
+                isLooping = rounds >= MessageTrail.maximumRounds
+                if isLooping { loopedAt = clock.now }
+            }
             if trail.isEcho(on: route.busARN) {
                 activity.noteEcho()
                 ignored.append(received.receipt)
             } else {
-                waiting.append(Arrival(received: received, trail: trail))
+                waiting.append(Arrival(received: received, trail: trail, isLooping: isLooping))
             }
         }
         if !ignored.isEmpty { acknowledge(ignored) }
@@ -130,17 +157,17 @@ final class SourceIntake {
         {
             let message = arrival.received.message
             let size = message.topic.utf8.count + message.payload.count
-            if let (time, excess) = usage.delay(receiving: size, now: batch.now) {
+            if let (time, excess) = allowance.cover(size, from: usage, now: batch.now) {
                 delay = Delay(reason: excess.description, time: time)
                 break
             }
             let id = EventID.make(using: &context.generator)
             do throws(MessageRejection) {
                 if let denial { throw MessageRejection(.denied, denial) }
+                if arrival.isLooping { throw Self.loop }
                 let event = try route.event(of: message, trail: arrival.trail, id: id, origin: origin, detail: &detail)
                 if case .refused(let refusal) = ports.intake.take(event, by: path, into: &batch) {
                     delay = try Self.delay(for: refusal, on: route)
-                    usage.giveBack(received: size)
                     break
                 }
                 taken.append(arrival)
@@ -149,6 +176,7 @@ final class SourceIntake {
                 refused.append((arrival, error))
             }
             bytes += size
+            allowance.spend(size)
             waiting.removeFirst()
         }
         if detail.bytes.capacity > 16 << 10 { detail = MessageDetail() }
@@ -202,7 +230,7 @@ final class SourceIntake {
     }
 
     private func endWrite(_ delay: Delay?) {
-        isWriting = false
+        (isWriting, activeAt) = (false, clock.now)
         if let delay { wait(delay) } else { hold = nil }
         onWritten()
         proceed()
@@ -218,6 +246,11 @@ final class SourceIntake {
             self?.retry = nil
             self?.proceed()
         }
+    }
+
+    private static var loop: MessageRejection {
+        let rounds = MessageTrail.maximumRounds
+        return MessageRejection(.loop, "The message seems to have come back from a destination \(rounds) times.")
     }
 
     private static func missingBus(_ route: SourceRoute) -> Delay { Delay(reason: route.missingBus) }

@@ -52,8 +52,12 @@ final class SourceRunner {
     /// What the connection and the intake have met.
     var problems: [String] {
         if route.record.isPaused { return [] }
-        let texts = (connection?.problems ?? []).map { "\($0.message.prefix(1).uppercased())\($0.message.dropFirst())" }
-        return texts + (intake.obstacle.map { [$0] } ?? [])
+        let texts = (connection?.problems ?? []).map { problem in
+            // A host name or a URL keeps its spelling.
+            let isWord = problem.message.prefix { $0 != " " }.allSatisfy(\.isLetter)
+            return isWord ? "\(problem.message.prefix(1).uppercased())\(problem.message.dropFirst())" : problem.message
+        }
+        return texts + intake.problems
     }
 
     /// A write in flight ends first and is acknowledged, so that the broker does not repeat its messages.
