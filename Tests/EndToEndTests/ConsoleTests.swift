@@ -13,5 +13,10 @@ extension ClientTests {
         func chromiumFindsAndFixesALostEvent() async throws {
             expectSuccess(try await runWithCluster("console_browser.py", Self.nodes, within: 600))
         }
+
+        @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
+        func anArchiveIsSearchedThroughAStandbyAndAGateway() async throws {
+            expectSuccess(try await runWithCluster("archive_search.py", Self.nodes, within: 300))
+        }
     }
 }

@@ -85,6 +85,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/schedules.js")
 #embed "web/pages/schedules.js"
     END
+    BEGIN("pages/search.js")
+#embed "web/pages/search.js"
+    END
     BEGIN("pages/sign-in.js")
 #embed "web/pages/sign-in.js"
     END

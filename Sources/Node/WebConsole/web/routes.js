@@ -10,6 +10,7 @@ import { pollersPage } from "./pages/pollers.js";
 import { queuePage, queuesPage } from "./pages/queues.js";
 import { rulePage } from "./pages/rule.js";
 import { schedulesPage } from "./pages/schedules.js";
+import { searchPage } from "./pages/search.js";
 import { sourcePage, sourcesPage } from "./pages/sources.js";
 import { timelinePage } from "./pages/timeline.js";
 
@@ -17,7 +18,7 @@ import { timelinePage } from "./pages/timeline.js";
 export const sections = {
   tenant: [
     { title: "Overview", icon: "map", pages: { "": overviewPage } },
-    { title: "Events", icon: "pulse", pages: { events: eventsPage, "events/*": timelinePage } },
+    { title: "Events", icon: "pulse", pages: { events: eventsPage, "events/*": timelinePage, search: searchPage } },
     {
       title: "Dead letters",
       icon: "letter",

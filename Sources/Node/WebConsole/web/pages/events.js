@@ -178,7 +178,10 @@ export async function eventsPage({ query, signal }) {
   );
   const send = lazy(async () => sendForm(bus, again ? await findSample(bus, again) : undefined));
   return [
-    heading("Events", "Watch a bus, send a test event, or find out what became of one.", h("div", "inline", find)),
+    heading("Events", "Watch a bus, send a test event, or find out what became of one.", [
+      h("div", "inline", find),
+      link(href(["search"]), "Search archives", "button"),
+    ]),
     busChooser(bus, pattern),
     h("div", "columns uneven", card(`Send to ${bus}`, padded(send)), tailCard(bus, pattern, signal)),
   ];
