@@ -52,6 +52,12 @@ static const busbar_console_file files[] = {
     BEGIN("pages/events.js")
 #embed "web/pages/events.js"
     END
+    BEGIN("pages/function-log.js")
+#embed "web/pages/function-log.js"
+    END
+    BEGIN("pages/functions.js")
+#embed "web/pages/functions.js"
+    END
     BEGIN("pages/map.js")
 #embed "web/pages/map.js"
     END
@@ -91,6 +97,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/sign-in.js")
 #embed "web/pages/sign-in.js"
     END
+    BEGIN("pages/source-forms.js")
+#embed "web/pages/source-forms.js"
+    END
     BEGIN("pages/sources.js")
 #embed "web/pages/sources.js"
     END
@@ -120,6 +129,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("styles/layout.css")
 #embed "web/styles/layout.css"
+    END
+    BEGIN("ui/broker-fields.js")
+#embed "web/ui/broker-fields.js"
     END
     BEGIN("ui/chart.js")
 #embed "web/ui/chart.js"

@@ -4,6 +4,7 @@ import { busesPage, busPage } from "./pages/buses.js";
 import { clusterPage } from "./pages/cluster.js";
 import { deadLetterQueuesPage, deadLettersPage } from "./pages/dead-letters.js";
 import { eventsPage } from "./pages/events.js";
+import { functionPage, functionsPage } from "./pages/functions.js";
 import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
 import { overviewPage } from "./pages/overview.js";
 import { pollersPage } from "./pages/pollers.js";
@@ -35,6 +36,7 @@ export const sections = {
     { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage } },
     { title: "Archives", icon: "archive", pages: { archives: archivesPage } },
     { group: "Deliver", title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },
+    { title: "Functions", icon: "function", pages: { functions: functionsPage, "functions/*": functionPage } },
   ],
   operator: [
     { title: "Cluster", icon: "map", pages: { "": clusterPage } },

@@ -7,6 +7,7 @@ const paths = {
   bad: `${circle}M9 9l6 6M15 9l-6 6`,
   bus: "M3 12h18M7 12V5M17 12V5M12 12v7",
   clock: `${circle}M12 7v5l3 2`,
+  function: "M8 7l-5 5 5 5M16 7l5 5-5 5M13.5 5l-3 14",
   good: `${circle}M8 12l3 3 5-6`,
   info: `${circle}M12 11v5M12 8v.1`,
   leave: "M10 4H4v16h6M10 12h11M17 8l4 4-4 4",

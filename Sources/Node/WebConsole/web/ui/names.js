@@ -39,7 +39,9 @@ export function describe(arn) {
   if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
   if (type === "api-destination") return { name: path[0], account, kind: "API destination", icon: "target" };
   if (type === "mqtt-destination") return { name: path[0], account, kind: "MQTT destination", icon: "target" };
-  return { name, account, kind: service === "lambda" ? "Function" : service, icon: "target" };
+  if (service === "lambda")
+    return { name, account, kind: "Function", icon: "function", url: page("functions", path[0] ?? name) };
+  return { name, account, kind: service, icon: "target" };
 }
 
 /**
