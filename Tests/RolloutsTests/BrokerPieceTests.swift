@@ -63,6 +63,7 @@ import Testing
         #expect(source["Protocol"] == "5" && source["ClientId"] == "in-shop" && source["EventBusName"] == "default")
         #expect(source["Settings"]?.text == #"{"Topics":["other"]}"# && site.broker.filters(of: "in-shop") == ["other"])
         let destination = try site.call("sources:DescribeDestination", #"{"Name": "commands"}"#)
+        #expect(source["ManagedBy"] == "fleet" && destination["ManagedBy"] == "fleet")
         #expect(destination["Retain"]?.bool == false && destination["Topic"] == "out")
         #expect([source, destination].allSatisfy { $0["Username"] == nil && $0["HasPassword"]?.bool == false })
     }

@@ -5,10 +5,11 @@ import EventModel
 import SansIO
 import ServiceHosting
 import ServiceKit
+import StorePorts
 
 /// The operations behind `busbar destination`.
 extension DestinationCatalog {
-    var operations: [DeclaredOperation] {
+    func operations(store: any StorePort) -> [DeclaredOperation] {
         let destination = Resolver<ResourceKey>(["mqtt-destination"], field: "Name", length: 1...64, pattern: .name) {
             [table] name, call in
             let key = table.key(name, of: call.caller.account, region: call.region)
@@ -48,7 +49,10 @@ extension DestinationCatalog {
                 }
             },
             AWSOperation("DescribeDestination", action: "busbar:DescribeDestination", on: destination, audit: .read)
-                .returning(describe),
+                .run { [self] request, respond throws(AWSError) in
+                    let output = try describe(request)
+                    TemplateMark.add(to: output, of: request.address, kind: "destination", in: store, respond: respond)
+                },
             AWSOperation("ListDestinations", action: "busbar:ListDestinations", on: .account, audit: .read)
                 .returning(list),
         ]

@@ -76,7 +76,7 @@ package final class SourceService: APIService {
             AWSOperation("ListSources", action: "busbar:ListSources", on: .account, audit: .read).returning(list),
         ]
         return Self.outline(sources).serving(
-            operations + destinations.operations + endpointOperations,
+            operations + destinations.operations(store: router.context.store) + endpointOperations,
             decider: router.decider
         )
     }

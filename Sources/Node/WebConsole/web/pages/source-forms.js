@@ -204,6 +204,8 @@ function reveal(source, then) {
     actions(button("Done", () => element.close(), "primary")),
   );
   element.addEventListener("close", then);
+  // On Close, a repeated Enter from the form would dismiss the secret unseen.
+  element.querySelector("input")?.focus();
 }
 
 /** @param {View} view */
