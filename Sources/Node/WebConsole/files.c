@@ -19,6 +19,9 @@ static const busbar_console_file files[] = {
     BEGIN("api/letters.js")
 #embed "web/api/letters.js"
     END
+    BEGIN("api/rest.js")
+#embed "web/api/rest.js"
+    END
     BEGIN("api/samples.js")
 #embed "web/api/samples.js"
     END
@@ -36,6 +39,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("index.html")
 #embed "web/index.html"
+    END
+    BEGIN("pages/archive-form.js")
+#embed "web/pages/archive-form.js"
     END
     BEGIN("pages/archives.js")
 #embed "web/pages/archives.js"
@@ -67,6 +73,12 @@ static const busbar_console_file files[] = {
     BEGIN("pages/overview.js")
 #embed "web/pages/overview.js"
     END
+    BEGIN("pages/pipe-form.js")
+#embed "web/pages/pipe-form.js"
+    END
+    BEGIN("pages/pipes.js")
+#embed "web/pages/pipes.js"
+    END
     BEGIN("pages/policy.js")
 #embed "web/pages/policy.js"
     END
@@ -87,6 +99,12 @@ static const busbar_console_file files[] = {
     END
     BEGIN("pages/rule.js")
 #embed "web/pages/rule.js"
+    END
+    BEGIN("pages/schedule-form.js")
+#embed "web/pages/schedule-form.js"
+    END
+    BEGIN("pages/schedule-timing.js")
+#embed "web/pages/schedule-timing.js"
     END
     BEGIN("pages/schedules.js")
 #embed "web/pages/schedules.js"
@@ -151,6 +169,9 @@ static const busbar_console_file files[] = {
     BEGIN("ui/dom.js")
 #embed "web/ui/dom.js"
     END
+    BEGIN("ui/editing.js")
+#embed "web/ui/editing.js"
+    END
     BEGIN("ui/format.js")
 #embed "web/ui/format.js"
     END
@@ -180,6 +201,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("ui/table.js")
 #embed "web/ui/table.js"
+    END
+    BEGIN("ui/target-parameters.js")
+#embed "web/ui/target-parameters.js"
     END
     BEGIN("ui/target-picker.js")
 #embed "web/ui/target-picker.js"

@@ -1,5 +1,5 @@
 // The URL of each page, and the sections of the navigation.
-import { archivesPage } from "./pages/archives.js";
+import { archivePage, archivesPage } from "./pages/archives.js";
 import { busesPage, busPage } from "./pages/buses.js";
 import { clusterPage } from "./pages/cluster.js";
 import { deadLetterQueuesPage, deadLettersPage } from "./pages/dead-letters.js";
@@ -7,10 +7,11 @@ import { eventsPage } from "./pages/events.js";
 import { functionPage, functionsPage } from "./pages/functions.js";
 import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
 import { overviewPage } from "./pages/overview.js";
+import { pipePage } from "./pages/pipes.js";
 import { pollersPage } from "./pages/pollers.js";
 import { queuePage, queuesPage } from "./pages/queues.js";
 import { rulePage } from "./pages/rule.js";
-import { schedulesPage } from "./pages/schedules.js";
+import { scheduleGroupPage, schedulePage, schedulesPage } from "./pages/schedules.js";
 import { searchPage } from "./pages/search.js";
 import { sourcePage, sourcesPage } from "./pages/sources.js";
 import { timelinePage } from "./pages/timeline.js";
@@ -26,15 +27,19 @@ export const sections = {
       pages: { "dead-letters": deadLetterQueuesPage, "dead-letters/*": deadLettersPage },
     },
     { group: "Receive", title: "Sources", icon: "source", pages: { sources: sourcesPage, "sources/*": sourcePage } },
-    { title: "Schedules", icon: "clock", pages: { schedules: schedulesPage } },
+    {
+      title: "Schedules",
+      icon: "clock",
+      pages: { schedules: schedulesPage, "schedules/*": scheduleGroupPage, "schedules/*/*": schedulePage },
+    },
     {
       group: "Route",
       title: "Buses and rules",
       icon: "bus",
       pages: { buses: busesPage, "buses/*": busPage, "buses/*/new-rule": rulePage, "buses/*/rules/*": rulePage },
     },
-    { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage } },
-    { title: "Archives", icon: "archive", pages: { archives: archivesPage } },
+    { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage, "pipes/*": pipePage } },
+    { title: "Archives", icon: "archive", pages: { archives: archivesPage, "archives/*": archivePage } },
     { group: "Deliver", title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },
     { title: "Functions", icon: "function", pages: { functions: functionsPage, "functions/*": functionPage } },
   ],

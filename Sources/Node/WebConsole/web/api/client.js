@@ -1,5 +1,6 @@
 // Calls of the signed API and of the admin API.
 import { APIError, parseObject, request } from "./http.js";
+import { restRequest, routes } from "./rest.js";
 import { currentSession, expire, now, tenant } from "./session.js";
 import { canonicalQuery, sign } from "./signing.js";
 
@@ -13,7 +14,7 @@ const services = {
   inspect: ["BusbarInspect", "1.1"],
 };
 
-/** @typedef {keyof typeof services} Service */
+/** @typedef {keyof typeof services | keyof typeof routes} Service */
 
 /**
  * @param {string} service
@@ -52,6 +53,8 @@ export function callIAM(Action, fields) {
  * @returns {Promise<any>}
  */
 export async function call(service, operation, input = {}, signal = undefined) {
+  if (service === "scheduler" || service === "pipes")
+    return signed(service, restRequest(routes[service][operation], input), signal);
   const [prefix, version] = services[service];
   const headers = { "content-type": `application/x-amz-json-${version}`, "x-amz-target": `${prefix}.${operation}` };
   const output = await signed(service, { url: "/", headers, body: JSON.stringify(input) }, signal);
@@ -60,9 +63,6 @@ export async function call(service, operation, input = {}, signal = undefined) {
   if (failed) throw new APIError(failed.ErrorMessage, failed.ErrorCode, 200);
   return output;
 }
-
-/** @param {Record<string, string | undefined>} query */
-export const listSchedules = (query) => signed("scheduler", { url: `/schedules?${canonicalQuery(query)}` });
 
 /**
  * @param {string} path

@@ -50,5 +50,6 @@ export async function request(url, options) {
   const body = parseObject(text);
   const message = body.message ?? body.Message ?? body.error ?? xmlText(text, "Message");
   const code = body.__type ?? response.headers.get("x-amzn-errortype") ?? xmlText(text, "Code");
-  throw new APIError(message || `The node responded with status ${response.status}.`, code, response.status);
+  const explained = message && body.Reason ? `${message}\n${body.Reason}` : message;
+  throw new APIError(explained || `The node responded with status ${response.status}.`, code, response.status);
 }

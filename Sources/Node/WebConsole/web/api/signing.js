@@ -51,10 +51,14 @@ export function canonicalQuery(fields) {
  * Returns the options for `fetch`.
  * @param {Signer} signer
  * @param {{ service: string, region: string, time: number }} scope
- * @param {{ url: string, headers?: Record<string, string>, body?: string }} request A GET if it has no body.
+ * @param {{ url: string, headers?: Record<string, string>, body?: string, method?: string }} request
  */
-export async function sign(signer, { service, region, time }, { url, headers, body }) {
-  const [method, date] = [body === undefined ? "GET" : "POST", stamp(time)];
+export async function sign(
+  signer,
+  { service, region, time },
+  { url, headers, body, method = body === undefined ? "GET" : "POST" },
+) {
+  const date = stamp(time);
   /** @type {Record<string, string>} */
   const sent = { ...headers, "x-amz-date": date };
   if (signer.token) sent["x-amz-security-token"] = signer.token;

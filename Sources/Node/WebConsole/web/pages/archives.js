@@ -1,27 +1,35 @@
 import { call } from "../api/client.js";
 import { sampleArchive } from "../api/samples.js";
 import { now } from "../api/session.js";
+import { code } from "../ui/code.js";
 import { destructive, dialog, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
+import { timeInput } from "../ui/editing.js";
 import { bytes, count, number, relative, sentence } from "../ui/format.js";
 import { eventsCall, field, input, required } from "../ui/forms.js";
 import { lazy, live } from "../ui/live.js";
-import { describe, resource } from "../ui/names.js";
-import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
-import { actions, badge, button, card, empty, heading, meter, notice } from "../ui/widgets.js";
+import { describe, href, resource } from "../ui/names.js";
+import { listCard } from "../ui/resources.js";
+import { pager, pageSize, table } from "../ui/table.js";
+import {
+  actions,
+  badge,
+  button,
+  card,
+  empty,
+  facts,
+  heading,
+  link,
+  meter,
+  muted,
+  notice,
+  padded,
+} from "../ui/widgets.js";
+import { editArchive } from "./archive-form.js";
 import { eventRow } from "./events.js";
 
 /** @type {Record<string, Tone>} */
 const tones = { COMPLETED: "good", FAILED: "bad", CANCELLED: "plain" };
-
-/**
- * @param {string} name
- * @param {number} time
- */
-function timeInput(name, time) {
-  const local = new Date(time - new Date(time).getTimezoneOffset() * 60000).toISOString().slice(0, 16);
-  return input(name, local, { type: "datetime-local", ...required });
-}
 
 /**
  * @param {Fields} archive
@@ -35,7 +43,12 @@ function startReplay({ ArchiveName, EventSourceArn: bus }, done) {
     fields: [
       notice("warn", `All rules of the bus ${describe(bus).name} will get these events again.`),
       field("Name of the replay", input("name", "", required)),
-      h("div", "pair", field("From", timeInput("from", now() - 3600000)), field("To", timeInput("to", end))),
+      h(
+        "div",
+        "pair",
+        field("From", timeInput("from", now() - 3600000, required)),
+        field("To", timeInput("to", end, required)),
+      ),
     ],
     request: ({ name, from, to }) =>
       eventsCall("StartReplay", {
@@ -59,29 +72,45 @@ const showSample = (name) =>
     ]),
   );
 
+const createButton = () =>
+  button("Create archive", () => editArchive({}, (name) => location.assign(href(["archives", name]))), "primary");
+
+/** @param {Fields} archive */
+const retention = ({ RetentionDays: days }) => (days ? count(days, "day") : "Unlimited");
+
+/**
+ * @param {Fields} archive
+ * @param {View} view
+ */
+const readers = (archive, view) => [
+  button("Sample", () => showSample(archive.ArchiveName)),
+  button("Replay…", () => startReplay(archive, view.reload)),
+];
+
 /** @param {View} view */
-async function archives(view) {
-  const { prefix, after } = position(view);
-  const page = await call("events", "ListArchives", { NamePrefix: prefix, NextToken: after, Limit: pageSize });
-  /** @param {Fields} row */
-  const controls = (row) =>
-    actions(
-      button("Sample", () => showSample(row.ArchiveName)),
-      button("Replay…", () => startReplay(row, view.reload)),
-    );
-  const rows = table(page.Archives, [
-    { title: "Name", cell: (row) => [h("strong", "", row.ArchiveName), h("small", "muted clamp", row.StateReason)] },
-    { title: "Bus", cell: (row) => resource(row.EventSourceArn) },
-    { title: "Retention", cell: (row) => (row.RetentionDays ? count(row.RetentionDays, "day") : "Unlimited") },
-    { title: "Events", isNumber: true, cell: (row) => number(row.EventCount) },
-    { title: "Size", isNumber: true, cell: (row) => bytes(row.SizeBytes) },
-    { title: "", cell: controls },
-  ]);
-  return [
-    rows ?? empty("No archives found", "Create one with aws events create-archive."),
-    pager(view, page.NextToken),
-  ];
-}
+const archiveList = (view) =>
+  listCard("Archives", view, {
+    async load({ prefix, after }) {
+      const page = await call("events", "ListArchives", { NamePrefix: prefix, NextToken: after, Limit: pageSize });
+      return [page.Archives, page.NextToken];
+    },
+    columns: [
+      {
+        title: "Name",
+        cell: (row) => [
+          link(href(["archives", row.ArchiveName]), row.ArchiveName),
+          h("small", "muted clamp", row.StateReason),
+        ],
+      },
+      { title: "Bus", cell: (row) => resource(row.EventSourceArn) },
+      { title: "Retention", cell: retention },
+      { title: "Events", isNumber: true, cell: (row) => number(row.EventCount) },
+      { title: "Size", isNumber: true, cell: (row) => bytes(row.SizeBytes) },
+      { title: "", cell: (row) => actions(readers(row, view)) },
+    ],
+    none: { title: "No archives", text: "An archive keeps the events of a bus from now on.", control: createButton },
+    seconds: 15,
+  });
 
 /** @param {Fields} replay */
 function progress({ State, EventStartTime: start, EventEndTime: end, EventLastReplayedTime: last = start }) {
@@ -89,9 +118,13 @@ function progress({ State, EventStartTime: start, EventEndTime: end, EventLastRe
   return meter(fraction, `${Math.floor(100 * fraction)} %`, tones[State]);
 }
 
-/** @param {View} view */
-async function replays(view) {
+/**
+ * @param {View} view
+ * @param {string} [EventSourceArn] Only those of this archive.
+ */
+async function replays(view, EventSourceArn) {
   const page = await call("events", "ListReplays", {
+    EventSourceArn,
     NextToken: view.query.get("replays") ?? undefined,
     Limit: pageSize,
   });
@@ -120,14 +153,59 @@ async function replays(view) {
 
 /** @param {View} view */
 export const archivesPage = async (view) => [
-  heading("Archives", "Keep the events of a bus, and replay them."),
-  card(
-    "Archives",
-    live(view.signal, () => archives(view), 15),
-    prefixFilter(view),
-  ),
+  heading("Archives", "Keep the events of a bus, search them, and replay them.", [
+    link("#/search", "Search events", "button"),
+    createButton(),
+  ]),
+  archiveList(view),
   card(
     "Replays",
     live(view.signal, () => replays(view), 3),
   ),
 ];
+
+/** @param {View} view */
+export async function archivePage(view) {
+  const [ArchiveName] = view.params;
+  const load = () => call("events", "DescribeArchive", { ArchiveName });
+  const archive = await load();
+  const controls = [
+    link(href(["search"], { archive: ArchiveName }), "Search", "button"),
+    readers(archive, view),
+    destructive(
+      "Delete archive",
+      `All events in ${ArchiveName} will be deleted at once, and for good.`,
+      eventsCall("DeleteArchive", { ArchiveName }),
+      () => location.assign("#/archives"),
+    ),
+    button("Edit", () => editArchive(archive, view.reload), "primary"),
+  ];
+  const contents = async () => {
+    const present = await load();
+    const remedy = present.State === "DISABLED" && "Save the archive again to restore its rule.";
+    return [
+      present.StateReason && notice("warn", present.StateReason, remedy),
+      facts({
+        Bus: resource(present.EventSourceArn),
+        Retention: retention(present),
+        Events: number(present.EventCount),
+        Size: bytes(present.SizeBytes),
+        Key: present.KmsKeyIdentifier,
+      }),
+    ];
+  };
+  const pattern = archive.EventPattern ? code(archive.EventPattern) : muted("All events of the bus are kept.");
+  return [
+    heading(ArchiveName, archive.Description || archive.ArchiveArn, controls, link("#/archives", "Archives")),
+    h(
+      "div",
+      "columns",
+      card("Contents", padded(live(view.signal, contents, 15))),
+      card("Event pattern", padded(pattern)),
+    ),
+    card(
+      "Replays",
+      live(view.signal, () => replays(view, archive.ArchiveArn), 3),
+    ),
+  ];
+}

@@ -3,8 +3,9 @@ import { h } from "../ui/dom.js";
 import { number, sentence } from "../ui/format.js";
 import { live } from "../ui/live.js";
 import { resource } from "../ui/names.js";
-import { pager, pageSize, position, table } from "../ui/table.js";
+import { pager, pageSize, table } from "../ui/table.js";
 import { badge, card, empty, heading } from "../ui/widgets.js";
+import { createPipeButton, pipeList } from "./pipes.js";
 
 /** @type {Record<string, Parameters<typeof badge>[0]>} */
 const tones = { blocked: "bad", failing: "warn", active: "good", idle: "good" };
@@ -18,7 +19,7 @@ const columns = [
     title: "Route",
     cell: (row) => [
       h("strong", "", resource(row.queue), " → ", resource(row.target)),
-      below(`${sentence(row.kind)} ${row.name}`),
+      row.kind === "pipe" ? h("small", "muted clamp", "Pipe ", resource(row.arn)) : below(`Mapping ${row.name}`),
       below(row.lastFiltered && `Last filtered: ${row.lastFiltered.reason}`),
     ],
   },
@@ -38,9 +39,20 @@ export function failingPollersCard(pollers) {
 /** @param {View} view */
 export async function pollersPage(view) {
   const list = live(view.signal, async () => {
-    const page = await call("inspect", "ListPollers", { after: position(view).after, limit: pageSize });
-    const hint = "Create one with aws pipes create-pipe or aws lambda create-event-source-mapping.";
-    return [table(page.pollers, columns) ?? empty("No pipes or mappings to show", hint), pager(view, page.next)];
+    const page = await call("inspect", "ListPollers", {
+      after: view.query.get("consumers") ?? undefined,
+      limit: pageSize,
+    });
+    const none = empty("No pipes or mappings to show", "A mapping invokes a function with the messages of a queue.");
+    return [table(page.pollers, columns) ?? none, pager(view, page.next, "consumers")];
   });
-  return [heading("Pipes and mappings", "Counts begin at the last restart or failover."), card("Consumers", list)];
+  return [
+    heading(
+      "Pipes and mappings",
+      "Both read a queue. Counts begin at the last restart or failover.",
+      createPipeButton(),
+    ),
+    pipeList(view),
+    card("Activity", list),
+  ];
 }

@@ -1,55 +1,177 @@
-import { call, listSchedules } from "../api/client.js";
+import { call } from "../api/client.js";
+import { code } from "../ui/code.js";
+import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
-import { date, relative } from "../ui/format.js";
+import { count, date, duration, relative } from "../ui/format.js";
 import { live } from "../ui/live.js";
-import { resource } from "../ui/names.js";
-import { pager, position, prefixFilter, table } from "../ui/table.js";
-import { card, empty, heading, muted } from "../ui/widgets.js";
-import { stateBadge } from "./buses.js";
+import { describe, href, resource } from "../ui/names.js";
+import { listCard } from "../ui/resources.js";
+import { pager, table } from "../ui/table.js";
+import { badge, button, card, facts, heading, link, muted, padded } from "../ui/widgets.js";
+import { createGroup, definitionOf, editSchedule, requireUnchanged, schedulerCall } from "./schedule-form.js";
+import { forecast, ownZone, timeList } from "./schedule-timing.js";
 
 /**
  * A schedule may be denied, or deleted meanwhile; the others are still shown.
  * @param {Fields} schedule
  */
-async function withTimes(schedule) {
-  const forecast = await call("inspect", "GetScheduleTimes", {
-    group: schedule.GroupName,
-    schedule: schedule.Name,
-  }).catch((error) => ({ times: [], problem: error.message }));
-  return { ...schedule, ...forecast };
-}
+const withTimes = async (schedule) => ({
+  ...schedule,
+  ...(await forecast(schedule).catch((error) => ({ times: [], problem: error.message }))),
+});
 
 /** @param {Content} text */
 const below = (text) => h("small", "muted clamp", text);
 
-/** @param {View} view */
-export async function schedulesPage(view) {
-  const { prefix, after } = position(view);
-  const list = live(
-    view.signal,
-    async () => {
-      const page = await listSchedules({ NamePrefix: prefix, NextToken: after, MaxResults: "20" });
-      const rows = table(await Promise.all(page.Schedules.map(withTimes)), [
-        { title: "Name", cell: (row) => [h("strong", "", row.Name), below(`Group ${row.GroupName}`)] },
-        { title: "State", cell: (row) => stateBadge(row.State) },
-        { title: "Expression", cell: (row) => [h("code", "", row.expression), below(row.zone ?? row.problem)] },
-        { title: "Target", cell: (row) => resource(row.Target.Arn) },
-        { title: "Next", cell: ({ times: [next] }) => [relative(next), next && below(date(next))] },
-        {
-          title: "Then",
-          cell: ({ times }) => (times.length > 1 ? times.slice(1, 3).map(date).map(below) : muted("–")),
-        },
-      ]);
-      return [
-        rows ?? empty("No schedules found", "Create one with aws scheduler create-schedule."),
-        pager(view, page.NextToken),
-      ];
-    },
-    30,
+/** @param {string} state */
+const stateBadge = (state) => (state === "DISABLED" ? badge("warn", "Paused") : badge("good", "Enabled"));
+
+/** @param {string} name */
+const groupLink = (name) => link(href(["schedules", name]), name);
+
+/** @param {string} [GroupName] */
+const createButton = (GroupName = "default") =>
+  button(
+    "Create schedule",
+    () => editSchedule({ GroupName }, (arn) => location.assign(describe(arn).url ?? "#/schedules")),
+    "primary",
   );
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/**
+ * @param {View} view
+ * @param {string} [GroupName]
+ */
+const scheduleList = (view, GroupName) =>
+  listCard("Schedules", view, {
+    async load({ prefix, after }) {
+      const selection = { GroupName, NamePrefix: prefix, NextToken: after, MaxResults: 20 };
+      const page = await call("scheduler", "ListSchedules", selection);
+      return [await Promise.all(page.Schedules.map(withTimes)), page.NextToken];
+    },
+    columns: [
+      { title: "Name", cell: (row) => [resource(row.Arn), below(`Group ${row.GroupName}`)] },
+      { title: "State", cell: (row) => stateBadge(row.State) },
+      { title: "Expression", cell: (row) => [h("code", "", row.expression), below(row.zone ?? row.problem)] },
+      { title: "Target", cell: (row) => resource(row.Target.Arn) },
+      { title: "Next", cell: ({ times: [next] }) => (next < 8e15 ? [relative(next), below(date(next))] : muted("–")) },
+    ],
+    none: {
+      title: "No schedules",
+      text: "A schedule calls a target once, at an interval, or by a cron expression.",
+      control: () => createButton(GroupName),
+    },
+    seconds: 30,
+  });
+
+/** @param {View} view */
+async function groupList(view) {
+  const page = await call("scheduler", "ListScheduleGroups", { NextToken: view.query.get("groups"), MaxResults: 20 });
+  const rows = table(page.ScheduleGroups, [
+    { title: "Name", cell: (row) => groupLink(row.Name) },
+    { title: "State", cell: (row) => (row.State === "ACTIVE" ? badge("good", "Active") : badge("plain", "Deleting")) },
+    { title: "Created", isNumber: true, cell: (row) => relative(row.CreationDate * 1000) },
+  ]);
+  return [rows, pager(view, page.NextToken, "groups")];
+}
+
+/** @param {View} view */
+export const schedulesPage = async (view) => [
+  heading("Schedules", `Times are shown in your time zone, ${ownZone}.`, createButton()),
+  scheduleList(view),
+  card(
+    "Groups",
+    live(view.signal, () => groupList(view), [2, 30]),
+    button("Create group", () => createGroup((name) => location.assign(href(["schedules", name])))),
+  ),
+];
+
+/** @param {View} view */
+export async function scheduleGroupPage(view) {
+  const [Name] = view.params;
+  const remove = destructive(
+    "Delete group",
+    `${Name} and all its schedules will be deleted for good.`,
+    schedulerCall("DeleteScheduleGroup", { Name }),
+    () => location.assign("#/schedules"),
+  );
+  const controls = [Name !== "default" && remove, createButton(Name)];
+  return [heading(Name, "A group of schedules.", controls, link("#/schedules", "Schedules")), scheduleList(view, Name)];
+}
+
+/**
+ * @param {Fields} schedule
+ * @param {() => void} done
+ */
+function pauseButton(schedule, done) {
+  const isPaused = schedule.State === "DISABLED";
+  const label = isPaused ? "Resume" : "Pause";
+  const [pause, resume] = schedule.ScheduleExpression.startsWith("at")
+    ? ["It waits until you resume it.", "If it missed its time during the pause, it runs at once."]
+    : ["It does not run until you resume it, and does not make up for these runs.", "It runs again from now on."];
+  const State = isPaused ? "ENABLED" : "DISABLED";
+  return button(label, () =>
+    formDialog(`${label} ${schedule.Name}?`, {
+      label,
+      fields: h("p", "", isPaused ? resume : pause),
+      request: () => schedulerCall("UpdateSchedule", { ...definitionOf(schedule), State }),
+      review: () => requireUnchanged(schedule),
+      done,
+    }),
+  );
+}
+
+/** @param {Fields} schedule */
+const timingFacts = ({ StartDate: start, EndDate: end, FlexibleTimeWindow: window, ...schedule }) =>
+  facts({
+    State: stateBadge(schedule.State),
+    Expression: h("code", "", schedule.ScheduleExpression),
+    "Time zone": schedule.ScheduleExpressionTimezone,
+    "Not before": start && `${date(start * 1000)} ${ownZone}`,
+    "Not after": end && `${date(end * 1000)} ${ownZone}`,
+    "Time window": window.MaximumWindowInMinutes && count(window.MaximumWindowInMinutes, "minute"),
+    "After the last run": schedule.ActionAfterCompletion === "DELETE" && "Deleted",
+  });
+
+/** @param {Fields} schedule */
+const targetFacts = ({ Target: { Arn, RoleArn, RetryPolicy: retry, DeadLetterConfig: letters }, KmsKeyArn }) =>
+  facts({
+    Target: resource(Arn),
+    Role: resource(RoleArn),
+    Retries: `Up to ${retry.MaximumRetryAttempts} within ${duration(retry.MaximumEventAgeInSeconds)}`,
+    "Dead letters": letters?.Arn ? resource(letters.Arn) : "Not kept",
+    Key: KmsKeyArn && resource(KmsKeyArn),
+  });
+
+/** @param {View} view */
+export async function schedulePage(view) {
+  const [GroupName, Name] = view.params;
+  const schedule = await call("scheduler", "GetSchedule", { Name, GroupName });
+  const controls = [
+    pauseButton(schedule, view.reload),
+    destructive(
+      "Delete schedule",
+      `${Name} will not run again, and its definition is lost. To keep it, pause it instead.`,
+      schedulerCall("DeleteSchedule", { Name, GroupName }),
+      () => location.assign("#/schedules"),
+    ),
+    button("Edit", () => editSchedule(schedule, view.reload), "primary"),
+  ];
+  const times = async () =>
+    schedule.State === "DISABLED"
+      ? muted("None while the schedule is paused.")
+      : timeList((await forecast(schedule)).times, schedule.ScheduleExpressionTimezone);
+  const { Input } = schedule.Target;
   return [
-    heading("Schedules", `Times are shown in your time zone, ${zone}.`),
-    card("Schedules", list, prefixFilter(view)),
+    heading(Name, schedule.Description || schedule.Arn, controls, [
+      link("#/schedules", "Schedules"),
+      groupLink(GroupName),
+    ]),
+    h(
+      "div",
+      "columns",
+      card("Timing", padded(timingFacts(schedule))),
+      card("Next runs", padded(live(view.signal, times, 15))),
+    ),
+    card("Target", padded(targetFacts(schedule), Input && code(Input))),
   ];
 }

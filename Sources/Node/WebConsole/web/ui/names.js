@@ -36,6 +36,10 @@ export function describe(arn) {
     const url = page("buses", path.join("/") || "default", "rules", rule);
     return { name: rule, account, kind: "Rule", icon: "rule", url };
   }
+  if (type === "schedule" && service === "scheduler")
+    return { name: path[1] ?? name, account, kind: "Schedule", icon: "clock", url: page("schedules", ...path) };
+  if (service === "pipes") return { name, account, kind: "Pipe", icon: "target", url: page("pipes", name) };
+  if (type === "archive") return { name, account, kind: "Archive", icon: "archive", url: page("archives", name) };
   if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
   if (type === "api-destination") return { name: path[0], account, kind: "API destination", icon: "target" };
   if (type === "mqtt-destination") return { name: path[0], account, kind: "MQTT destination", icon: "target" };
