@@ -20,6 +20,11 @@ extension ClientTests {
         }
 
         @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
+        func chromiumRoutesAnEventToAWebhook() async throws {
+            expectSuccess(try await runWithCluster("console_webhooks.py", Self.nodes, within: 600))
+        }
+
+        @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
         func chromiumFindsAndFixesALostEvent() async throws {
             expectSuccess(try await runWithCluster("console_browser.py", Self.nodes, within: 600))
         }

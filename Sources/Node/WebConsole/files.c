@@ -52,8 +52,20 @@ static const busbar_console_file files[] = {
     BEGIN("pages/cluster.js")
 #embed "web/pages/cluster.js"
     END
+    BEGIN("pages/connection-form.js")
+#embed "web/pages/connection-form.js"
+    END
+    BEGIN("pages/connections.js")
+#embed "web/pages/connections.js"
+    END
     BEGIN("pages/dead-letters.js")
 #embed "web/pages/dead-letters.js"
+    END
+    BEGIN("pages/destination-parts.js")
+#embed "web/pages/destination-parts.js"
+    END
+    BEGIN("pages/destinations.js")
+#embed "web/pages/destinations.js"
     END
     BEGIN("pages/events.js")
 #embed "web/pages/events.js"
@@ -66,6 +78,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("pages/map.js")
 #embed "web/pages/map.js"
+    END
+    BEGIN("pages/mqtt-destinations.js")
+#embed "web/pages/mqtt-destinations.js"
     END
     BEGIN("pages/operator.js")
 #embed "web/pages/operator.js"
@@ -189,6 +204,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("ui/names.js")
 #embed "web/ui/names.js"
+    END
+    BEGIN("ui/parameters.js")
+#embed "web/ui/parameters.js"
     END
     BEGIN("ui/resources.js")
 #embed "web/ui/resources.js"

@@ -28,7 +28,7 @@ def configure(node):
         file.chmod(0o600)
     node.has_admin_token = False
     node.extra[section] = {key: int(value)}
-    node.extra["endpoints"] = {"sealingKeyFile": str(sealing)}
+    node.extra["endpoints"] = {**node.extra.get("endpoints", {}), "sealingKeyFile": str(sealing)}
     node.extra["admin"] = {**node.configuration["admin"], "users": [{"name": "olga", "role": "operator", "tokenFile": str(token)}]}
     return node
 

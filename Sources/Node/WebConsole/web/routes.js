@@ -2,9 +2,12 @@
 import { archivePage, archivesPage } from "./pages/archives.js";
 import { busesPage, busPage } from "./pages/buses.js";
 import { clusterPage } from "./pages/cluster.js";
+import { connectionPage, connectionsPage } from "./pages/connections.js";
 import { deadLetterQueuesPage, deadLettersPage } from "./pages/dead-letters.js";
+import { destinationPage, destinationsPage } from "./pages/destinations.js";
 import { eventsPage } from "./pages/events.js";
 import { functionPage, functionsPage } from "./pages/functions.js";
+import { mqttDestinationPage, mqttDestinationsPage } from "./pages/mqtt-destinations.js";
 import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
 import { overviewPage } from "./pages/overview.js";
 import { pipePage } from "./pages/pipes.js";
@@ -42,6 +45,18 @@ export const sections = {
     { title: "Archives", icon: "archive", pages: { archives: archivesPage, "archives/*": archivePage } },
     { group: "Deliver", title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },
     { title: "Functions", icon: "function", pages: { functions: functionsPage, "functions/*": functionPage } },
+    {
+      title: "Destinations",
+      icon: "send",
+      pages: {
+        destinations: destinationsPage,
+        "destinations/*": destinationPage,
+        connections: connectionsPage,
+        "connections/*": connectionPage,
+        "mqtt-destinations": mqttDestinationsPage,
+        "mqtt-destinations/*": mqttDestinationPage,
+      },
+    },
   ],
   operator: [
     { title: "Cluster", icon: "map", pages: { "": clusterPage } },

@@ -3,12 +3,16 @@ import { call } from "../api/client.js";
 import { code, editor } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
-import { eventsCall, field, input, required, select, valuesOf } from "../ui/forms.js";
+import { advanced, eventsCall, field, input, pair, required, select, valuesOf, variants } from "../ui/forms.js";
 import { parseField, pretty } from "../ui/json.js";
 import { debounced, lazy } from "../ui/live.js";
 import { describe, resource } from "../ui/names.js";
+import { parameterEditor } from "../ui/parameters.js";
 import { table } from "../ui/table.js";
+import { targetPicker } from "../ui/target-picker.js";
 import { actions, badge, button, card, empty, muted, notice } from "../ui/widgets.js";
+import { editDestination } from "./destinations.js";
+import { editMqttDestination } from "./mqtt-destinations.js";
 
 /** @type {Record<string, string>} */
 const inputKinds = {
@@ -24,19 +28,11 @@ const exampleEvent = '{"id":"example","source":"shop","detail-type":"Example","d
 const inputKind = (target) => Object.keys(inputKinds).find((kind) => kind in target) ?? "Event";
 
 /** @param {Record<string, string>} values */
-function toTarget({ id, arn, role, letters, kind, path, constant, paths, template, other }) {
-  const target = {
-    ...parseField("Other settings", other || "{}"),
-    Id: id,
-    Arn: arn.trim(),
-    RoleArn: role.trim() || undefined,
-  };
-  if (letters) target.DeadLetterConfig = { Arn: letters.trim() };
-  if (kind === "InputPath") target.InputPath = path;
-  if (kind === "Input") target.Input = constant;
-  if (kind === "InputTransformer")
-    target[kind] = { InputPathsMap: parseField("Variables", paths), InputTemplate: template };
-  return target;
+function toInput({ kind, path, constant, paths, template }) {
+  if (kind === "InputPath") return { InputPath: path };
+  if (kind === "Input") return { Input: constant };
+  if (kind === "Event") return {};
+  return { InputTransformer: { InputPathsMap: parseField("Variables", paths), InputTemplate: template } };
 }
 
 /** @param {Fields} target */
@@ -44,22 +40,52 @@ function inputFields(target) {
   const example = { InputPathsMap: { source: "$.source" }, InputTemplate: '{"from": <source>}' };
   const { InputPathsMap = {}, InputTemplate } = target.InputTransformer ?? example;
   const kind = select("kind", inputKinds, inputKind(target));
-  const parts = {
+  const parts = variants(kind, {
     InputPath: field("Path", input("path", target.InputPath ?? "$.detail")),
     Input: field("Constant", editor("constant", target.Input ?? "{}").element),
-    InputTransformer: h(
-      "div",
-      "pair",
-      field("Variables", editor("paths", pretty(JSON.stringify(InputPathsMap))).element),
-      field("Template", editor("template", InputTemplate).element),
+    InputTransformer: pair(
+      field(
+        "Variables",
+        editor("paths", pretty(JSON.stringify(InputPathsMap))).element,
+        "Names for paths in the event.",
+      ),
+      field("Template", editor("template", InputTemplate).element, "Each <name> is replaced by its value."),
     ),
-  };
-  const show = () => {
-    for (const [name, part] of Object.entries(parts)) part.hidden = name !== kind.value;
-  };
-  kind.addEventListener("input", show);
-  show();
-  return [field("Input", kind), Object.values(parts)];
+  });
+  return [field("Input", kind), parts];
+}
+
+/**
+ * The `HttpParameters` of a webhook. What is not edited stays as it is.
+ * @param {Fields} [stored]
+ */
+function requestEditor(stored = {}) {
+  const places = ["HeaderParameters", "QueryStringParameters"];
+  const present = places.flatMap((place) =>
+    Object.entries(stored[place] ?? {}).map(([Key, Value]) => ({ place, Key, Value })),
+  );
+  const rows = parameterEditor("parameter", present, false);
+  const lines = stored.PathParameterValues?.join("\n") ?? "";
+  const path = h("textarea", { name: "pathValues", class: "code", rows: 2, spellcheck: "false" }, lines);
+  /** @param {Record<string, string>} values */
+  function read(values) {
+    const result = { ...stored };
+    const edited = rows.read(values);
+    for (const place of edited ? places : []) {
+      const entries = edited?.filter((row) => row.place === place).map(({ Key, Value }) => [Key, Value]) ?? [];
+      result[place] = entries.length > 0 ? Object.fromEntries(entries) : undefined;
+      if (Object.keys(result[place] ?? {}).length < entries.length) throw new Error("Two parameters have one name.");
+    }
+    if (values.pathValues !== lines) result.PathParameterValues = values.pathValues.match(/.+/g) ?? undefined;
+    return Object.values(result).some(Boolean) ? result : undefined;
+  }
+  const element = advanced(
+    "Headers, query and path",
+    muted("A value can be a path, such as $.detail.id."),
+    rows.element,
+    field("Values for each * in the URL, one on each line", path),
+  );
+  return { element, read };
 }
 
 /**
@@ -67,29 +93,44 @@ function inputFields(target) {
  * @param {Fields} target Empty for a new one.
  */
 function editTarget({ bus, rule, sample, usedIds, done }, target) {
-  const other = Object.fromEntries(Object.entries(target).filter(([name]) => !ownFields.includes(name)));
+  const picker = targetPicker({
+    service: "events",
+    arn: target.Arn,
+    role: target.RoleArn,
+    letters: target.DeadLetterConfig?.Arn,
+    creators: {
+      webhook: { label: "New webhook…", run: (made) => editDestination({}, made) },
+      mqtt: { label: "New destination…", run: (made) => editMqttDestination({}, made) },
+    },
+  });
+  // Other kinds of targets keep these among their other settings.
+  const shown = [...ownFields, { webhook: "HttpParameters", queue: "SqsParameters" }[picker.menu.value]];
+  const other = Object.fromEntries(Object.entries(target).filter(([name]) => !shown.includes(name)));
+  const http = requestEditor(target.HttpParameters);
+  const group = input("group", target.SqsParameters?.MessageGroupId, { placeholder: "Required for a FIFO queue" });
+  /** @param {Record<string, string>} values */
+  const toTarget = (values) => ({
+    ...parseField("Other settings", values.other || "{}"),
+    Id: values.id,
+    Arn: values.arn.trim(),
+    RoleArn: values.role.trim() || undefined,
+    DeadLetterConfig: values.letters.trim() ? { Arn: values.letters.trim() } : undefined,
+    ...(values.targetKind === "webhook" && { HttpParameters: http.read(values) }),
+    ...(values.group && { SqsParameters: { MessageGroupId: values.group } }),
+    ...toInput(values),
+  });
+  const freeId = ["1", ...usedIds.map((_, index) => String(index + 2))].find((id) => !usedIds.includes(id));
   const preview = h("div", "stack preview");
   const element = formDialog(target.Id ? `Target ${target.Id}` : "New target", {
     label: "Save target",
     fields: [
-      h(
-        "div",
-        "pair",
-        field("ID", input("id", target.Id, { readonly: Boolean(target.Id), ...required })),
-        field("Role ARN", input("role", target.RoleArn, { placeholder: "Optional" })),
-      ),
-      field("Target ARN", input("arn", target.Arn, required)),
-      field(
-        "Dead-letter queue ARN",
-        input("letters", target.DeadLetterConfig?.Arn),
-        "Without one, failed events are lost.",
-      ),
+      picker.fields,
+      variants(picker.menu, { webhook: http.element, queue: field("Message group", group) }),
       inputFields(target),
       field(`Preview with ${sample ? "the selected" : "an example"} event`, preview),
-      h(
-        "details",
-        "",
-        h("summary", "", "Other settings"),
+      advanced(
+        "Other settings",
+        field("ID", input("id", target.Id ?? freeId, { readonly: Boolean(target.Id), ...required })),
         field("Fields of PutTargets, such as RetryPolicy", editor("other", pretty(JSON.stringify(other))).element),
       ),
     ],
@@ -97,6 +138,7 @@ function editTarget({ bus, rule, sample, usedIds, done }, target) {
       if (!target.Id && usedIds.includes(values.id)) throw new Error(`The rule already has a target ${values.id}.`);
       return eventsCall("PutTargets", { EventBusName: bus, Rule: rule, Targets: [toTarget(values)] });
     },
+    review: () => picker.prepare(),
     done,
   });
   const update = debounced(preview, async () => {

@@ -18,6 +18,7 @@ const paths = {
   pulse: "M2 12h5l3-8 4 16 3-8h5",
   queue: "M4 4h16v6H4zM4 15h16M4 20h16",
   rule: "M3 5h18l-7 8v7l-4-2v-5z",
+  send: "M21 3L3 10l7 4 4 7zM10 14L21 3",
   shield: "M12 3l8 3c0 8-2 12-8 15-6-3-8-7-8-15z",
   source: "M14 4h6v16h-6M3 12h11M10 8l4 4-4 4",
   target: `${circle}M9 12a3 3 0 1 0 6 0a3 3 0 1 0-6 0`,

@@ -2,6 +2,13 @@
 import { currentSession } from "../api/session.js";
 import { h } from "./dom.js";
 
+/** The kind and the section, by the type in the ARN. */
+const endpoints = new Map([
+  ["api-destination", ["Webhook", "destinations"]],
+  ["connection", ["Connection", "connections"]],
+  ["mqtt-destination", ["MQTT destination", "mqtt-destinations"]],
+]);
+
 /**
  * @param {string[]} parts
  * @param {Record<string, string | undefined>} [query]
@@ -41,8 +48,8 @@ export function describe(arn) {
   if (service === "pipes") return { name, account, kind: "Pipe", icon: "target", url: page("pipes", name) };
   if (type === "archive") return { name, account, kind: "Archive", icon: "archive", url: page("archives", name) };
   if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
-  if (type === "api-destination") return { name: path[0], account, kind: "API destination", icon: "target" };
-  if (type === "mqtt-destination") return { name: path[0], account, kind: "MQTT destination", icon: "target" };
+  const [kind, section] = endpoints.get(type) ?? [];
+  if (kind && path[0]) return { name: path[0], account, kind, icon: "send", url: page(section, path[0]) };
   if (service === "lambda")
     return { name, account, kind: "Function", icon: "function", url: page("functions", path[0] ?? name) };
   return { name, account, kind: service, icon: "target" };

@@ -20,7 +20,7 @@ const invoke = "events:InvokeApiDestination";
 /** @type {Record<Kind, { label: string, mark: RegExp, action?: string | string[], load?: typeof listBuses }>} */
 const kinds = {
   queue: { label: "Queue", mark: /^arn:[^:]*:sqs:/, action: "sqs:SendMessage", load: listQueues },
-  webhook: { label: "API destination", mark: /:api-destination\//, action: invoke, load: listApiDestinations },
+  webhook: { label: "Webhook", mark: /:api-destination\//, action: invoke, load: listApiDestinations },
   function: { label: "Function", mark: /^arn:[^:]*:lambda:/, action: "lambda:InvokeFunction", load: listFunctions },
   bus: { label: "Bus", mark: /:event-bus\//, action: "events:PutEvents", load: listBuses },
   mqtt: { label: "MQTT destination", mark: /:mqtt-destination\//, action: invoke, load: listMqttDestinations },
@@ -73,7 +73,7 @@ export function grantFor(arn) {
 export function targetPicker({ service, arn, role, letters, without = [], creators = {} }) {
   const first = arn ? kindOf(arn) : "queue";
   const offered = allKinds.filter((name) => name === first || !without.includes(name));
-  const labels = offered.map((name) => [name, name === "webhook" ? "Webhook" : kinds[name].label]);
+  const labels = offered.map((name) => [name, kinds[name].label]);
   const menu = select("targetKind", Object.fromEntries(labels), first);
   const kind = () => /** @type {Kind} */ (menu.value);
   const choices = () => ({ load: kinds[kind()].load, create: creators[kind()] });

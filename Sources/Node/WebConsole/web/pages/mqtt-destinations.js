@@ -1,0 +1,125 @@
+import { call } from "../api/client.js";
+import { brokerChanges, brokerFacts, brokerFields } from "../ui/broker-fields.js";
+import { destructive, formDialog } from "../ui/dialog.js";
+import { h } from "../ui/dom.js";
+import { number, relative } from "../ui/format.js";
+import { checkbox, field, input, pair, required } from "../ui/forms.js";
+import { live } from "../ui/live.js";
+import { href, resource } from "../ui/names.js";
+import { listCard } from "../ui/resources.js";
+import { pageSize } from "../ui/table.js";
+import { badge, button, card, facts, heading, link, notice, padded } from "../ui/widgets.js";
+import { destinationsHeading, pauseDeliveries, pausedBadge, pausedNotice } from "./destination-parts.js";
+
+/** @param {Fields} destination */
+function state({ Paused, Connected, Problems }) {
+  if (Paused) return pausedBadge();
+  if (Connected) return badge("good", "Connected");
+  return Problems.length > 0 ? badge("bad", "Not connected") : badge("info", "Connecting");
+}
+
+/**
+ * @param {Fields} destination Empty for a new one.
+ * @param {(arn: string, name: string) => void} done
+ */
+export function editMqttDestination(destination, done) {
+  const { Name, Topic, Retain } = destination;
+  formDialog(Name ? `Edit ${Name}` : "New MQTT destination", {
+    label: Name ? "Save destination" : "Create destination",
+    service: "sources",
+    fields: [
+      pair(
+        field("Name", input("name", Name, { readonly: Boolean(Name), ...required })),
+        field("Topic", input("topic", Topic, required), "It can have paths in braces: shop/{$.detail.shop}/command"),
+      ),
+      checkbox("retain", "The broker keeps the last message for later subscribers", Retain),
+      brokerFields(destination),
+    ],
+    request: (values) => ({
+      service: "sources",
+      operation: Name ? "UpdateDestination" : "CreateDestination",
+      input: {
+        Name: values.name,
+        Topic: values.topic,
+        Retain: Boolean(values.retain),
+        ...brokerChanges(values, destination),
+      },
+    }),
+    done: ({ Arn }, { name }) => done(Arn, name),
+  });
+}
+
+/** @param {View} view */
+export async function mqttDestinationsPage(view) {
+  const create = () =>
+    button(
+      "Create destination",
+      () => editMqttDestination({}, (_, name) => location.assign(href(["mqtt-destinations", name]))),
+      "primary",
+    );
+  return [
+    destinationsHeading("mqtt-destinations", "An MQTT destination is a topic at a broker.", create()),
+    listCard("MQTT destinations", view, {
+      async load({ after }) {
+        const page = await call("sources", "ListDestinations", { NextToken: after, Limit: pageSize });
+        return [page.Destinations, page.NextToken];
+      },
+      columns: [
+        { title: "Name", cell: (row) => resource(row.Arn) },
+        { title: "State", cell: (row) => [state(row), h("small", "muted clamp", row.Problems[0])] },
+        { title: "Topic", cell: (row) => [h("code", "", row.Topic), h("small", "muted clamp", row.Url)] },
+        { title: "Published", isNumber: true, cell: (row) => number(row.Published) },
+      ],
+      none: {
+        title: "No MQTT destinations",
+        text: "Create one, and make it the target of a rule, a schedule or a pipe.",
+        control: create,
+      },
+      hasFilter: false,
+    }),
+  ];
+}
+
+/** @param {Fields} destination */
+const details = (destination) =>
+  padded(
+    destination.Problems.map((/** @type {string} */ text) => notice("bad", "The connection has a problem", text)),
+    facts({
+      State: state(destination),
+      Broker: destination.Url,
+      Topic: [h("code", "", destination.Topic), destination.Retain && ", retained"],
+      ...brokerFacts(destination),
+      "Since the node started": `${number(destination.Published)} published, ${number(destination.Failed)} failed`,
+      "Last failure": destination.LastFailure && [
+        relative(destination.LastFailureTime * 1000),
+        `: ${destination.LastFailure}`,
+      ],
+      ARN: destination.Arn,
+    }),
+  );
+
+/** @param {View} view */
+export async function mqttDestinationPage(view) {
+  const [Name] = view.params;
+  const read = () => call("sources", "DescribeDestination", { Name });
+  let destination = await read();
+  const controls = [
+    button("Edit", () => editMqttDestination(destination, view.reload)),
+    pauseDeliveries("Destination", destination, view.reload),
+    destructive(
+      "Delete destination",
+      `${Name} and its secrets will be deleted for good. Events that wait for it, and later ones, will become dead letters or are lost.`,
+      { service: "sources", operation: "DeleteDestination", input: { Name } },
+      () => location.assign("#/mqtt-destinations"),
+    ),
+  ];
+  const refresh = async () => {
+    destination = await read();
+    return details(destination);
+  };
+  return [
+    heading(Name, "MQTT destination", controls, link("#/mqtt-destinations", "MQTT destinations")),
+    destination.Paused && pausedNotice(),
+    card("Details", live(view.signal, refresh, [1, 2, 5])),
+  ];
+}
