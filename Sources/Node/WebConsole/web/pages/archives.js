@@ -182,9 +182,17 @@ export async function archivePage(view) {
   ];
   const contents = async () => {
     const present = await load();
-    const remedy = present.State === "DISABLED" && "Save the archive again to restore its rule.";
+    const repair = () =>
+      formDialog(`Repair ${ArchiveName}?`, {
+        label: "Repair",
+        fields: h("p", "", "This restores the rule that feeds the archive. Events that it missed are not added."),
+        // Any update restores the rule.
+        request: () => eventsCall("UpdateArchive", { ArchiveName, Description: present.Description ?? "" }),
+        done: view.reload,
+      });
+    const remedy = present.State === "DISABLED" && button("Repair", repair);
     return [
-      present.StateReason && notice("warn", present.StateReason, remedy),
+      present.StateReason && notice("warn", "Needs attention", present.StateReason, remedy),
       facts({
         Bus: resource(present.EventSourceArn),
         Retention: retention(present),

@@ -103,10 +103,18 @@ function stages(pipe) {
       ),
     );
   return [
-    card("Source", padded(source)),
-    card("Filters", padded(filters.length > 0 ? filters : muted("All messages pass."))),
-    pipe.Enrichment && stage("Enrichment", pipe.Enrichment, pipe.EnrichmentParameters),
-    stage("Target", pipe.Target, pipe.TargetParameters),
+    h(
+      "div",
+      "stack",
+      card("Source", padded(source)),
+      card("Filters", padded(filters.length > 0 ? filters : muted("All messages pass."))),
+    ),
+    h(
+      "div",
+      "stack",
+      pipe.Enrichment && stage("Enrichment", pipe.Enrichment, pipe.EnrichmentParameters),
+      stage("Target", pipe.Target, pipe.TargetParameters),
+    ),
   ];
 }
 

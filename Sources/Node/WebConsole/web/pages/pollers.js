@@ -23,7 +23,13 @@ const columns = [
       below(row.lastFiltered && `Last filtered: ${row.lastFiltered.reason}`),
     ],
   },
-  { title: "State", cell: (row) => [badge(tones[row.state] ?? "plain", sentence(row.state)), below(row.error)] },
+  {
+    title: "State",
+    cell: (row) => [
+      row.state === "stopped" ? badge("warn", "Paused") : badge(tones[row.state] ?? "plain", sentence(row.state)),
+      below(row.error),
+    ],
+  },
   { title: "In flight", isNumber: true, cell: (row) => number(row.inFlight) },
   { title: "Succeeded", isNumber: true, cell: (row) => number(row.succeeded) },
   { title: "Failed", isNumber: true, cell: (row) => number(row.failed) },

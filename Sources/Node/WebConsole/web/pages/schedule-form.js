@@ -133,7 +133,7 @@ export function editSchedule(schedule, done) {
   });
   const parameters = targetParameters(picker.arn, blocks, target);
   const hint =
-    "JSON for a function or a bus. It can contain <aws.scheduler.scheduled-time>. Without it, the target gets a Scheduled Event.";
+    "JSON for a function or a bus. It can contain <aws.scheduler.scheduled-time>. If empty, the target gets a Scheduled Event.";
   const originals = { description: Description, input: target.Input };
   exactDialog(Name ? `Edit ${Name}` : "New schedule", originals, {
     label: Name ? "Save schedule" : "Create schedule",

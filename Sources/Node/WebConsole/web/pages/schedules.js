@@ -137,7 +137,10 @@ const targetFacts = ({ Target: { Arn, RoleArn, RetryPolicy: retry, DeadLetterCon
   facts({
     Target: resource(Arn),
     Role: resource(RoleArn),
-    Retries: `Up to ${retry.MaximumRetryAttempts} within ${duration(retry.MaximumEventAgeInSeconds)}`,
+    Retries:
+      retry.MaximumRetryAttempts === 0
+        ? "None"
+        : `Up to ${retry.MaximumRetryAttempts} within ${duration(retry.MaximumEventAgeInSeconds)}`,
     "Dead letters": letters?.Arn ? resource(letters.Arn) : "Not kept",
     Key: KmsKeyArn && resource(KmsKeyArn),
   });

@@ -66,6 +66,7 @@ export function rolePicker(service, value) {
 
   return {
     element: field.element,
+    input: field.input,
     /** @param {boolean} isRequired */
     require(isRequired) {
       if (!isRequired && field.input.value !== value && [fresh, placeholder].includes(field.input.value))

@@ -9,8 +9,10 @@ import {
   listStandardQueues,
 } from "../api/catalog.js";
 import { choice } from "./choice.js";
+import { fill, h } from "./dom.js";
 import { field, pair, select } from "./forms.js";
 import { rolePicker } from "./role-picker.js";
+import { notice } from "./widgets.js";
 
 /** @typedef {import("./role-picker.js").Grant} Grant */
 /** @typedef {"webhook" | "queue" | "function" | "bus" | "mqtt" | "logs" | "other"} Kind */
@@ -93,8 +95,20 @@ export function targetPicker({ service, arn, role, letters, without = [], creato
     requireRole();
   });
   requireRole();
+  // Saving does not test the role, so the first sign would be failed deliveries.
+  const warning = h("div", "part");
+  const warn = () => {
+    const isAtRisk = role && roles.input.value === role && resource.input.value && resource.input.value !== arn;
+    const advice = "If it was created for the former target, choose Create a role for this.";
+    fill(warning, isAtRisk && notice("warn", "The role must allow the new target", advice));
+  };
+  for (const control of [resource.input, roles.input]) control.addEventListener("input", warn);
   return {
-    fields: [pair(field("Kind of target", menu), resource.element), pair(roles.element, queue ? queue.element : null)],
+    fields: [
+      pair(field("Kind of target", menu), resource.element),
+      pair(roles.element, queue ? queue.element : null),
+      warning,
+    ],
     /** The menu of kinds, for `variants`. */
     menu,
     /** The field of the target's ARN, which has an `input` event for each change. */
