@@ -1,13 +1,17 @@
+import Assembly
 import EventModel
+import Explain
 import MemoryNode
 import MemoryPorts
 import SansIO
 import Testing
 
+@testable import History
+
 /// A paused connection, API destination or MQTT destination keeps its events.
 @Suite struct DestinationPauseTests {
     private struct Scene {
-        let base = DenyScene()
+        let base = DenyScene { $0.history = MemoryHistory(mostFound: 256) { HistoryKey.visit($0, $1) } }
         let noun: String
         let name: String
         let arn: String
@@ -43,8 +47,12 @@ import Testing
         scene.call("Pause")
         let simulation = try scene.base.deliver().simulation
         #expect(simulation.contains("is paused") && !simulation.contains("dead"), "\(simulation)")
-        _ = try scene.base.deliver()
+        let entries = scene.base.root("events:PutEvents", "'Entries':[{\(DenyScene.event)}]")["Entries"]?.array
+        var story: EventStory?
+        scene.wait(1)
+        scene.base.parts.explainer.story(of: entries?.first?.object?["EventId"]?.string ?? "") { story = $0 }
         scene.wait(400)
+        #expect(story?.cause.text.contains("is paused") == true && story?.cause.advice.contains("resume") == true)
         #expect(scene.isPaused && scene.sent == 0)
         scene.call("Resume")
         scene.wait(10)

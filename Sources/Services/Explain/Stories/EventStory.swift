@@ -110,6 +110,8 @@ public struct EventStory: Sendable, Equatable {
         var key: UInt64 { deliveries.last?.target ?? 0 }
         /// Whether the delivery waits because of this node, and not because of its target.
         var waitsForNode: Bool = false
+        /// Whether it waits because its destination, or the connection of that, is paused.
+        var isPaused: Bool = false
         /// For an ordered rule, the id of the earlier event of the same key for which the delivery waits.
         var blocker: String?
         /// Whether it waits for the events from before the last change of its target or its rule's order.

@@ -263,6 +263,11 @@ extension StoryCause {
                 advice: "create the bus, or give the rule another target."
             )
             return (0, cause.offeringToCreate(target).offeringToEdit(target, rule, arrival))
+        case .waiting where target.isPaused:
+            let text: Prose = "The event waits for \(place: target.arn): \(quote: target.message)"
+            let advice: Prose =
+                "resume it, in the console or with \(code: "`busbar destination resume`"). The event does not expire meanwhile."
+            return (1, Cause(kind: .throttled, text: text, advice: advice))
         case .waiting where target.blocker != nil || target.awaitsEarlierRevision:
             return (1, inOrder(target, rule, arrival))
         case .waiting where target.code.isEmpty: return (2, inFlight(target))

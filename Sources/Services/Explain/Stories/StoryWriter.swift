@@ -236,6 +236,8 @@ extension StoryWriter {
                 (part.code, part.message, part.waitsForNode) = (failure.code, failure.message, true)
             } else if let fault = router.targets.keyPause(of: key) {
                 (part.code, part.message) = (fault.code, fault.detail)
+            } else if let revision, let reason = pause(of: revision) {
+                (part.code, part.message, part.isPaused, part.next) = ("THROTTLING", reason, true, nil)
             } else if let last = router.history?.failures[key], part.code.isEmpty || last.isNodeProblem {
                 (part.code, part.message, part.waitsForNode) = (last.code, last.message, last.isNodeProblem)
                 part.notes.append(
@@ -248,6 +250,17 @@ extension StoryWriter {
         }
         part.follow(consumed)
         return part
+    }
+
+    /// Why a destination is paused. The history cannot tell, because waiting deliveries may have no attempt.
+    private func pause(of revision: TargetRevision) -> String? {
+        // A function rests too, while its workers are busy.
+        guard ARN(revision.target.arn)?.service == "events" else { return nil }
+        let kind = router.targets.kinds.prepare(revision)
+        guard kind.isResting, case .waiting(let reasons) = kind.foresee(ForeseenEvent(envelope: [], hops: [])) else {
+            return nil
+        }
+        return reasons.first
     }
 }
 
