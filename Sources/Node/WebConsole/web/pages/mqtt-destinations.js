@@ -89,7 +89,7 @@ const details = (destination) =>
       Broker: destination.Url,
       Topic: [h("code", "", destination.Topic), destination.Retain && ", retained"],
       ...brokerFacts(destination),
-      "Since the node started": `${number(destination.Published)} published, ${number(destination.Failed)} failed`,
+      Messages: `${number(destination.Published)} published and ${number(destination.Failed)} failed since the node started`,
       "Last failure": destination.LastFailure && [
         relative(destination.LastFailureTime * 1000),
         `: ${destination.LastFailure}`,

@@ -33,6 +33,7 @@ export function rolePicker(service, value) {
   /** @type {Record<string, string> | undefined} */
   let roles;
   let isCreated = false;
+  const listing = listRoles();
   const lacksRoles = () => roles !== undefined && Object.keys(roles).length === 0;
 
   /**
@@ -41,7 +42,7 @@ export function rolePicker(service, value) {
    * @returns {import("./choice.js").Choices}
    */
   const choices = (isRequired) => ({
-    load: listRoles,
+    load: () => listing,
     none: isRequired ? undefined : "No role",
     more(listed) {
       roles = listed;
