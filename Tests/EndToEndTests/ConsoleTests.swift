@@ -30,6 +30,11 @@ extension ClientTests {
         }
 
         @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
+        func chromiumAppliesRemediesMakesRulesAndSharesABus() async throws {
+            expectSuccess(try await runWithCluster("console_remedies.py", Self.nodes, within: 600))
+        }
+
+        @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
         func anArchiveIsSearchedThroughAStandbyAndAGateway() async throws {
             expectSuccess(try await runWithCluster("archive_search.py", Self.nodes, within: 300))
         }

@@ -67,6 +67,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/destinations.js")
 #embed "web/pages/destinations.js"
     END
+    BEGIN("pages/diagnosis.js")
+#embed "web/pages/diagnosis.js"
+    END
     BEGIN("pages/events.js")
 #embed "web/pages/events.js"
     END
@@ -109,6 +112,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/rule-change.js")
 #embed "web/pages/rule-change.js"
     END
+    BEGIN("pages/rule-fields.js")
+#embed "web/pages/rule-fields.js"
+    END
     BEGIN("pages/rule-test.js")
 #embed "web/pages/rule-test.js"
     END
@@ -126,6 +132,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("pages/search.js")
 #embed "web/pages/search.js"
+    END
+    BEGIN("pages/sharing.js")
+#embed "web/pages/sharing.js"
     END
     BEGIN("pages/sign-in.js")
 #embed "web/pages/sign-in.js"

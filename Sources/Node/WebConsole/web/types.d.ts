@@ -53,6 +53,8 @@ interface Sample {
   text: string;
   fields: Fields;
   origin: "tailed" | "archived" | "sent" | "excerpt" | "pasted";
+  /** The name of its bus, if that is known. */
+  bus?: string;
 }
 
 interface Verdict {

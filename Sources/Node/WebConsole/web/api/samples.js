@@ -30,6 +30,7 @@ export function toSample(text, origin) {
  * @param {Sample[]} added The oldest first.
  */
 export function remember(bus, added) {
+  for (const sample of added) sample.bus = bus;
   const ids = new Set(added.map((sample) => sample.id));
   const all = [...added].reverse().concat(samples(bus).filter((sample) => !ids.has(sample.id)));
   let size = 0;
@@ -48,15 +49,28 @@ export function remember(bus, added) {
 export async function findSample(bus, id) {
   const known = samples(bus).find((sample) => sample.id === id);
   if (known) return known;
-  /** @type {{ buses: Fields[], excerpts: string[] }} */
+  /** @type {{ buses: Fields[] }} */
   const story = await call("inspect", "ExplainEvent", { id });
-  const index = story.buses.findIndex((one) => one.bus.endsWith(`:event-bus/${bus}`));
-  const arrival = story.buses[index];
+  return sampleOf(
+    story,
+    story.buses.findIndex((one) => one.bus.endsWith(`:event-bus/${bus}`)),
+  );
+}
+
+/**
+ * The event of an arrival in a story.
+ * @param {Fields} story
+ * @param {number} index
+ */
+export function sampleOf({ id, buses, excerpts }, index) {
+  const arrival = buses[index];
+  const known = samples(arrival?.bus.split(":event-bus/")[1]).find((sample) => sample.id === id);
+  if (known) return known;
   // The history has no excerpt for a bus with a KMS key.
   if (!arrival?.event.source) return undefined;
   const missing = Object.entries({ id, time: arrival.time }).filter(([name, value]) => value && !arrival.event[name]);
   const added = missing.map(([name, value]) => `"${name}":${JSON.stringify(value)},`).join("");
-  return toSample(`{${added}${story.excerpts[index].slice(1)}`, "excerpt");
+  return toSample(`{${added}${excerpts[index].slice(1)}`, "excerpt");
 }
 
 /**

@@ -8,17 +8,22 @@ import { href, resource } from "../ui/names.js";
 import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
 import { badge, button, card, empty, heading, link, muted } from "../ui/widgets.js";
 import { policyCard } from "./policy.js";
+import { sharingCard } from "./sharing.js";
 
 /** @param {string} state */
 export const stateBadge = (state) => (state === "DISABLED" ? badge("plain", "Disabled") : badge("good", "Enabled"));
 
-const createBus = () =>
+/**
+ * @param {string} [proposed]
+ * @param {() => void} [done] By default, the page of the bus opens.
+ */
+export const createBus = (proposed, done) =>
   formDialog("New bus", {
     label: "Create bus",
-    fields: [field("Name", input("name", "", required)), field("Description", input("description"))],
+    fields: [field("Name", input("name", proposed, required)), field("Description", input("description"))],
     request: ({ name, description }) =>
       eventsCall("CreateEventBus", { Name: name, Description: description || undefined }),
-    done: (_, { name }) => location.assign(href(["buses", name])),
+    done: done ?? ((_, { name }) => location.assign(href(["buses", name]))),
   });
 
 /** @param {View} view */
@@ -38,7 +43,7 @@ export async function busesPage(view) {
     heading(
       "Buses and rules",
       "A bus accepts events. Its rules send them to targets.",
-      button("Create bus", createBus, "primary"),
+      button("Create bus", () => createBus(), "primary"),
     ),
     card("Buses", list, prefixFilter(view)),
   ];
@@ -108,6 +113,7 @@ export async function busPage(view) {
       lazy(() => ruleList(view, name)),
       prefixFilter(view),
     ),
+    sharingCard(bus, view.reload),
     policyCard(bus.Policy, { Action: "events:PutEvents", Resource: bus.Arn }, put, view.reload),
   ];
 }

@@ -5,7 +5,7 @@ import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
 import { count, number, relative } from "../ui/format.js";
 import { lazy } from "../ui/live.js";
-import { href, resource } from "../ui/names.js";
+import { describe, href, resource, ruleOf } from "../ui/names.js";
 import { pager, pageSize, position, table } from "../ui/table.js";
 import {
   actions,
@@ -23,6 +23,7 @@ import {
 } from "../ui/widgets.js";
 import { queueCharts, queueTable } from "./queues.js";
 import { redriveDialog } from "./redrive.js";
+import { makeRuleButton } from "./rule-fields.js";
 
 /** Counting reads each letter, so a long queue is counted only on request. */
 const pagesCountedAtOnce = 5;
@@ -95,7 +96,11 @@ function letterRow({ time, reason, message, rule, target, retries, event, payloa
       facts({ Error: message, Rule: resource(rule), Target: target, Retries: String(retries ?? 0) }),
       event && code(event),
       payload && [muted("Input of the target"), code(payload)],
-      id && actions(link(href(["events", id]), "Show its path", "button")),
+      id &&
+        actions(
+          link(href(["events", id]), "Show its path", "button"),
+          makeRuleButton(event, describe(rule).kind === "Rule" ? ruleOf(rule).bus : undefined),
+        ),
     ],
     "row",
   );

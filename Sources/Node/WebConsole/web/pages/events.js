@@ -22,6 +22,7 @@ import {
   notice,
   padded,
 } from "../ui/widgets.js";
+import { makeRuleButton } from "./rule-fields.js";
 
 /**
  * One line about an event, or the start of any other payload.
@@ -33,12 +34,21 @@ export function summary(text, { source, "detail-type": type }) {
   return [h("strong", "", type), muted(source), h("code", "grow muted", detailOf(text.slice(0, 2000)))];
 }
 
+/**
+ * @param {Sample} sample
+ * @param {Content} [controls]
+ */
+export const eventDetails = ({ text, fields }, controls) =>
+  disclosure([h("time", "muted", clock(fields.time)), summary(text, fields)], () => [code(text), controls], "row");
+
 /** @param {Sample} sample */
-export const eventRow = ({ text, fields }) =>
-  disclosure(
-    [h("time", "muted", clock(fields.time)), summary(text, fields)],
-    () => [code(text), fields.id && actions(link(href(["events", fields.id]), "Show its path", "button"))],
-    "row",
+export const eventRow = (sample) =>
+  eventDetails(
+    sample,
+    actions(
+      sample.fields.id && link(href(["events", sample.fields.id]), "Show its path", "button"),
+      makeRuleButton(sample),
+    ),
   );
 
 /**
@@ -176,7 +186,11 @@ export async function eventsPage({ query, signal }) {
   const find = form(id, { label: "Find event", style: "" }, async () =>
     location.assign(href(["events", id.value.trim()])),
   );
-  const send = lazy(async () => sendForm(bus, again ? await findSample(bus, again) : undefined));
+  const send = lazy(async () => {
+    const former = again ? await findSample(query.get("from") || bus, again) : undefined;
+    const lack = again && !former && notice("warn", "Enter the event again", "The history does not have its fields.");
+    return [lack, sendForm(bus, former)];
+  });
   return [
     heading("Events", "Watch a bus, send a test event, or find out what became of one.", [
       h("div", "inline", find),

@@ -1,6 +1,5 @@
 // Draws accounts, buses, rules and targets. Each bus is a tree, so CSS lays it out and no lines cross.
 import { call } from "../api/client.js";
-import { parseObject } from "../api/http.js";
 import { tenant } from "../api/session.js";
 import { code } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
@@ -10,6 +9,7 @@ import { icon } from "../ui/icons.js";
 import { lazy } from "../ui/live.js";
 import { describe, href } from "../ui/names.js";
 import { empty, link, notice } from "../ui/widgets.js";
+import { grants } from "./sharing.js";
 
 /** @typedef {import("./workload.js").Rates} Rates */
 
@@ -42,21 +42,7 @@ const shield = (title, body) =>
 function senders(bus) {
   /** @type {Map<string, Fields[]>} */
   const found = new Map();
-  for (const statement of [parseObject(bus.policy ?? "").Statement ?? []].flat()) {
-    const puts = [statement.Action ?? "*"].flat().some((action) => {
-      const pattern = action
-        .replace(/[^\w:*?]/g, "-")
-        .replace(/\*+/g, ".*")
-        .replaceAll("?", ".");
-      return new RegExp(`^${pattern}$`, "i").test("events:PutEvents");
-    });
-    if (statement.Effect !== "Allow" || !puts) continue;
-    for (const principal of Object.values(statement.Principal ?? "*").flat()) {
-      const name = principal === "*" ? "Any account" : describe(principal).account || principal;
-      found.set(name, [...(found.get(name) ?? []), statement]);
-    }
-  }
-  found.delete(tenant().account);
+  for (const { name, statement } of grants(bus.policy)) found.set(name, [...(found.get(name) ?? []), statement]);
   const shown = [...found].slice(0, maximumSenders).map(([name, statements]) =>
     h(
       "li",

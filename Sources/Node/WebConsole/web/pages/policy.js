@@ -1,9 +1,22 @@
 // The resource policy of a bus or a queue.
+import { parseObject } from "../api/http.js";
 import { code, editor } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { field } from "../ui/forms.js";
 import { compact, parseField, pretty } from "../ui/json.js";
 import { button, card, empty, padded } from "../ui/widgets.js";
+
+/**
+ * @param {string} [policy]
+ * @returns {Fields[]}
+ */
+export const statementsOf = (policy = "") => [parseObject(policy).Statement ?? []].flat();
+
+/**
+ * A statement with a used ID would replace the other one, even one that was added a moment ago.
+ * @param {string} prefix
+ */
+export const newSid = (prefix) => prefix + crypto.randomUUID().slice(-12);
 
 /**
  * @param {string | undefined} policy

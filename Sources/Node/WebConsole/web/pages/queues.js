@@ -10,9 +10,10 @@ import { field, input, queueCall, required } from "../ui/forms.js";
 import { lazy, live } from "../ui/live.js";
 import { describe, here, href } from "../ui/names.js";
 import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
-import { badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
+import { actions, badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
 import { summary } from "./events.js";
 import { policyCard } from "./policy.js";
+import { makeRuleButton } from "./rule-fields.js";
 
 const ranges = [1, 6, 24];
 
@@ -28,15 +29,19 @@ export const queueTable = (queues, section) =>
     { title: "Oldest", isNumber: true, cell: (row) => relative(row.oldest) },
   ]);
 
-const createQueue = () =>
+/**
+ * @param {string} [proposed]
+ * @param {() => void} [done] By default, the page of the queue opens.
+ */
+export const createQueue = (proposed, done) =>
   formDialog("New queue", {
     label: "Create queue",
-    fields: field("Name", input("name", "", required), "A name that ends with .fifo makes a FIFO queue."),
+    fields: field("Name", input("name", proposed, required), "A name that ends with .fifo makes a FIFO queue."),
     request({ name }) {
       const Attributes = name.endsWith(".fifo") ? { FifoQueue: "true", ContentBasedDeduplication: "true" } : undefined;
       return queueCall("CreateQueue", { QueueName: name, Attributes });
     },
-    done: (_, { name }) => location.assign(href(["queues", name])),
+    done: done ?? ((_, { name }) => location.assign(href(["queues", name]))),
   });
 
 /** @param {View} view */
@@ -50,7 +55,7 @@ export async function queuesPage(view) {
     heading(
       "Queues",
       "Messages wait here until a consumer deletes them.",
-      button("Create queue", createQueue, "primary"),
+      button("Create queue", () => createQueue(), "primary"),
     ),
     card("Queues", list, prefixFilter(view)),
   ];
@@ -102,20 +107,24 @@ export function queueCharts(name, { query, signal }) {
 }
 
 /** @param {string} name */
-const queueUrl = (name) => `${location.origin}/${tenant().account}/${name}`;
+export const queueUrl = (name) => `${location.origin}/${tenant().account}/${name}`;
 
 /**
  * @param {string} name
  * @returns {Promise<Record<string, string>>}
  */
-const readAttributes = async (name) =>
+export const readAttributes = async (name) =>
   (await call("sqs", "GetQueueAttributes", { QueueUrl: queueUrl(name), AttributeNames: ["All"] })).Attributes;
 
 /** @param {Fields} message */
 const messageRow = ({ id, time, group, attributes, isReceived, body = "This message cannot be read." }) =>
   disclosure(
     [relative(time), isReceived && badge("info", "In flight"), summary(body, parseObject(body))],
-    () => [facts({ "Message ID": id, "Message group": group, ...attributes }), code(body)],
+    () => [
+      facts({ "Message ID": id, "Message group": group, ...attributes }),
+      code(body),
+      actions(makeRuleButton(body)),
+    ],
     "row",
   );
 

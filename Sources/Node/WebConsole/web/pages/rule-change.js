@@ -3,7 +3,7 @@ import { testPattern } from "../api/samples.js";
 import { h } from "../ui/dom.js";
 import { count } from "../ui/format.js";
 import { card, muted, notice, stat } from "../ui/widgets.js";
-import { eventRow } from "./events.js";
+import { eventDetails } from "./events.js";
 
 /**
  * @param {Fields} rule
@@ -31,7 +31,16 @@ export async function changeReport(saved, draft, events) {
    * @param {string} title
    * @param {Sample[]} some
    */
-  const list = (title, some) => some.length > 0 && card(title, h("div", "samples", some.map(eventRow)));
+  const list = (title, some) =>
+    some.length > 0 &&
+    card(
+      title,
+      h(
+        "div",
+        "samples",
+        some.map((event) => eventDetails(event)),
+      ),
+    );
   return [
     muted(`Compared on a sample of ${count(events.length, "recent event")}.`),
     h(

@@ -15,9 +15,10 @@ import { dialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form } from "../ui/forms.js";
 import { icon } from "../ui/icons.js";
-import { compact, parseField } from "../ui/json.js";
+import { compact, parseField, pretty } from "../ui/json.js";
 import { debounced, lazy, repeat } from "../ui/live.js";
-import { badge, button, card, empty, muted, notice, padded } from "../ui/widgets.js";
+import { actions, badge, button, card, empty, muted, notice, padded } from "../ui/widgets.js";
+import { fieldsDialog } from "./rule-fields.js";
 
 /** @typedef {ReturnType<typeof editor>} Editor */
 
@@ -78,7 +79,10 @@ export class PatternTest {
     );
     const matching = results?.filter(({ matches }) => matches).length;
     fill(this.summary, result && badge(matching ? "good" : "plain", `${matching} of ${events.length} match`));
-    fill(this.detail, this.selected && padded(code(this.selected.text, result?.path)));
+    fill(
+      this.detail,
+      this.selected && padded(code(this.selected.text, result?.path), actions(this.fieldsButton(this.selected))),
+    );
     if (events.length === 0)
       return empty("No recent events", "Events appear as the bus accepts them. You can also paste one.");
     return events.map((sample, place) => this.row(sample, results?.[place], place === index));
@@ -99,6 +103,17 @@ export class PatternTest {
       h("span", "grow muted", result && (result.reason ?? "matches")),
       h("small", "", muted(sample.origin)),
     );
+  }
+
+  /** @param {Sample} sample */
+  fieldsButton(sample) {
+    /** @param {string} pattern */
+    const use = (pattern) => {
+      this.editor.input.value = pretty(pattern);
+      this.editor.input.dispatchEvent(new Event("input", { bubbles: true }));
+    };
+    const label = "Make the pattern from this event";
+    return button(label, () => fieldsDialog(label, sample, { label: "Replace the pattern" }, use));
   }
 
   paste() {

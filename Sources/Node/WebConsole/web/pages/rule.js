@@ -5,9 +5,10 @@ import { confirm, destructive } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { callForm, eventsCall, field, input, required, select } from "../ui/forms.js";
 import { compact, parseField, pretty } from "../ui/json.js";
-import { href } from "../ui/names.js";
+import { here, href } from "../ui/names.js";
 import { card, failure, heading, link, notice, padded, toast } from "../ui/widgets.js";
 import { changeReport } from "./rule-change.js";
+import { draft } from "./rule-fields.js";
 import { PatternTest } from "./rule-test.js";
 import { targetsCard } from "./targets.js";
 
@@ -26,7 +27,7 @@ async function requireUnused(bus, name) {
  * @param {Fields} rule Empty for a new one.
  * @param {PatternTest} test
  */
-function ruleForm({ params: [bus, name], reload }, rule, test) {
+function ruleForm({ params: [bus, name], query, reload }, rule, test) {
   const states = { [rule.State?.startsWith("ENABLED") ? rule.State : "ENABLED"]: "Enabled", DISABLED: "Disabled" };
   /** @param {Record<string, string>} values */
   function definition({ Name, State, Description, pattern, schedule }) {
@@ -65,7 +66,7 @@ function ruleForm({ params: [bus, name], reload }, rule, test) {
     done(_, { Name }) {
       toast("The rule is saved");
       if (name) reload();
-      else location.assign(href(["buses", bus, "rules", Name]));
+      else location.assign(href(["buses", bus, "rules", Name], { event: query.get("event") ?? undefined }));
     },
   });
 }
@@ -75,13 +76,14 @@ export async function rulePage(view) {
   const [bus, name] = view.params;
   const address = { Name: name, EventBusName: bus };
   const rule = name ? await call("events", "DescribeRule", address) : {};
-  const test = new PatternTest(
-    bus,
-    editor("pattern", pretty(name ? (rule.EventPattern ?? "") : '{"source":["shop"]}')),
-  );
   const event = view.query.get("event");
+  const proposed = (draft.event === event && draft.pattern) || '{"source":["shop"]}';
+  const test = new PatternTest(bus, editor("pattern", pretty(name ? (rule.EventPattern ?? "") : proposed)));
+  const opened = view.query.has("add") ? "" : view.query.get("target");
+  // Saving the rule reloads the page, which must not open the editor of the target again.
+  if (opened !== null && !view.signal.aborted) history.replaceState(null, "", here({ event: event ?? undefined }));
   const controls = [
-    event && link(href(["events"], { bus, again: event }), "Send the event again", "button"),
+    name && event && link(href(["events"], { bus, again: event }), "Send the event again", "button"),
     name &&
       destructive(
         "Delete rule",
@@ -95,6 +97,6 @@ export async function rulePage(view) {
     heading(name ?? "New rule", rule.Arn ?? "Add targets after saving.", controls, parents),
     rule.ManagedBy && notice("info", "A service manages this rule", "Change the archive that it belongs to instead."),
     h("div", "columns", card("Definition", padded(ruleForm(view, rule, test))), test.card(event, view.signal)),
-    name && targetsCard(bus, name, () => test.selected),
+    name && targetsCard(bus, name, () => test.selected, opened),
   ];
 }

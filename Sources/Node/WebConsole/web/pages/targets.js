@@ -156,8 +156,9 @@ function editTarget({ bus, rule, sample, usedIds, done }, target) {
  * @param {string} bus
  * @param {string} rule
  * @param {() => Sample | undefined} sample
+ * @param {string | null} opened The ID of a target whose editor opens at once. Empty for a new one.
  */
-export function targetsCard(bus, rule, sample) {
+export function targetsCard(bus, rule, sample, opened) {
   const part = h("div", "part");
   const done = () => fill(part, lazy(load));
   /** @returns {Promise<Content>} */
@@ -167,6 +168,9 @@ export function targetsCard(bus, rule, sample) {
     /** @param {Fields} target */
     const edit = (target) =>
       editTarget({ bus, rule, sample: sample(), usedIds: Targets.map(({ Id }) => Id), done }, target);
+    const wanted = opened === "" ? {} : Targets.find(({ Id }) => Id === opened);
+    opened = null;
+    if (wanted && part.isConnected) edit(wanted);
     /** @param {Fields} target */
     const remove = ({ Id, Arn }) =>
       destructive(

@@ -1,5 +1,6 @@
 // The path of one event through buses, rules, attempts and other cells.
 import { call } from "../api/client.js";
+import { sampleOf } from "../api/samples.js";
 import { tenant } from "../api/session.js";
 import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
@@ -7,7 +8,21 @@ import { clock, count, date, sentence } from "../ui/format.js";
 import { icon } from "../ui/icons.js";
 import { repeat } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
-import { badge, button, card, disclosure, facts, heading, link, muted, notice, padded } from "../ui/widgets.js";
+import {
+  actions,
+  badge,
+  button,
+  card,
+  disclosure,
+  facts,
+  heading,
+  link,
+  muted,
+  notice,
+  padded,
+} from "../ui/widgets.js";
+import { diagnosis } from "./diagnosis.js";
+import { makeRuleButton } from "./rule-fields.js";
 
 const arrived = ["consumed", "received", "inQueue", "delivered"];
 const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem", "keyUnavailable", "ordered"];
@@ -96,7 +111,10 @@ function ruleStep(rule, bus, id) {
  * @param {Fields} story
  */
 function arrivalStep(arrival, story) {
-  const blamed = story.cause.text.match(/rule (\S+)/i)?.[1];
+  const { text, textParts } = story.cause;
+  const names = textParts?.filter((/** @type {Fields} */ part) => part.arn && describe(part.arn).kind === "Rule");
+  // A leader of an earlier release does not mark the names.
+  const blamed = names ? names[0]?.text : text.match(/rule (\S+)/i)?.[1];
   /** @param {Fields} rule */
   const rank = (rule) => (rule.name === blamed ? 0 : rule.outcome === "matched" ? 1 : 2);
   const rules = [...arrival.rules].sort((left, right) => rank(left) - rank(right));
@@ -120,17 +138,21 @@ function arrivalStep(arrival, story) {
   );
 }
 
-/** @param {Fields} story */
-function storyView(story) {
-  const { kind, text, advice } = story.cause;
+/**
+ * @param {Fields} story
+ * @param {() => void} reload
+ */
+function storyView(story, reload) {
+  const { kind } = story.cause;
   const isOpen = kind === "elsewhere" || kind === "unknown";
   const tone = arrived.includes(kind) ? "good" : pending.includes(kind) ? "warn" : isOpen ? "info" : "bad";
   const [first] = story.buses;
   const bus = first && describe(first.bus);
   const again = bus?.url && link(href(["events"], { bus: bus.name, again: story.id }), "Send again", "button");
+  const sample = first && sampleOf(story, 0);
   const steps = story.buses.map((/** @type {Fields} */ arrival) => arrivalStep(arrival, story));
   return [
-    notice(tone, text, sentence(advice)),
+    diagnosis(tone, story, reload),
     story.notes.map((/** @type {string} */ note) => notice("info", note)),
     first &&
       h(
@@ -151,6 +173,7 @@ function storyView(story) {
               "muted",
               "The history keeps only the fields that rules read, and none if the bus has a KMS key.",
             ),
+            sample && actions(makeRuleButton(sample, bus.url && bus.name)),
           ),
           again,
         ),
@@ -162,13 +185,13 @@ function storyView(story) {
 export async function timelinePage({ params: [id], signal, reload }) {
   const load = () => call("inspect", "ExplainEvent", { id }, signal);
   let story = await load();
-  const content = h("div", "part", storyView(story));
+  const content = h("div", "part", storyView(story, reload));
   // A search of the history is costly, so only a delivery under way is followed, and only briefly.
   let rounds = 10;
   const problem = repeat(signal, 2, async () => {
     if (story.cause.kind !== "underWay" || rounds-- === 0) return false;
     story = await load();
-    fill(content, storyView(story));
+    fill(content, storyView(story, reload));
     return true;
   });
   return [

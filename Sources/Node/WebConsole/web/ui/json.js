@@ -89,3 +89,44 @@ export function parseField(label, text) {
     throw new Error(`${label} is not valid JSON: ${/** @type {Error} */ (error).message}`);
   }
 }
+
+/**
+ * The distinct plain values of a document as text, each with the keys that lead to it. Arrays add no key.
+ * @param {string} text
+ */
+export function leaves(text) {
+  /** @type {Map<string, { keys: string[], value: string }>} */
+  const found = new Map();
+  /** @type {(string | undefined)[]} */
+  const open = [];
+  for (const { text: value, kind } of tokenize(compact(text))) {
+    if (value === "{" || value === "[") open.push(undefined);
+    else if (value === "}" || value === "]") open.pop();
+    else if (kind === "key") open[open.length - 1] = JSON.parse(value);
+    else if (kind) {
+      const keys = open.flatMap((key) => key ?? []);
+      found.set(JSON.stringify(keys) + value, { keys, value });
+    }
+  }
+  return [...found.values()];
+}
+
+/**
+ * A policy with one more statement. The others keep their text.
+ * @param {string | undefined} policy
+ * @param {Fields} statement
+ */
+export function withStatement(policy, statement) {
+  if (!policy) return JSON.stringify({ Version: "2012-10-17", Statement: [statement] });
+  const tokens = tokenize(compact(policy));
+  const inside = tokens.map(({ path }) => path.split(".")[0] === "Statement");
+  const [start, end] = [inside.indexOf(true) + 2, inside.lastIndexOf(true) + 1];
+  if (start < 2) throw new Error("The policy has no Statement to add to. Edit it instead.");
+  const texts = tokens.map((token) => token.text);
+  const present = texts
+    .slice(start, end)
+    .join("")
+    .replace(/^\[(.*)\]$/s, "$1");
+  texts.splice(start, end - start, `[${present}${present && ","}${JSON.stringify(statement)}]`);
+  return texts.join("");
+}

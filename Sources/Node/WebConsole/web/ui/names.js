@@ -39,9 +39,8 @@ export function describe(arn) {
   if (service === "sqs") return { name, account, kind: "Queue", icon: "queue", url: page("queues", name) };
   if (type === "event-bus") return { name, account, kind: "Bus", icon: "bus", url: page("buses", name) };
   if (type === "rule") {
-    const rule = path.pop() ?? "";
-    const url = page("buses", path.join("/") || "default", "rules", rule);
-    return { name: rule, account, kind: "Rule", icon: "rule", url };
+    const rule = ruleOf(arn);
+    return { name: rule.name, account, kind: "Rule", icon: "rule", url: page("buses", rule.bus, "rules", rule.name) };
   }
   if (type === "schedule" && service === "scheduler")
     return { name: path[1] ?? name, account, kind: "Schedule", icon: "clock", url: page("schedules", ...path) };
@@ -62,4 +61,11 @@ export function describe(arn) {
 export function resource(arn) {
   const { name, url } = describe(arn);
   return h(url ? "a" : "span", { href: url, title: arn }, name);
+}
+
+/** @param {string} arn Of a rule. */
+export function ruleOf(arn) {
+  const [, ...path] = arn.split("/");
+  const name = path.pop() ?? "";
+  return { name, bus: path.join("/") || "default" };
 }

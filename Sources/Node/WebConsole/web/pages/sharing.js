@@ -1,0 +1,112 @@
+// The accounts that may put events on a bus. The node adds and removes single statements, so no other one can get lost.
+import { tenant } from "../api/session.js";
+import { destructive, formDialog } from "../ui/dialog.js";
+import { h } from "../ui/dom.js";
+import { eventsCall, field, input, required } from "../ui/forms.js";
+import { describe } from "../ui/names.js";
+import { table } from "../ui/table.js";
+import { badge, button, card, empty, muted } from "../ui/widgets.js";
+import { newSid, statementsOf } from "./policy.js";
+
+/** @typedef {{ name: string, principal: string, statement: Fields }} Grant */
+
+const anyAccount = "Any account";
+
+/** @param {Fields} statement */
+const coversPuts = (statement) =>
+  [statement.Action ?? "*"].flat().some((action) => {
+    const pattern = action
+      .replace(/[^\w:*?]/g, "-")
+      .replace(/\*+/g, ".*")
+      .replaceAll("?", ".");
+    return new RegExp(`^${pattern}$`, "i").test("events:PutEvents");
+  });
+
+/**
+ * Each principal outside this account that a statement lets put events.
+ * @param {string} [policy]
+ * @returns {Grant[]}
+ */
+export const grants = (policy) =>
+  statementsOf(policy)
+    .filter((statement) => statement.Effect === "Allow" && coversPuts(statement))
+    .flatMap((statement) =>
+      Object.values(statement.Principal ?? "*")
+        .flat()
+        .map((principal) => {
+          const name = principal === "*" ? anyAccount : describe(principal).account || principal;
+          return { name, principal, statement };
+        }),
+    )
+    .filter(({ name }) => name !== tenant().account);
+
+/** @param {Grant} grant */
+const isWholeAccount = ({ name, principal }) => [name, "*"].includes(principal) || principal.endsWith(":root");
+
+/**
+ * @param {Fields} bus
+ * @param {() => void} done
+ */
+function share({ Name, Policy }, done) {
+  const StatementId = newSid("Shared");
+  const account = input("account", "", { pattern: "\\d{12}", title: "12 digits", inputmode: "numeric", ...required });
+  formDialog(`Share ${Name}`, {
+    label: "Share bus",
+    fields: [
+      field("Account ID", account, "Its users and rules can then put any event on this bus."),
+      muted("This adds one statement to the policy. All others stay, and a Deny still holds."),
+    ],
+    request({ account: Principal }) {
+      if (Principal === tenant().account) throw new Error("This is your own account, which needs no statement.");
+      if (grants(Policy).some((one) => one.name === Principal && isWholeAccount(one) && !one.statement.Condition))
+        throw new Error(`The bus is already shared with ${Principal}.`);
+      return eventsCall("PutPermission", { EventBusName: Name, Action: "events:PutEvents", Principal, StatementId });
+    },
+    done,
+  });
+}
+
+/**
+ * @param {Fields} bus
+ * @param {Grant} grant
+ * @param {() => void} done
+ */
+function withdrawal({ Name, Policy }, { name, statement }, done) {
+  const { Sid = "", Principal, Action } = statement;
+  const isAlone = Principal && Object.values(Principal).flat().length === 1;
+  const isNamed = /^[\w-]{1,64}$/.test(Sid) && statementsOf(Policy).filter((one) => one.Sid === Sid).length === 1;
+  if (!isAlone || !isNamed) return muted("Edit the policy to withdraw");
+  const other = grants(Policy).find((one) => one.statement.Sid !== Sid && [name, anyAccount].includes(one.name));
+  const effect = other
+    ? "Another statement may still admit its events."
+    : "Its PutEvents calls will be refused, and the forwards of its rules will be dead-lettered or lost.";
+  return destructive(
+    "Withdraw",
+    `${name} loses what the statement ${Sid} allows: ${[Action ?? "all but some actions"].flat().join(", ")}. ${effect}`,
+    eventsCall("RemovePermission", { EventBusName: Name, StatementId: Sid }),
+    done,
+  );
+}
+
+/**
+ * @param {Fields} bus
+ * @param {() => void} done
+ */
+export function sharingCard(bus, done) {
+  const rows = table(grants(bus.Policy), [
+    { title: "Account", cell: (one) => [one.name, !isWholeAccount(one) && h("small", "muted clamp", one.principal)] },
+    {
+      title: "May put",
+      cell: ({ statement }) => (statement.Condition ? badge("info", "With conditions") : badge("good", "Any event")),
+    },
+    { title: "Statement", cell: ({ statement }) => h("span", "muted clamp", statement.Sid ?? "–") },
+    { title: "", cell: (grant) => withdrawal(bus, grant, done) },
+  ]);
+  const denies = statementsOf(bus.Policy).some((one) => one.Effect === "Deny" && coversPuts(one));
+  const footer = ["They send to ", h("code", "", bus.Arn), denies && ". A Deny in the policy takes precedence."];
+  return card(
+    "Shared with",
+    rows ? [rows, h("footer", "muted", footer)] : empty("Not shared", "No other account can put events here."),
+    button("Share this bus with an account", () => share(bus, done)),
+  );
+}
