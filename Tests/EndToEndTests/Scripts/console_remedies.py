@@ -41,6 +41,10 @@ def explain(event, kind):
     browser.go(f"events/{event}")
 
 
+def open_row():
+    browser.wait("[...document.querySelectorAll('details.row')].some(e => e.open = true)")
+
+
 def pick(path, test="equals", row=0):
     browser.wait("!!document.querySelector('.fields')")
     browser.evaluate(
@@ -85,7 +89,7 @@ look("diagnosis")
 press("Edit the target")
 browser.see("Target 1")
 browser.go("dead-letters/dead")
-browser.evaluate("document.querySelector('details.row').open = true")
+open_row()
 press("Make a rule from this event")
 equal(browser.evaluate("document.querySelector('[name=bus]').value"), bus_arn(A, "default"))
 browser.go(f"events/{broken}")
@@ -135,7 +139,9 @@ function = functions.create_function(
 functions.add_permission(FunctionName="work", StatementId="other", Action="lambda:InvokeFunction", Principal=B)
 a.rule("invoke", {"source": ["jobs"]}, function)
 explain(a.put("jobs"), "permissionMissing")
-press("Allow the rule", "Add statement")
+press("Allow the rule")
+look("function")
+press("Add statement")
 browser.see("Allow the rule: done")
 kept, added = json.loads(functions.get_policy(FunctionName="work")["Policy"])["Statement"]
 check(kept["Sid"] == "other" and ":rule/invoke" in json.dumps(added["Condition"]), kept, added)
@@ -162,6 +168,23 @@ press("Create the bus", "Create bus")
 browser.see("Create the bus: done")
 a("events:DescribeEventBus", Name="orderz")
 
+part("a queued or archived event makes a rule too, and a mismatch leads to the editor")
+a("events:CreateArchive", ArchiveName="kept", EventSourceArn=bus_arn(A, "orders"))
+event = a.put("shoq", bus="orders")
+explain(event, "patternMismatch")
+press("Correct the pattern")
+browser.see("The selected event does not match")
+harness.until("it is archived", lambda: a("SampleArchive", archive="kept")["events"], 30)
+for path, labels in (("queues/all", []), ("archives/kept", ["Sample"])):
+    browser.go(path)
+    press(*labels)
+    open_row()
+    press("Make a rule from this event")
+    browser.choose(bus="default")
+    press("Continue")
+    browser.see("The selected event matches")
+    check(browser.evaluate("location.hash").startswith("#/buses/default/new-rule"))
+
 part("a partner's source is accepted")
 source = "aws.partner/example.com/orders"
 b("events:CreatePartnerEventSource", Name=source, Account=A)
@@ -173,11 +196,12 @@ for _ in ("without its bus", "deactivated"):
     a("events:DeactivateEventSource", Name=source)
 
 part("a rule is made from the fields of a live event")
+browser.open(f"{a.origin}/console/")
 browser.go("events?bus=orders")
 browser.see("Live")
 detail = {"n": LARGE, "total": 5, "tags": ["a", "b", {"c": None}], "__proto__": {'q"': MARKUP}, "who": {"mail": "private@example.com"}}
 a.put("shop", bus="orders", **detail)
-browser.wait("!!document.querySelector('details.row') && (document.querySelector('details.row').open = true)")
+open_row()
 press("Make a rule from this event")
 for field in (["detail.n"], ["detail.total", "least"], ["detail.tags", "equals", 1], ['detail.__proto__.q"'], ["detail.who.mail", "exists"]):
     pick(*field)

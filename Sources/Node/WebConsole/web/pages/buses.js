@@ -20,7 +20,10 @@ export const stateBadge = (state) => (state === "DISABLED" ? badge("plain", "Dis
 export const createBus = (proposed, done) =>
   formDialog("New bus", {
     label: "Create bus",
-    fields: [field("Name", input("name", proposed, required)), field("Description", input("description"))],
+    fields: [
+      field("Name", input("name", proposed, { readonly: Boolean(proposed), ...required })),
+      field("Description", input("description")),
+    ],
     request: ({ name, description }) =>
       eventsCall("CreateEventBus", { Name: name, Description: description || undefined }),
     done: done ?? ((_, { name }) => location.assign(href(["buses", name]))),

@@ -10,7 +10,7 @@ import { sentence } from "../ui/format.js";
 import { eventsCall, form, queueCall } from "../ui/forms.js";
 import { withStatement } from "../ui/json.js";
 import { describe, href, ruleOf } from "../ui/names.js";
-import { badge, button, failure, link, notice, toast } from "../ui/widgets.js";
+import { badge, button, facts, failure, link, notice, toast } from "../ui/widgets.js";
 import { createBus } from "./buses.js";
 import { newSid, statementsOf } from "./policy.js";
 import { createQueue, queueUrl, readAttributes } from "./queues.js";
@@ -74,7 +74,7 @@ async function allowOnQueue(arn, rule, done) {
   /** @param {Fields} one */
   const effect = (one) => JSON.stringify({ ...one, Sid: undefined });
   if (statementsOf(policy).some((one) => effect(one) === effect(statement))) return done();
-  formDialog(`Let ${ruleOf(rule).name} send to ${name}?`, {
+  formDialog("Allow the rule to send to the queue?", {
     label: "Add statement",
     fields: [
       policy
@@ -107,13 +107,17 @@ function allowOnFunction(arn, SourceArn, done) {
   const grant = { StatementId: newSid("Rule"), Action: "lambda:InvokeFunction", Principal: "events.amazonaws.com" };
   const url = `/2015-03-31/functions/${encodeURIComponent(name)}/policy?${canonicalQuery({ Qualifier })}`;
   const element = dialog(
-    `Let ${ruleOf(SourceArn).name} invoke ${name}?`,
-    form(h("p", "", "One statement joins the policy of the function."), { label: "Add statement" }, async () => {
-      const body = JSON.stringify({ ...grant, SourceArn });
-      await signed("lambda", { url, headers: { "content-type": "application/json" }, body });
-      element.close();
-      done();
-    }),
+    "Allow the rule to invoke the function?",
+    form(
+      [h("p", "", "One statement joins the policy of the function."), facts({ Rule: SourceArn, Function: arn })],
+      { label: "Add statement" },
+      async () => {
+        const body = JSON.stringify({ ...grant, SourceArn });
+        await signed("lambda", { url, headers: { "content-type": "application/json" }, body });
+        element.close();
+        done();
+      },
+    ),
   );
 }
 
@@ -161,7 +165,7 @@ function step({ action, resource, rule = "", target }, story, reload) {
       from === name ? "Send the event again" : "Send it to that bus",
       href(["events"], { bus: name, again: event, from: from === name ? undefined : from }),
     ],
-    enableRule: ["Enable the rule", (done) => ask("Enable rule", `${name} will match later events.`, enable, done)],
+    enableRule: ["Enable the rule", (done) => ask("Enable rule", "It will match events from now on.", enable, done)],
     editPattern: ["Correct the pattern", ruleLink(resource, { event })],
     addTarget: ["Add a target", ruleLink(resource, { event, add: "target" })],
     editTarget: ["Edit the target", ruleLink(resource, { event, target })],
@@ -173,7 +177,7 @@ function step({ action, resource, rule = "", target }, story, reload) {
     redrive: ["Redrive…", () => redriveDialog({ queue: name, ...(rule && { rule }) }, reload)],
     moveBack: [
       "Move the messages back",
-      (done) => ask("Move messages", `All messages in ${name} return to the queues that they came from.`, move, done),
+      (done) => ask("Move messages", "All messages of the dead-letter queue return to their sources.", move, done),
     ],
     explain: ["Show that event", href(["events", resource])],
   };

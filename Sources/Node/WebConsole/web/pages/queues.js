@@ -36,7 +36,11 @@ export const queueTable = (queues, section) =>
 export const createQueue = (proposed, done) =>
   formDialog("New queue", {
     label: "Create queue",
-    fields: field("Name", input("name", proposed, required), "A name that ends with .fifo makes a FIFO queue."),
+    fields: field(
+      "Name",
+      input("name", proposed, { readonly: Boolean(proposed), ...required }),
+      "A name that ends with .fifo makes a FIFO queue.",
+    ),
     request({ name }) {
       const Attributes = name.endsWith(".fifo") ? { FifoQueue: "true", ContentBasedDeduplication: "true" } : undefined;
       return queueCall("CreateQueue", { QueueName: name, Attributes });

@@ -135,7 +135,8 @@ export function makeRule(sample, bus) {
   const fields = choice("Bus", "bus", bus && ownArn("events", `event-bus/${bus}`), { load: listBuses }).element;
   fieldsDialog("Make a rule from this event", sample, { label: "Continue", fields }, (pattern, values) => {
     const { name } = describe(values.bus);
-    remember(name, [name === bus ? sample : { ...sample, origin: "pasted" }]);
+    // On another bus, it must not pass for an event that was tailed there.
+    remember(name, [name === bus || sample.origin === "excerpt" ? sample : { ...sample, origin: "pasted" }]);
     Object.assign(draft, { event: sample.id, pattern });
     location.assign(href(["buses", name, "new-rule"], { event: sample.id }));
   });

@@ -48,7 +48,7 @@ const isWholeAccount = ({ name, principal }) => [name, "*"].includes(principal) 
  * @param {() => void} done
  */
 function share({ Name, Policy }, done) {
-  const StatementId = newSid("Shared");
+  const StatementId = newSid("shared-");
   const account = input("account", "", { pattern: "\\d{12}", title: "12 digits", inputmode: "numeric", ...required });
   formDialog(`Share ${Name}`, {
     label: "Share bus",
@@ -93,16 +93,17 @@ function withdrawal({ Name, Policy }, { name, statement }, done) {
  * @param {() => void} done
  */
 export function sharingCard(bus, done) {
+  const denies = statementsOf(bus.Policy).some((one) => one.Effect === "Deny" && coversPuts(one));
+  const unconditional = denies ? "Unless denied" : "Any event";
   const rows = table(grants(bus.Policy), [
     { title: "Account", cell: (one) => [one.name, !isWholeAccount(one) && h("small", "muted clamp", one.principal)] },
     {
       title: "May put",
-      cell: ({ statement }) => (statement.Condition ? badge("info", "With conditions") : badge("good", "Any event")),
+      cell: ({ statement }) => (statement.Condition ? badge("info", "With conditions") : badge("good", unconditional)),
     },
     { title: "Statement", cell: ({ statement }) => h("span", "muted clamp", statement.Sid ?? "–") },
     { title: "", cell: (grant) => withdrawal(bus, grant, done) },
   ]);
-  const denies = statementsOf(bus.Policy).some((one) => one.Effect === "Deny" && coversPuts(one));
   const footer = ["They send to ", h("code", "", bus.Arn), denies && ". A Deny in the policy takes precedence."];
   return card(
     "Shared with",
