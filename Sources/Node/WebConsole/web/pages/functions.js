@@ -1,4 +1,5 @@
 import { call, signed } from "../api/client.js";
+import { tenant } from "../api/session.js";
 import { canonicalQuery } from "../api/signing.js";
 import { code } from "../ui/code.js";
 import { h } from "../ui/dom.js";
@@ -72,7 +73,7 @@ async function workers({ FunctionName, Runtime }) {
     { title: "Version", cell: (row) => row.version },
     { title: "Started", isNumber: true, cell: (row) => row.since && relative(row.since) },
   ]);
-  const start = `busbar function run --name ${FunctionName}${Runtime ? "" : " -- COMMAND"}`;
+  const start = `busbar function run --name ${FunctionName} --region ${tenant().region}${Runtime ? "" : " -- COMMAND"}`;
   return [
     waiting > 0 && notice("info", `At least ${count(waiting, "invocation")} waiting for a free worker`),
     rows ?? padded(muted("None is connected, so events wait. Start one on a host of yours:"), code(start)),
@@ -88,7 +89,7 @@ async function failures(name) {
     { title: "Version", cell: (row) => row.version },
     { title: "When", isNumber: true, cell: (row) => relative(row.time) },
   ]);
-  return rows ?? empty("None", "No invocation has failed since the last restart or failover.");
+  return rows ?? empty("None", "Busbar keeps the account's last 100 failures, until a restart or a failover.");
 }
 
 /**
@@ -163,7 +164,9 @@ export async function functionPage({ params: [name], signal }) {
   });
   const obstacle = live(signal, async () => {
     const { StateReason } = (await lambda(path)).Configuration;
-    return StateReason && notice("warn", "This function is not running", StateReason.replaceAll("`", ""));
+    const parts = /** @type {string[]} */ (StateReason?.split("`") ?? []);
+    const reason = parts.map((text, index) => (index % 2 ? h("code", "", text) : text));
+    return StateReason && notice("warn", "This function is not running", reason);
   });
   return [
     heading(
