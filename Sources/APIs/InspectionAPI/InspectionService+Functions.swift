@@ -13,13 +13,13 @@ extension InspectionService {
             let address = FunctionAddress(region: call.region, account: call.caller.account, name: name)
             return router.resources.function(FunctionReference(address)).map(\.function)
         }
-        let declare = { [self] (name: String) in
-            operation(name, on: function, fields: ["function"])
+        let declare = { [self] (name: String, audit: AuditRule) in
+            operation(name, audit, on: function, fields: ["function"])
                 .requiring("lambda:GetFunction", on: "function") { $0.resource }
         }
         return [
-            declare("ListFunctionWorkers").returning(listWorkers),
-            declare("PeekFunctionFailures").returning(peekFailures),
+            declare("ListFunctionWorkers", .read).returning(listWorkers),
+            declare("PeekFunctionFailures", .data).returning(peekFailures),
         ]
     }
 

@@ -120,6 +120,8 @@ export async function mqttDestinationPage(view) {
   return [
     heading(Name, "MQTT destination", controls, link("#/mqtt-destinations", "MQTT destinations")),
     destination.Paused && pausedNotice(),
+    destination.ManagedBy &&
+      notice("info", "A fleet template manages this destination", "Its next rollout undoes an edit or a deletion."),
     card("Details", live(view.signal, refresh, [1, 2, 5])),
   ];
 }
