@@ -8,8 +8,11 @@ import time
 
 import boto3
 import cluster
+import free_ports
 import harness
+import session_tools
 from harness import bus_arn, entry, equal, part, plain, queue_arn, until
+from operator_commands import busbar
 
 TENANT = "222233334444"
 
@@ -92,13 +95,31 @@ for count, (source, destination) in enumerate([(former, current), (current, form
 queues = clients(current)[1]
 equal(len(harness.drain(queues, queues.get_queue_url(QueueName="q")["QueueUrl"])), 3, "messages")
 
+
+def expect_refusal(word):
+    command = [cluster.BUSBAR, "account", "move", TENANT, "--to", former.cell, "--admin", current.admin_url]
+    refused = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    text = (refused.stdout + refused.stderr).lower()
+    harness.check(refused.returncode != 0 and "upgrade" in text and word in text, refused)
+
+
+broker = f"mqtt://127.0.0.1:{free_ports.reserve()}"
+current.extra["mqtt"] = {"brokers": [{"url": broker, "accounts": [TENANT]}]}
+equal(current.ask_to_reload()[0], 0)
+url = f"http://127.0.0.1:{current.ports['api']}"
+tenant = session_tools.environment(url, AWS_ACCESS_KEY_ID=key["accessKeyId"], AWS_SECRET_ACCESS_KEY=key["secretAccessKey"])
+for kind, options in (("source", ["--kind", "mqtt"]), ("destination", [])):
+    part(f"the former release refuses an account with an MQTT {kind}, which keeps it")
+    busbar(None, kind, "create", "m", *options, "--url", broker, "--topic", "t", env=tenant)
+    expect_refusal("" if cluster.is_first_release(sys.argv[1]) else f"mqtt-{kind}")
+    harness.check(broker in busbar(None, kind, "show", "m", env=tenant))
+    busbar(None, kind, "delete", "m", env=tenant)
+
 part("the former release refuses an account with log groups, which keeps them")
-logs = session.client("logs", endpoint_url=f"http://127.0.0.1:{current.ports['api']}")
+logs = session.client("logs", endpoint_url=url)
 stream = {"logGroupName": "g", "logStreamName": "s"}
 logs.create_log_group(logGroupName="g")
 logs.create_log_stream(**stream)
 logs.put_log_events(**stream, logEvents=[{"timestamp": int(time.time() * 1_000), "message": "kept"}])
-command = [cluster.BUSBAR, "account", "move", TENANT, "--to", former.cell, "--admin", current.admin_url]
-refused = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-harness.check(refused.returncode != 0 and "upgrade" in (refused.stdout + refused.stderr).lower(), refused)
+expect_refusal("")
 equal([event["message"] for event in logs.get_log_events(**stream)["events"]], ["kept"])

@@ -55,6 +55,7 @@ series = ['busbar_mqtt_problems{kind="source"}', "busbar_mqtt_sessions_lost_tota
 equal([node.metrics()[name] for name in series], [1, 1, 1])
 
 part("an update unsubscribes")
+tenant.source("update", "freezers", "--reset", "topic", fails="Topics has no default")
 tenant.source("update", "freezers", "--topic", "shop/+/door", "--reset", "dead-letter-queue")
 until("Mosquitto has the new filter", lambda: broker.subscriptions("shop/+/door"), 60)
 until("and has removed the former", lambda: f"{shown()['ClientId']} shop/+/freezer/#" in broker.log(), 60)
