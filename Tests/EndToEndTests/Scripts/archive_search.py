@@ -33,7 +33,7 @@ def search(tenant, *arguments, status=0):
     where = ["--endpoint", tenant.origin] if tenant else ["--admin", standby.admin_url]
     command = [cluster.BUSBAR, "archive", "search", "all", *arguments, *where]
     result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
-    equal(result.returncode, status, arguments, result.stderr)
+    check(result.returncode == status, arguments, result.stderr)
     return [json.loads(line) for line in result.stdout.splitlines()], result.stderr
 
 
