@@ -114,8 +114,29 @@ browser.click("Search further")
 browser.see("Found 120 of 123 events.")
 equal(browser.evaluate("[document.querySelectorAll('.row').length, document.querySelectorAll('main img').length]"), [120, 0])
 find("order.id=99", "No event matches")
+
+part("a search stops and goes on, also with the largest events")
+browser.evaluate(
+    "window.stopper = new MutationObserver(() => [...document.querySelectorAll('button')].find(e => e.innerText === 'Stop')?.click());"
+    "stopper.observe(document.body, {childList: true, subtree: true})"
+)
+find('{"detail": {"large": [{"exists": true}]}}', "Found 1 of 121 events, up to")
+browser.evaluate("stopper.disconnect()")
+browser.click("Search further")
+browser.see("Found 2 of 123 events.")
 equal(browser.errors, [])
+
+part("refusals")
 find("7f3a", "Write a field as FIELD=VALUE")
 look("refused")
 equal(browser.evaluate("document.querySelector('[name=match]').value"), "7f3a")
+browser.sign_out()
+actions = ["busbar:SearchArchive", "events:DescribeArchive", "events:StartReplay"]
+narrow = near.user("narrow", policy({"Effect": "Allow", "Action": actions, "Resource": f"arn:aws:events:{REGION}:{ACCOUNT}:archive/all"}))
+Tenant(door, ACCOUNT, narrow.key).sign_in(browser)
+browser.go("search")
+browser.type(archive="other")
+find("correlation_id=7f3a", "Your policies do not allow this")
+browser.type(archive="all")
+find("correlation_id=7f3a", "Found 1 of 1 event.")
 browser.close()

@@ -6,7 +6,7 @@ import { editor } from "../ui/code.js";
 import { fill, h, refill } from "../ui/dom.js";
 import { count, date, number } from "../ui/format.js";
 import { field, form, input, required, select } from "../ui/forms.js";
-import { href } from "../ui/names.js";
+import { describe, href } from "../ui/names.js";
 import { button, card, empty, failure, heading, link, muted, notice, padded } from "../ui/widgets.js";
 import { eventRow } from "./events.js";
 
@@ -62,8 +62,11 @@ function request(query) {
   };
 }
 
-/** @param {View} view */
-function results({ query, signal }) {
+/**
+ * @param {View} view
+ * @param {string} [bus] The bus of the archive, for a rule that is made from a result.
+ */
+function results({ query, signal }, bus) {
   const [list, state, problem] = [h("div", "rows"), h("div", "actions"), h("div", "part")];
   const total = { found: 0, searched: 0, undecided: 0, isDamaged: false };
   /** @type {{ cursor?: string, reached?: number }} */
@@ -77,7 +80,7 @@ function results({ query, signal }) {
     const day = Number.isNaN(time) ? lastDay : days.format(time);
     if (day !== lastDay) list.append(h("h3", "day", day));
     lastDay = day;
-    list.append(eventRow(sample));
+    list.append(eventRow({ ...sample, bus }));
   }
 
   /** @param {Content} [control] */
@@ -122,17 +125,19 @@ function results({ query, signal }) {
   }
 
   run();
-  return card("Results", [list, problem], state);
+  const element = card("Results", [list, problem], state);
+  // On a narrow screen, the form fills the window.
+  requestAnimationFrame(() => element.scrollIntoView({ block: "nearest" }));
+  return element;
 }
 
 /** @param {View} view */
 export async function searchPage(view) {
-  /** @type {string[] | undefined} If they cannot all be listed, the name is typed in. */
-  const archives = await call("events", "ListArchives", { Limit: 100 }).then(
-    (/** @type {{ Archives: Fields[], NextToken?: string }} */ page) =>
-      page.NextToken ? undefined : page.Archives.map((one) => one.ArchiveName),
-    () => undefined,
-  );
+  /** @type {{ Archives: Fields[], NextToken?: string } | undefined} */
+  const page = await call("events", "ListArchives", { Limit: 100 }).catch(() => undefined);
+  // If they cannot all be listed, the name is typed in.
+  const archives = page?.NextToken ? undefined : page?.Archives.map((one) => one.ArchiveName);
+  const chosen = page?.Archives.find((one) => one.ArchiveName === view.query.get("archive"));
   const title = heading("Search events", "Find archived events by their fields and their time.", undefined, [
     link(href(["events"]), "Events"),
   ]);
@@ -147,7 +152,7 @@ export async function searchPage(view) {
       "div",
       "columns uneven",
       card("Search", padded(searchForm(view, archives))),
-      view.query.has("run") ? results(view) : card("Results", hint),
+      view.query.has("run") ? results(view, chosen && describe(chosen.EventSourceArn).name) : card("Results", hint),
     ),
   ];
 }
