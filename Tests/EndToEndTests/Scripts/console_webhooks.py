@@ -7,10 +7,12 @@ import base64
 import hmac
 import json
 import os
+import subprocess
 import threading
 from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import cluster
 import harness
 import mosquitto
 from browser import SCOPE, Browser
@@ -237,13 +239,25 @@ for page in ("destinations", "connections", "mqtt-destinations"):
     browser.go(page)
     look(page)
 
+part("each kind of target has its list")
+a.client("logs").create_log_group(logGroupName="audit")
+trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}})
+role = a.client("iam").create_role(RoleName="pack", AssumeRolePolicyDocument=trust)["Role"]
+a.client("lambda").create_function(FunctionName="pack", Role=role["Arn"], Runtime="provided", Handler="h", Code={"ZipFile": b"code"})
+browser.go("buses/default/rules/large")
+browser.click("Add target")
+for kind, name, end in (("Function", "pack", "function:pack"), ("Log group", "audit", "log-group:audit"), ("Bus", "default", "bus/default")):
+    browser.choose(targetKind=kind, arn=name)
+    check(value("arn").endswith(end), value("arn"))
+browser.click("Close")
+
 part("a user who may not list types the ARN")
 browser.sign_out()
 actions = ["events:DescribeRule", "events:ListTargetsByRule", "events:PutTargets"]
 a.user("narrow", policy({"Effect": "Allow", "Action": actions, "Resource": "*"})).sign_in(browser)
 browser.go("buses/default/rules/large")
 browser.click("Add target")
-browser.see("The list is not available")
+browser.see("The list is not available without sqs:ListQueues")
 browser.type(arn=harness.queue_arn(B, "theirs"))
 look("denied")
 save("Save target")
@@ -277,6 +291,18 @@ deliver()
 equal(len(messages.messages()), 3)
 act("Resume")
 messages.wait_for(4)
+
+part("so does the command")
+variables = os.environ | {"AWS_ACCESS_KEY_ID": a.key[0], "AWS_SECRET_ACCESS_KEY": a.key[1]}
+for kind, name, operation in (
+    ("api", "shipping", "events:DescribeApiDestination"),
+    ("connection", "shop", "events:DescribeConnection"),
+    ("mqtt", "commands", "sources:DescribeDestination"),
+):
+    for verb in ("pause", "resume"):
+        words = ["destination", verb, name, "--kind", kind, "--endpoint", a.origin, "--region", harness.REGION]
+        subprocess.run([cluster.BUSBAR, *words], env=variables, check=True, timeout=60)
+        equal(a(operation, Name=name).get("Paused", False), verb == "pause")
 
 part("delete them")
 act("Delete destination")

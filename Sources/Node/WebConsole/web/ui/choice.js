@@ -1,4 +1,5 @@
 // A field whose values come from a list of what exists, or are typed in.
+import { isDenied } from "../api/http.js";
 import { fill, h } from "./dom.js";
 import { input } from "./forms.js";
 import { describe } from "./names.js";
@@ -64,7 +65,8 @@ export function choice(label, name, value, first) {
     show({}, !load);
     let problem = "";
     const listed = await load?.().catch((error) => {
-      problem = ` The list is not available. ${error.message}`;
+      const action = isDenied(error) && error.message.match(/perform: (\S+)/)?.[1];
+      problem = ` The list is not available${action ? ` without ${action}.` : `. ${error.message}`}`;
       return undefined;
     });
     if (latest !== choices) return;
