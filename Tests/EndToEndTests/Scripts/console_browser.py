@@ -85,7 +85,7 @@ browser.see("Looking does not receive them")
 
 part("large integers stay exact")
 large = 2**53 + 1
-a.rule("large", {"detail": {"n": [2]}}, a.queue("large"))
+a.rule("large", {"detail": {"n": [2]}}, a.queue("numbers"))
 browser.go(f"events/{a.put('numbers', n=large)}")
 browser.see(f'"n": {large}')
 browser.click("large")
@@ -111,7 +111,7 @@ browser.evaluate("document.querySelector('.toast')?.remove(); respond()")
 browser.see("The rule is saved")
 equal(browser.evaluate("document.querySelector('[name=type]')?.value"), "typed")
 browser.click("Send event")
-a.await_depth("large", 1)
+a.await_depth("numbers", 1)
 
 part("an edited copy of a recent event is tested as pasted")
 browser.click("Show its path")
