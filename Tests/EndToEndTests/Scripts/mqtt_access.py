@@ -151,7 +151,7 @@ expect_flow("allowed", plain, "in an allowed network")
 part("a reload withdraws a grant, and gives it back")
 node.extra["mqtt"] = {"brokers": grants[1:]}
 check("restart" not in reload(), "a restart is needed")
-expect_problem("password", f"The broker {named} is not allowed")
+expect_problem("password", "mqtt.brokers")
 until("the broker sees the close", lambda: f"Client {client} " in secure.log(), 90)
 node.extra["mqtt"] = {"brokers": grants}
 reload()
