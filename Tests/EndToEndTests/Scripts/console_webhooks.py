@@ -5,10 +5,12 @@ import by_hand  # noqa: F401
 # isort: split
 import base64
 import hmac
+import io
 import json
 import os
 import subprocess
 import threading
+import zipfile
 from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -243,7 +245,10 @@ part("each kind of target has its list")
 a.client("logs").create_log_group(logGroupName="audit")
 trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}})
 role = a.client("iam").create_role(RoleName="pack", AssumeRolePolicyDocument=trust)["Role"]
-a.client("lambda").create_function(FunctionName="pack", Role=role["Arn"], Runtime="provided", Handler="h", Code={"ZipFile": b"code"})
+code = io.BytesIO()
+with zipfile.ZipFile(code, "w") as archive:
+    archive.writestr("bootstrap", "")
+a.client("lambda").create_function(FunctionName="pack", Role=role["Arn"], Runtime="provided", Handler="h", Code={"ZipFile": code.getvalue()})
 browser.go("buses/default/rules/large")
 browser.click("Add target")
 for kind, name, end in (("Function", "pack", "function:pack"), ("Log group", "audit", "log-group:audit"), ("Bus", "default", "bus/default")):
