@@ -86,7 +86,7 @@ import Testing
         let cases = [
             ("'Topics':[]", "1 to 32"), ("'Topics':'t'", "1 to 32"), ("'Topics':[\(many)]", "1 to 32"),
             ("'Topics':['\(long)']", "1024 bytes"), ("'Topics':['a/#/b']", "before its last level"),
-            ("'Topics':['t','t']", "repeats"), ("'Sources':['aws.s3']", "Only the kinds"),
+            ("'Topics':['t','t']", "overlap"), ("'Sources':['aws.s3']", "Only the kinds"),
             ("'Sources':['a','b']", "one event source"), ("'DetailType':'\(long)'", "DetailType"),
             ("'IdFrom':'$.id'", "no setting IdFrom"), ("'DeadLetterQueue':'d.fifo'", "standard queue"),
             ("'DeadLetterQueue':'none'", "does not exist"),
@@ -106,14 +106,12 @@ import Testing
         #expect(source.broker.connects.count == 1 && source.broker.filters(of: "c") == ["shop/#"])
     }
 
-    @Test func filtersMayOverlapOnlyWithVersion5() throws {
-        let source = try BrokerSourceScene("3.1.1")
+    @Test(arguments: ["5", "3.1.1"]) func filtersMayNotOverlap(version: String) throws {
+        let source = try BrokerSourceScene(version)
         let (both, refusal) = ("'Settings':{'Topics':['a/#','b','a/+/c']}", "a/# and a/+/c overlap")
-        let creation = "'Name':'n','Kind':'mqtt','Protocol':'3.1.1',\(BrokerSourceScene.url),\(both)"
+        let creation = "'Name':'n','Kind':'mqtt','Protocol':'\(version)',\(BrokerSourceScene.url),\(both)"
         #expect(source.error("CreateSource", creation).contains(refusal))
         #expect(source.error("UpdateSource", "'Name':'s',\(both)").contains(refusal))
-        try source.call("UpdateSource", "'Name':'s','Protocol':'5',\(both)")
-        #expect(source.error("UpdateSource", "'Name':'s','Protocol':'3.1.1'").contains(refusal))
         #expect(source.error("UpdateSource", "'Name':'s','ResetSettings':['Topics']").contains("no default"))
     }
 

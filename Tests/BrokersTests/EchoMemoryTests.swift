@@ -26,7 +26,7 @@ import Testing
             account: try #require(AccountID("111122223333")),
             name: "s"
         )
-        echoes.subscribers[source] = .init(url: url, version: .v5, filters: ["a/#", "+/both"])
+        echoes.subscribers[source] = .init(url: url, version: .v5, filters: ["a/#"])
     }
 
     private func expect(_ topic: String, at other: BrokerURL? = nil, from account: AccountID? = nil) -> Bool {
@@ -62,9 +62,8 @@ import Testing
         #expect(!isEcho("a/2"))
     }
 
-    @Test func aCopyForAFurtherFilterIsOnlyAPossibleEcho() {
-        #expect(expect("a/both") && isEcho("a/both") && !isEcho("a/both"))
-        #expect(mayBeEcho("a/both") && !mayBeEcho("a/both"))
+    @Test func aPublishHidesOneMessageOnly() {
+        #expect(expect("a/1") && isEcho("a/1") && !isEcho("a/1") && !mayBeEcho("a/1"))
     }
 
     @Test func possibleEchoesComeInOrderAndFromTheSameAccount() {

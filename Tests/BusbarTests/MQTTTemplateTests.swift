@@ -16,12 +16,9 @@ struct MQTTTemplateTests {
         #expect(fields["Protocol"] == "5" && fields["Retain"]?.bool == true)
     }
 
-    @Test func filtersMayOverlapOnlyWithVersion5() throws {
+    @Test func filtersMayNotOverlap() throws {
         let text = try TemplateSamples.documented(example: 2).replacing("Topics: [", with: "Topics: ['#', ")
-        _ = try TemplateSamples.state(text)
-        let error = try #require(throws: TemplateError.self) {
-            try TemplateSamples.state(text.replacing("Kind: mqtt", with: "Kind: mqtt\n    Protocol: 3.1.1"))
-        }
+        let error = try #require(throws: TemplateError.self) { try TemplateSamples.state(text) }
         #expect(error.message.contains("overlap"), "\(error)")
     }
 

@@ -63,11 +63,9 @@ enum ResourceCheck {
             guard source.fields["Secret"] == nil else {
                 throw .validation("The kind mqtt has Password, and no Secret.")
             }
-            let checked: BrokerSourceSettings
-            do { checked = try BrokerSourceSettings(settings, name: source.name) } catch {
+            do { _ = try BrokerSourceSettings(settings, name: source.name) } catch {
                 throw .validation(error.message)
             }
-            if let problem = access.version.flatMap(checked.problem) { throw .validation(problem) }
             return try check(access)
         }
         if let field = ResourceShape.brokerFields.first(where: { source.fields[$0] != nil }) {

@@ -104,22 +104,19 @@ package final class EchoMemory {
         where message.properties.isEmpty || subscriber.version != .v5 {
             // A 3.1.1 broker acknowledges even what it forbids, so a stranger at a public one could hide another account's messages.
             guard source.account == publisher || isGranted(url, publisher) else { continue }
-            // Only the first copy is certain, if the filters of an MQTT 5 source overlap.
-            var count = subscriber.filters.count { MQTTTopic.filter($0, matches: message.topic) }
-            guard count > 0 else { continue }
+            guard subscriber.filters.contains(where: { MQTTTopic.filter($0, matches: message.topic) }) else { continue }
             let key = Key(source: source, hash: known ?? Self.hash(message))
             known = key.hash
             if subscriber.url == url {
                 if remember(Entry(trail: trail, publisher: publisher), at: key) {
                     expected.keys.append(key)
-                    count -= 1
-                } else {
-                    subscriber.overflowedAt = clock.now
+                    continue
                 }
+                subscriber.overflowedAt = clock.now
             }
-            guard count > 0, source.account == publisher else { continue }
+            guard source.account == publisher else { continue }
             expected.lines.append(
-                subscriber.possible.add(hash: key.hash, rounds: rounds, count: count, from: destination, now: clock.now)
+                subscriber.possible.add(hash: key.hash, rounds: rounds, from: destination, now: clock.now)
             )
         }
         return expected

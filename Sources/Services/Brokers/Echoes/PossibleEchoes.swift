@@ -35,14 +35,14 @@ struct PossibleEchoes {
 
     var isEmpty: Bool { lines.isEmpty }
 
-    /// Expects a message so many times. The caller must settle the line once.
-    mutating func add(hash: Int, rounds: UInt8, count: Int, from destination: ResourceKey, now: Timestamp) -> Line {
+    /// Expects a message. The caller must settle the line once.
+    mutating func add(hash: Int, rounds: UInt8, from destination: ResourceKey, now: Timestamp) -> Line {
         expire(idleSince: now, now: now)
         let line = lines.first { $0.destination == destination } ?? Line(destination)
         if !lines.contains(where: { $0 === line }) { lines.append(line) }
         if line.entries.isEmpty { line.advancedAt = now }
         if line.entries.count < Self.maximumEntries / lines.count {
-            line.entries += repeatElement((hash: Int32(truncatingIfNeeded: hash), rounds: rounds), count: count)
+            line.entries.append((hash: Int32(truncatingIfNeeded: hash), rounds: rounds))
         }
         line.unacknowledged += 1
         return line

@@ -67,7 +67,6 @@ package final class BrokerSourceCatalog {
             case .success(let access):
                 let revise = { [self] (current: BrokerSource?) throws(Failure) -> BrokerSource in
                     try requireUnchanged(current, since: authorized, at: key)
-                    if let text = change.settings.problem(with: access.version) { throw .refused(.invalid(text)) }
                     if let conflict = links.conflict(of: access, at: key) { throw .refused(conflict) }
                     var source = BrokerSource(
                         name: key.name,

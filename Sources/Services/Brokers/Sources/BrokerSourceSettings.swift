@@ -59,21 +59,6 @@ package struct BrokerSourceSettings: Sendable {
         return result
     }
 
-    /// Why a source with this protocol cannot have these filters.
-    ///
-    /// A broker sends a message once, or once for each filter that matches. With 3.1.1, echoes are recognized by counting them.
-    package func problem(with version: MQTTVersion) -> String? {
-        guard version == .v311 else { return nil }
-        for (index, topic) in topics.enumerated() {
-            guard let earlier = topics[..<index].first(where: { MQTTTopic.filter($0, overlaps: topic) }) else {
-                continue
-            }
-            return
-                "The topic filters \(earlier) and \(topic) overlap. With Protocol 3.1.1, a topic may match only one filter."
-        }
-        return nil
-    }
-
     private static func requireKnown(_ given: [String]) throws(Invalid) {
         guard let name = given.first(where: { !names.contains($0) }) else { return }
         throw Invalid("A source of the kind mqtt has no setting \(name.prefix(64)).")
@@ -90,8 +75,9 @@ package struct BrokerSourceSettings: Sendable {
                 throw Invalid("Topic filter \(number) must be a text of at most \(maximumTopicBytes) bytes.")
             }
             if let problem = MQTTTopic.problem(ofFilter: topic) { throw Invalid("Topic filter \(number) \(problem).") }
-            guard !topics.contains(where: { $0.utf8.elementsEqual(topic.utf8) }) else {
-                throw Invalid("Topic filter \(number) repeats an earlier one.")
+            // Brokers send a message once, or once for each filter that matches. Copies would multiply events and loops.
+            if let earlier = topics.first(where: { MQTTTopic.filter($0, overlaps: topic) }) {
+                throw Invalid("The topic filters \(earlier) and \(topic) overlap. A topic may match only one filter.")
             }
             topics.append(topic)
         }
