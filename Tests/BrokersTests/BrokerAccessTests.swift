@@ -122,7 +122,7 @@ import Testing
             (change(url) { $0.certificate = "certificate" }, "need each other"),
             (change(url) { $0.clientID = "a\u{0}" }, "ClientId"),
             (change(url) { $0.username = "a\n" }, "Username"),
-            (change(url) { $0.authorities = "-----BEGIN EC PRIVATE KEY-----\nhidden" }, "contains a private key"),
+            (change(url) { $0.authorities = "-BEGIN EC PRIVATE KEY-\nhidden" }, "contains a private key"),
             (change("mqtt://broker.example") { $0.authorities = "CAs" }, "mqtts://"),
         ]
         for (message, expected) in refusals { #expect(message.contains(expected) && !message.contains("hidden")) }

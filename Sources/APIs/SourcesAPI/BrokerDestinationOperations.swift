@@ -12,8 +12,7 @@ extension DestinationCatalog {
     func operations(store: any StorePort) -> [DeclaredOperation] {
         let destination = Resolver<ResourceKey>(["mqtt-destination"], field: "Name", length: 1...64, pattern: .name) {
             [table] name, call in
-            let key = table.key(name, of: call.caller.account, region: call.region)
-            return Resolved(address: key, resource: key.destinationResource)
+            Resolved(destination: table.key(name, of: call.caller.account, region: call.region))
         }
         let changes = [true, false].map { isCreation in
             let name = isCreation ? "CreateDestination" : "UpdateDestination"

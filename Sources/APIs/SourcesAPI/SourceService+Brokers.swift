@@ -76,7 +76,8 @@ extension SourceService {
     private func authorizeLetters(to name: String, _ request: Call) throws(AWSError) {
         let queue = QueueKey(region: request.address.region, account: request.address.account, name: name)
         let found = router.resources.queue(queue.description)?.resource
-        let resource = found ?? PolicyResource(arn: queue.description, account: queue.account, region: queue.region)
+        let resource =
+            found ?? router.resources.resource(named: queue.description, caller: queue.account, region: queue.region)
         try request.access.require(Self.sendMessage.name, on: resource)
         guard found != nil else { throw AWSError(.resourceNotFound, "The dead-letter queue \(name) does not exist.") }
         if let fault = router.keys.fault(of: queue, .send, by: request.call.keyUser) {

@@ -105,7 +105,7 @@ extension BrokerAccess {
             return "Certificate and Authorities need a Url that begins with mqtts://."
         }
         // These fields are stored and shown in plaintext.
-        let marker = Array("PRIVATE KEY-----".utf8)
+        let marker = Array("PRIVATE KEY-".utf8)
         for (name, text) in [("Certificate", certificate), ("Authorities", authorities)] {
             guard let bytes = text.map({ Array($0.utf8) }) else { continue }
             if bytes.indices.contains(where: { bytes[$0] == marker[0] && bytes[$0...].starts(with: marker) }) {

@@ -59,9 +59,12 @@ extension ResourceKey {
     package var destinationARN: String {
         "arn:\(ARN.partition(of: region)):events:\(region):\(account):\(kind.rawValue)/\(name)"
     }
+}
 
-    /// The destination as policies see it.
-    package var destinationResource: PolicyResource {
-        PolicyResource(arn: destinationARN, account: account, region: region)
+extension Resolved where Address == ResourceKey {
+    /// Resolves a destination that may not exist.
+    package init(destination key: ResourceKey) {
+        let resource = PolicyResource(arn: key.destinationARN, account: key.account, region: key.region)
+        self.init(address: key, resource: resource)
     }
 }

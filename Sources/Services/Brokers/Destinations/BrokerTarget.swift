@@ -26,7 +26,7 @@ final class BrokerTarget: TargetKind {
     init(_ target: RuleTarget, host: any TargetHost, backend: DestinationCatalog) {
         (self.target, self.host, destinations) = (target, host, backend)
         place = ARN(target.revision.target.arn).flatMap { ResourceKey(destination: $0) }.map {
-            Resolved(address: $0, resource: $0.destinationResource)
+            Resolved(destination: $0)
         }
         bus = target.isScheduled || target.isPiped ? [] : [target.revision.bus.arn]
     }
@@ -36,7 +36,7 @@ final class BrokerTarget: TargetKind {
     static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: DestinationCatalog)
         -> PolicyResource?
     {
-        ResourceKey(destination: arn)?.destinationResource
+        ResourceKey(destination: arn).map { Resolved(destination: $0).resource }
     }
 
     static func check(_ request: TargetRequest) throws(TargetFault) {
