@@ -30,7 +30,7 @@ package struct ArchiveQuery {
         do throws(PatternError) {
             patterns = PatternSet([try Pattern.parse(text, mode: .new, work: work)])
         } catch {
-            throw Fault(description: "Event pattern is not valid. Reason: \(error.message)")
+            throw Fault(description: error.message)
         }
     }
 

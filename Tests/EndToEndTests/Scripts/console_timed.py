@@ -49,6 +49,12 @@ def confirm(label):
     submit(label)
 
 
+def is_refused_as_stale(label, noun):
+    browser.click(label)
+    browser.see(f"The {noun} has changed since this page was loaded")
+    browser.click("Close")
+
+
 def receive(queue):
     url = f"{a.origin}/{A}/{queue}"
     [message] = harness.until(f"a message in {queue}", lambda: a("sqs:ReceiveMessage", QueueUrl=url).get("Messages"), 30)
@@ -222,6 +228,19 @@ put(days="", pattern="")
 submit("Save archive")
 browser.see("All events of the bus are kept")
 browser.see("Unlimited")
+browser.click("Edit")
+browser.type(days="30")
+a("events:UpdateArchive", ArchiveName="orders", RetentionDays=365)
+is_refused_as_stale("Save archive", "archive")
+equal(a("events:DescribeArchive", ArchiveName="orders")["RetentionDays"], 365)
+
+part("a stale page removes no Deny")
+browser.go("queues/incoming")
+browser.click("Add policy")
+browser.type(policy=json.dumps({"Statement": [{"Effect": "Allow", "Principal": {"AWS": A}, "Action": "sqs:*", "Resource": "*"}]}))
+deny = json.dumps({"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "sqs:PurgeQueue", "Resource": "*"}]})
+a("sqs:SetQueueAttributes", QueueUrl=f"{a.origin}/{A}/incoming", Attributes={"Policy": deny})
+is_refused_as_stale("Save policy", "policy")
 
 part("a pipe with a narrow role filters and reshapes, and keeps messages while it is paused")
 browser.go("pollers")
@@ -278,6 +297,10 @@ browser.see("All messages pass")
 after = pipe("large")
 equal((after["TargetParameters"], after.get("Enrichment")), ({"SqsQueueParameters": {"MessageGroupId": "$.body.id"}}, None))
 equal(after["SourceParameters"], {"SqsQueueParameters": before["SourceParameters"]["SqsQueueParameters"]})
+browser.click("Edit")
+browser.type(description="Stale")
+pipes.update_pipe(Name="large", RoleArn=after["RoleArn"], SourceParameters={"SqsQueueParameters": {"BatchSize": 9}})
+is_refused_as_stale("Save pipe", "pipe")
 
 part("a caller who may list nothing types ARNs, and sees why a deletion fails")
 browser.sign_out()

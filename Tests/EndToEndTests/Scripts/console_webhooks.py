@@ -204,6 +204,20 @@ check(token_requests[0][0] == basic("shop:hush-client") and "scope=orders" in to
 look("connection")
 check("hush" not in browser.evaluate("JSON.stringify([localStorage, sessionStorage, location.href, document.body.innerText])"))
 
+part("a stale page does not undo a change of the authorization")
+key = {"ApiKeyAuthParameters": {"ApiKeyName": "x-old", "ApiKeyValue": "v"}}
+a("events:CreateConnection", Name="stale", AuthorizationType="API_KEY", AuthParameters=key)
+browser.go("connections/stale")
+browser.click("Edit")
+browser.type(description="Edited")
+key["ApiKeyAuthParameters"]["ApiKeyName"] = "x-new"
+a("events:UpdateConnection", Name="stale", AuthorizationType="API_KEY", AuthParameters=key)
+browser.click("Save connection")
+browser.see("The connection has changed since this page was loaded")
+browser.click("Close")
+equal(a("events:DescribeConnection", Name="stale")["AuthParameters"]["ApiKeyAuthParameters"], {"ApiKeyName": "x-new"})
+a("events:DeleteConnection", Name="stale")
+
 part("an error stays in the form")
 browser.click("shipping")
 browser.see("Add it to a rule")

@@ -1,5 +1,6 @@
 // Creates and changes archives.
 import { listBuses, ownArn } from "../api/catalog.js";
+import { call } from "../api/client.js";
 import { choice } from "../ui/choice.js";
 import { confirm } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -11,7 +12,8 @@ import { eventsCall, field, input, pair, required } from "../ui/forms.js";
  * @param {Fields} archive Empty for a new one.
  * @param {(name: string) => void} done
  */
-export function editArchive({ ArchiveName: name, Description, EventPattern, RetentionDays: days }, done) {
+export function editArchive(archive, done) {
+  const { ArchiveName: name, Description, EventPattern, RetentionDays: days } = archive;
   const text = (value = "") => value || (name ? "" : undefined);
   const buses = { load: listBuses, hint: "It cannot be changed later." };
   const retention = numberInput("days", name ? days || undefined : 30, 0, 2 ** 31 - 1, { placeholder: "Unlimited" });
@@ -41,6 +43,12 @@ export function editArchive({ ArchiveName: name, Description, EventPattern, Rete
           EventPattern: text(patternText(values.pattern, EventPattern)),
           RetentionDays: Number(values.days),
         }),
+      replaces: name && {
+        noun: "archive",
+        shown: archive,
+        read: () => call("events", "DescribeArchive", { ArchiveName: name }),
+        fields: ["Description", "EventPattern", "RetentionDays"],
+      },
       async review(values) {
         const wanted = Number(values.days);
         if (!name || wanted === 0 || (days > 0 && wanted >= days)) return true;

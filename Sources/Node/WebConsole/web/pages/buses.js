@@ -77,12 +77,19 @@ async function ruleList(view, bus) {
  * @param {Fields} bus
  * @param {() => void} done
  */
-function editBus({ Name, Description, KmsKeyIdentifier, DeadLetterConfig, LogConfig }, done) {
+function editBus(bus, done) {
+  const { Name, Description, KmsKeyIdentifier, DeadLetterConfig, LogConfig } = bus;
   formDialog(`Edit ${Name}`, {
     label: "Save bus",
     fields: field("Description", input("Description", Description)),
     request: (values) =>
       eventsCall("UpdateEventBus", { Name, KmsKeyIdentifier, DeadLetterConfig, LogConfig, ...values }),
+    replaces: {
+      noun: "bus",
+      shown: bus,
+      read: () => call("events", "DescribeEventBus", { Name }),
+      fields: ["Description", "KmsKeyIdentifier", "DeadLetterConfig", "LogConfig"],
+    },
     done,
   });
 }
@@ -90,7 +97,8 @@ function editBus({ Name, Description, KmsKeyIdentifier, DeadLetterConfig, LogCon
 /** @param {View} view */
 export async function busPage(view) {
   const [name] = view.params;
-  const bus = await call("events", "DescribeEventBus", { Name: name });
+  const read = () => call("events", "DescribeEventBus", { Name: name });
+  const bus = await read();
   /** @param {string} Policy */
   const put = (Policy) =>
     Policy
@@ -117,6 +125,6 @@ export async function busPage(view) {
       prefixFilter(view),
     ),
     sharingCard(bus, view.reload),
-    policyCard(bus.Policy, { Action: "events:PutEvents", Resource: bus.Arn }, put, view.reload),
+    policyCard(bus.Policy, { Action: "events:PutEvents", Resource: bus.Arn }, { read, put }, view.reload),
   ];
 }

@@ -1,4 +1,5 @@
 // Creates or edits a connection: the credentials of webhooks.
+import { call } from "../api/client.js";
 import { formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { advanced, eventsCall, field, input, pair, required, secret, select, variants } from "../ui/forms.js";
@@ -132,6 +133,12 @@ export function editConnection(connection, done) {
           InvocationHttpParameters: toLists(parameters.read(values)),
         },
       }),
+    replaces: Name && {
+      noun: "connection",
+      shown: connection,
+      read: () => call("events", "DescribeConnection", { Name }),
+      fields: ["AuthorizationType", "AuthParameters"],
+    },
     done: ({ ConnectionArn }, { name }) => done(ConnectionArn, name),
   });
 }

@@ -65,6 +65,12 @@ export function editDestination(destination, done) {
         InvocationRateLimitPerSecond: Number(values.rate),
         Description: values.description === Description ? undefined : values.description,
       }),
+    replaces: Name && {
+      noun: "webhook",
+      shown: destination,
+      read: () => call("events", "DescribeApiDestination", { Name }),
+      fields: ["ConnectionArn", "InvocationEndpoint", "HttpMethod", "InvocationRateLimitPerSecond"],
+    },
     done: ({ ApiDestinationArn }, { name }) => done(ApiDestinationArn, name),
   });
 }

@@ -45,6 +45,12 @@ export function editMqttDestination(destination, done) {
         ...brokerChanges(values, destination),
       },
     }),
+    replaces: Name && {
+      noun: "destination",
+      shown: destination,
+      read: () => call("sources", "DescribeDestination", { Name }),
+      fields: ["Topic", "Retain", "Url"],
+    },
     done: ({ Arn }, { name }) => done(Arn, name),
   });
 }

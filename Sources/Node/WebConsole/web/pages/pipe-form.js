@@ -1,5 +1,7 @@
 // Creates and changes pipes.
+
 import { listApiDestinations, listFunctions, listQueues } from "../api/catalog.js";
+import { call } from "../api/client.js";
 import { choice } from "../ui/choice.js";
 import { editor } from "../ui/code.js";
 import { h } from "../ui/dom.js";
@@ -179,6 +181,20 @@ export function editPipe(pipe, done) {
           : { Name: values.name, Source: values.source.trim(), DesiredState: values.running ? "RUNNING" : "STOPPED" }),
         ...definitionOf(pipe, values, parameters.read(values)),
       }),
+    replaces: Name && {
+      noun: "pipe",
+      shown: pipe,
+      read: () => call("pipes", "DescribePipe", { Name }),
+      fields: [
+        "SourceParameters",
+        "Enrichment",
+        "EnrichmentParameters",
+        "Target",
+        "TargetParameters",
+        "RoleArn",
+        "Description",
+      ],
+    },
     review: ({ source = pipe.Source, enrichment }) =>
       picker.prepare([
         { Action: sourceActions, Resource: source.trim() },

@@ -21,10 +21,11 @@ export const newSid = (prefix) => prefix + crypto.randomUUID().slice(-12);
 /**
  * @param {string | undefined} policy
  * @param {{ Action: string, Resource: string }} grant What the template of a new policy allows.
- * @param {(policy: string) => Call} put With an empty text, the call removes the policy.
+ * @param {{ read: () => Promise<Fields>, put: (policy: string) => Call }} owner With an empty text, `put` removes the policy.
  * @param {() => void} done
  */
-export function policyCard(policy, grant, put, done) {
+export function policyCard(policy, grant, { read, put }, done) {
+  const replaces = { noun: "policy", shown: { Policy: policy }, read, fields: ["Policy"] };
   const Statement = [{ Sid: "partner", Effect: "Allow", Principal: { AWS: "ACCOUNT_ID" }, ...grant }];
   const text = pretty(policy ?? JSON.stringify({ Version: "2012-10-17", Statement }));
   const edit = () =>
@@ -35,10 +36,12 @@ export function policyCard(policy, grant, put, done) {
         parseField("The policy", values.policy);
         return put(compact(values.policy));
       },
+      replaces,
       done,
     });
   return card("Policy", policy ? padded(code(policy)) : empty("No policy", "Other accounts have no access."), [
     button(policy ? "Edit policy" : "Add policy", edit),
-    policy && destructive("Remove policy", "All that this policy allows or denies ends at once.", put(""), done),
+    policy &&
+      destructive("Remove policy", "All that this policy allows or denies ends at once.", put(""), done, replaces),
   ]);
 }

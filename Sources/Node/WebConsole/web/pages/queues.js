@@ -177,6 +177,7 @@ export async function queuePage(view) {
       stat("Retention", duration(+present.MessageRetentionPeriod)),
     );
   });
+  const read = () => readAttributes(name);
   /** @param {string} text */
   const put = (text) => queueCall("SetQueueAttributes", { QueueUrl, Attributes: { Policy: text } });
   return [
@@ -188,6 +189,6 @@ export async function queuePage(view) {
       lazy(() => messages(name, view)),
       h("span", "muted", "Looking does not receive them"),
     ),
-    policyCard(Policy, { Action: "sqs:SendMessage", Resource: QueueArn }, put, view.reload),
+    policyCard(Policy, { Action: "sqs:SendMessage", Resource: QueueArn }, { read, put }, view.reload),
   ];
 }

@@ -58,6 +58,12 @@ function ruleForm({ params: [bus, name], query, reload }, rule, test) {
       test.verdict,
     ],
     request: (values) => eventsCall("PutRule", definition(values)),
+    replaces: Boolean(name) && {
+      noun: "rule",
+      shown: rule,
+      read: () => call("events", "DescribeRule", { Name: name, EventBusName: bus }),
+      fields: ["State", "Description", "EventPattern", "ScheduleExpression", "RoleArn"],
+    },
     async review(values) {
       if (!name) await requireUnused(bus, values.Name);
       const report = await changeReport(rule, definition(values), test.events).catch((error) => failure(error));

@@ -39,15 +39,14 @@ export function definitionOf(schedule) {
 }
 
 /**
- * UpdateSchedule replaces everything, so it would undo what somebody changed since the page was loaded.
- * @param {Fields} schedule
+ * UpdateSchedule replaces everything.
+ * @param {Fields} shown
  */
-export async function requireUnchanged(schedule) {
-  const present = await call("scheduler", "GetSchedule", { Name: schedule.Name, GroupName: schedule.GroupName });
-  if (JSON.stringify(present) !== JSON.stringify(schedule))
-    throw new Error("The schedule has changed since this page was loaded. Reload the page, and try again.");
-  return true;
-}
+export const wholeSchedule = (shown) => ({
+  noun: "schedule",
+  shown,
+  read: () => call("scheduler", "GetSchedule", { Name: shown.Name, GroupName: shown.GroupName }),
+});
 
 /** @param {string} name */
 const groupArn = (name) => ownArn("scheduler", `schedule-group/${name}`);
@@ -158,7 +157,8 @@ export function editSchedule(schedule, done) {
         ActionAfterCompletion: values.temporary ? "DELETE" : "NONE",
         Target: targetOf(target, values, parameters.read(values)),
       }),
-    review: async () => (!Name || (await requireUnchanged(schedule))) && picker.prepare(),
+    replaces: Name && wholeSchedule(schedule),
+    review: () => picker.prepare(),
     done: (output) => done(output.ScheduleArn),
   });
 }

@@ -8,7 +8,7 @@ import { describe, href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
 import { pager, table } from "../ui/table.js";
 import { badge, button, card, facts, heading, link, muted, padded } from "../ui/widgets.js";
-import { createGroup, definitionOf, editSchedule, requireUnchanged, schedulerCall } from "./schedule-form.js";
+import { createGroup, definitionOf, editSchedule, schedulerCall, wholeSchedule } from "./schedule-form.js";
 import { forecast, ownZone, timeList } from "./schedule-timing.js";
 
 /**
@@ -114,7 +114,7 @@ function pauseButton(schedule, done) {
       label,
       fields: h("p", "", isPaused ? resume : pause),
       request: () => schedulerCall("UpdateSchedule", { ...definitionOf(schedule), State }),
-      review: () => requireUnchanged(schedule),
+      replaces: wholeSchedule(schedule),
       done,
     }),
   );

@@ -53,7 +53,7 @@ function searchForm({ query, reload }, archives) {
 function request(query) {
   const match = query.get("match")?.trim() ?? "";
   const [from, before] = ["from", "to"].map((name) => Date.parse(query.get(name) ?? "") / 1000);
-  const lines = match.split("\n").map((line) => line.trim());
+  const lines = match.split("\n").map((line) => line.trim().replace(/\s*=\s*/, "="));
   return {
     archive: query.get("archive"),
     ...(match.startsWith("{") ? { pattern: match } : { fields: lines.filter(Boolean) }),

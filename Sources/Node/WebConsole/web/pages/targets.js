@@ -138,6 +138,14 @@ function editTarget({ bus, rule, sample, usedIds, done }, target) {
       if (!target.Id && usedIds.includes(values.id)) throw new Error(`The rule already has a target ${values.id}.`);
       return eventsCall("PutTargets", { EventBusName: bus, Rule: rule, Targets: [toTarget(values)] });
     },
+    replaces: {
+      noun: "target",
+      shown: target,
+      async read({ id }) {
+        const { Targets } = await call("events", "ListTargetsByRule", { EventBusName: bus, Rule: rule });
+        return Targets.find((/** @type {Fields} */ { Id }) => Id === id) ?? {};
+      },
+    },
     review: () => picker.prepare(),
     done,
   });

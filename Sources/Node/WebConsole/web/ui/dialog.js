@@ -59,9 +59,10 @@ export function formDialog(title, options) {
  * @param {string} consequence
  * @param {Call} call
  * @param {() => unknown} done
+ * @param {import("./forms.js").Replaced} [replaces]
  */
-export function destructive(label, consequence, call, done) {
+export function destructive(label, consequence, call, done, replaces) {
   const fields = h("p", "", consequence);
-  const options = { label, style: "danger", fields, service: call.service, request: () => call, done };
+  const options = { label, style: "danger", fields, service: call.service, request: () => call, replaces, done };
   return button(label, () => formDialog(`${label}?`, options), "caution");
 }

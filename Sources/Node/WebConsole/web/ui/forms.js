@@ -132,12 +132,32 @@ export function form(fields, { label, style = "primary", extra }, run) {
 }
 
 /**
+ * What a call overwrites. The form refuses to undo a change that somebody has made since the page was loaded.
+ * @typedef {object} Replaced
+ * @property {string} noun
+ * @property {Fields} shown
+ * @property {(values: Values) => Promise<Fields>} read Returns the present state.
+ * @property {string[]} [fields] By default, all.
+ */
+
+/**
+ * @param {Replaced} replaced
+ * @param {Values} values
+ */
+async function requireUnchanged({ noun, shown, read, fields }, values) {
+  const text = (/** @type {Fields} */ state) => JSON.stringify(fields?.map((name) => state[name]) ?? state);
+  if (text(await read(values)) !== text(shown))
+    throw new Error(`The ${noun} has changed since this page was loaded. Reload the page, and try again.`);
+}
+
+/**
  * @typedef {object} CallForm
  * @property {string} label
  * @property {string} [style]
  * @property {Content} fields
  * @property {Call["service"]} [service] Needed for Busbar's own services, which `aws` does not know.
  * @property {(values: Values) => Call} request
+ * @property {Replaced | false} [replaces]
  * @property {(values: Values) => Promise<boolean>} [review] Decides whether the call is made.
  * @property {(output: Fields, values: Values) => void} done
  */
@@ -146,7 +166,7 @@ export function form(fields, { label, style = "primary", extra }, run) {
  * A form that makes one call, and can show it as an `aws` command.
  * @param {CallForm} options
  */
-export function callForm({ label, style, fields, service, request, review, done }) {
+export function callForm({ label, style, fields, service, request, replaces, review, done }) {
   const shown = h("div", { class: "stack", hidden: true });
   const toggle = button(
     "Show aws command",
@@ -160,7 +180,13 @@ export function callForm({ label, style, fields, service, request, review, done 
   const extra = service !== "sources" && service !== "inspect" && toggle;
   const element = form(fields, { label, style, extra }, async (values) => {
     const planned = request(values);
-    if (!review || (await review(values))) done(await call(planned.service, planned.operation, planned.input), values);
+    if (review) {
+      // A review may create a role, or ask a question that stays open for long.
+      if (replaces) await requireUnchanged(replaces, values);
+      if (!(await review(values))) return;
+    }
+    if (replaces) await requireUnchanged(replaces, values);
+    done(await call(planned.service, planned.operation, planned.input), values);
   });
   function showCommand() {
     if (shown.hidden) return;
