@@ -26,7 +26,7 @@ import Testing
         let text =
             "Parameter \(arn("plain")) is not valid. Reason: Busbar cannot deliver to targets of service 'test' yet; "
             + "it delivers to AWS services that the configuration names (services), queues (sqs), event buses (events), "
-            + "API destinations (events), functions (lambda) and log groups (logs)."
+            + "API destinations (events), functions (lambda), MQTT destinations (events) and log groups (logs)."
         #expect(throws: TargetFault.invalid(text)) { try check(arn("plain"), in: other) }
     }
 
