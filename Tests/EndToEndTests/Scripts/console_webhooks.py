@@ -216,6 +216,7 @@ browser.click("Save connection")
 browser.see("The connection has changed since this page was loaded")
 browser.click("Close")
 equal(a("events:DescribeConnection", Name="stale")["AuthParameters"]["ApiKeyAuthParameters"], {"ApiKeyName": "x-new"})
+browser.go("connections/shop")
 a("events:DeleteConnection", Name="stale")
 
 part("an error stays in the form")
