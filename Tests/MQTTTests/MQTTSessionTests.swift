@@ -106,6 +106,14 @@ import Testing
         #expect(session.advance(to: now + .seconds(30)).failure?.kind == .timedOut)
     }
 
+    @Test(arguments: [(10, 30), (1 << 20, 286)]) func aLargePublishGetsTimeForASlowLink(bytes: Int, seconds: Int) {
+        var session = MQTTSession(MQTTOptions(version: .v5, clientID: "c"), now: .zero)
+        _ = session.get(.connAck(hasSession: false, code: 0, MQTTProperties()))
+        _ = session.publish(MQTTMessage(topic: "a", payload: Array(repeating: 0, count: bytes)), now: .zero)
+        #expect(session.advance(to: .zero + .seconds(seconds - 1)).isEmpty)
+        #expect(session.advance(to: .zero + .seconds(seconds)).failure?.kind == .timedOut)
+    }
+
     @Test func refusalsAreExplainedInPrintableWords() {
         let fresh = MQTTSession(MQTTOptions(version: .v5, clientID: "c"), now: .zero)
         var session = fresh

@@ -26,6 +26,7 @@ public struct MQTTSession {
     /// How long the broker may take to respond to CONNECT, SUBSCRIBE or the next PUBLISH.
     public static let responseTimeout: Duration = .seconds(30)
     private static let resubscribeInterval: Duration = .seconds(60)
+    private static let slowestBytesPerSecond: Int = 4 << 10
     private static let maximumInFlight: Int = 1024
     private static let maximumInFlightBytes: Int = 2 << 20
 
@@ -90,7 +91,14 @@ public struct MQTTSession {
 
     /// When ``advance(to:)`` has something to do.
     public var deadline: Timestamp {
-        phase == .ended ? .distantFuture : min(pingAt, resubscribeAt, silenceDeadline, responseDeadline)
+        phase == .ended ? .distantFuture : min(pingAt, resubscribeAt, timeout)
+    }
+
+    /// A broker cannot respond, not even to a later ping, while a large message is on its way over a slow link.
+    private var timeout: Timestamp {
+        let deadline = min(silenceDeadline, responseDeadline)
+        guard deadline != .distantFuture else { return deadline }
+        return deadline + .seconds((inFlight.values.max() ?? 0) / Self.slowestBytesPerSecond)
     }
 
     private var silenceDeadline: Timestamp {
@@ -169,7 +177,7 @@ public struct MQTTSession {
     /// Sends pings, asks again for refused filters, and notices a broker that does not respond.
     public mutating func advance(to now: Timestamp) -> [Event] {
         guard phase != .ended else { return [] }
-        guard now < min(silenceDeadline, responseDeadline) else {
+        guard now < timeout else {
             return [fail(BrokerProblem(.timedOut, "the broker did not respond in time"))]
         }
         if now >= pingAt {
