@@ -1,7 +1,7 @@
-/* MD5 (RFC 1321). Each step of a digest needs the one before it, so vectors help only across messages: one in each lane. */
-#include "CChecksum.h"
+/* MD5 (RFC 1321) of several messages at once. */
+#include "lanes.h"
 
-enum { LANES = BUSBAR_MD5_LANES, BLOCK = 64 };
+enum { LANES = BUSBAR_MD5_LANES };
 typedef uint32_t vector __attribute__((vector_size(4 * LANES)));
 
 /* floor(2^32 * abs(sin(i + 1))) */
@@ -19,7 +19,7 @@ static const int shifts[4][4] = {{7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23
 static const uint32_t initial[4] = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476};
 
 #define ROUND(type, words, round, mix, word)                                    \
-    _Pragma("clang loop unroll(full)") for (int i = 0; i < 16; i++) {           \
+    UNROLLED for (int i = 0; i < 16; i++) {                                     \
         type sum = a + constants[16 * round + i] + words[(word) % 16] + (mix);  \
         a = d, d = c, c = b;                                                    \
         b += sum << shifts[round][i % 4] | sum >> (32 - shifts[round][i % 4]);  \
@@ -34,43 +34,28 @@ static const uint32_t initial[4] = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x103254
     ROUND(type, words, 3, c ^ (b | ~d), 7 * i)                       \
     state[0] += a, state[1] += b, state[2] += c, state[3] += d;
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "words are copied in the byte order of the processor");
-
-/* A message as blocks: its whole ones, then one or two with the rest and the padding. */
-struct padded {
-    const uint8_t *bytes;
-    size_t whole, blocks;
-    uint8_t tail[2 * BLOCK];
-};
-
-static void pad(struct padded *padded, struct busbar_md5_message message) {
-    *padded = (struct padded){.bytes = message.bytes, .whole = message.count / BLOCK, .blocks = (message.count + 8) / BLOCK + 1};
-    size_t rest = message.count % BLOCK;
-    uint64_t bits = (uint64_t)message.count * 8;
-    if (rest != 0) memcpy(padded->tail, message.bytes + padded->whole * BLOCK, rest);
-    padded->tail[rest] = 0x80;
-    memcpy(padded->tail + (padded->blocks - padded->whole) * BLOCK - sizeof bits, &bits, sizeof bits);
-}
-
-static const uint8_t *block_of(const struct padded *message, size_t index) {
-    return index < message->whole ? message->bytes + index * BLOCK : message->tail + (index - message->whole) * BLOCK;
-}
-
 static void absorb_scalar(uint32_t state[4], const uint8_t *block) {
     uint32_t words[16];
     memcpy(words, block, BLOCK);
     ABSORB(uint32_t, state, words)
 }
 
+INLINED void absorb(vector state[4], const uint8_t *const blocks[LANES]) {
+    union { vector all[16]; words8 halves[32]; } words;
+    transpose(blocks, words.halves, 2);
+    transpose(blocks + 8, words.halves + 1, 2);
+    ABSORB(vector, state, words.all)
+}
+
 /* The compiler splits a vector into the registers of the target: four with SSE2 or NEON. */
-static void absorb_portable(vector state[4], const vector words[16]) { ABSORB(vector, state, words) }
+static void absorb_portable(vector state[4], const uint8_t *const blocks[LANES]) { absorb(state, blocks); }
 #if defined(__x86_64__)
-__attribute__((target("avx2"))) static void absorb_avx2(vector state[4], const vector words[16]) { ABSORB(vector, state, words) }
-__attribute__((target("avx512f"))) static void absorb_avx512(vector state[4], const vector words[16]) { ABSORB(vector, state, words) }
+__attribute__((target("avx2"))) static void absorb_avx2(vector state[4], const uint8_t *const blocks[LANES]) { absorb(state, blocks); }
+__attribute__((target("avx512f"))) static void absorb_avx512(vector state[4], const uint8_t *const blocks[LANES]) { absorb(state, blocks); }
 #endif
 
 static const struct {
-    void (*absorb)(vector[4], const vector[16]);
+    void (*absorb)(vector[4], const uint8_t *const[LANES]);
     size_t least_lanes; /* with fewer messages, scalar code is faster */
 } kernels[] = {
     {NULL, LANES + 1},
@@ -91,31 +76,31 @@ int busbar_md5_kernel_count(void) {
 
 /* Absorbs the blocks that enough messages have, and returns their number. */
 static size_t absorb_together(int kernel, const struct padded *messages, size_t count, uint32_t states[][4]) {
-    union { vector all[4]; uint32_t lanes[4][LANES]; } state;
-    union { vector all[16]; uint32_t lanes[16][LANES]; } words = {0};
-    for (int i = 0; i < 4; i++) state.all[i] = (vector){0} + initial[i];
-    for (size_t index = 0;; index++) {
-        size_t active = 0;
-        for (size_t lane = 0; lane < count; lane++) active += index < messages[lane].blocks;
-        int is_last = active < kernels[kernel].least_lanes;
+    const uint8_t *blocks[LANES];
+    vector state[4];
+    for (int i = 0; i < 4; i++) state[i] = (vector){0} + initial[i];
+    for (size_t lane = 0; lane < LANES; lane++) blocks[lane] = idle_block;
+    size_t index = 0;
+    for (size_t active = count; active >= kernels[kernel].least_lanes;) {
+        size_t stop = next_end(messages, count, index);
+        for (; index < stop; index++) {
+            find_blocks(messages, count, index, blocks);
+            kernels[kernel].absorb(state, blocks);
+        }
         for (size_t lane = 0; lane < count; lane++) {
             if (index > messages[lane].blocks) continue;
-            if (is_last || index == messages[lane].blocks) {
-                for (int i = 0; i < 4; i++) states[lane][i] = state.lanes[i][lane];
-            } else {
-                const uint8_t *block = block_of(&messages[lane], index);
-                _Pragma("clang loop unroll(full)") for (int i = 0; i < 16; i++) memcpy(&words.lanes[i][lane], block + 4 * i, 4);
-            }
+            for (int i = 0; i < 4; i++) states[lane][i] = state[i][lane];
+            active -= index == messages[lane].blocks;
         }
-        if (is_last) return index;
-        kernels[kernel].absorb(state.all, words.all);
     }
+    return index;
 }
 
-void busbar_md5(int kernel, const struct busbar_md5_message *messages, size_t count, uint8_t *digests) {
+void busbar_md5(int kernel, const struct busbar_message *messages, size_t count, uint8_t *digests) {
     struct padded padded[LANES];
     uint32_t states[LANES][4];
-    for (size_t lane = 0; lane < count; lane++) pad(&padded[lane], messages[lane]);
+    for (size_t lane = 0; lane < count; lane++) pad(&padded[lane], messages[lane], (uint64_t)messages[lane].count * 8);
+    for (size_t lane = 0; lane < count; lane++) memcpy(states[lane], initial, sizeof initial);
     size_t done = absorb_together(kernel, padded, count, states);
     for (size_t lane = 0; lane < count; lane++) {
         for (size_t index = done; index < padded[lane].blocks; index++) absorb_scalar(states[lane], block_of(&padded[lane], index));

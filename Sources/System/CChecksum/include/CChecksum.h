@@ -6,8 +6,9 @@
 #include <string.h>
 
 #define BUSBAR_MD5_LANES 16
+#define BUSBAR_SHA256_LANES 8
 
-struct busbar_md5_message {
+struct busbar_message {
     const uint8_t *bytes;
     size_t count;
 };
@@ -16,7 +17,16 @@ struct busbar_md5_message {
 int busbar_md5_kernel_count(void);
 
 /* Writes 16 bytes for each of at most BUSBAR_MD5_LANES messages. */
-void busbar_md5(int kernel, const struct busbar_md5_message *messages, size_t count, uint8_t *digests);
+void busbar_md5(int kernel, const struct busbar_message *messages, size_t count, uint8_t *digests);
+
+/* How many SHA-256 kernels this processor can run. They are numbered from 0, the portable one, to the fastest. */
+int busbar_sha256_kernel_count(void);
+
+/* Whether the processor has AVX2 and no SHA instructions. */
+int busbar_sha256_is_faster(void);
+
+/* Writes 32 bytes for each of at most BUSBAR_SHA256_LANES messages. */
+void busbar_sha256(int kernel, const struct busbar_message *messages, size_t count, uint8_t *digests);
 
 /* CRC-32C (Castagnoli) steps with the processor's instruction, which Swift cannot use portably. */
 
