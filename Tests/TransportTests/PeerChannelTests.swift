@@ -6,6 +6,9 @@ import Testing
 import Transport
 
 @Suite(.timeLimit(.minutes(10))) struct PeerChannelTests {
+    private static let loops = MultiThreadedEventLoopGroup(numberOfThreads: 2)
+
+    /// Runs `body` twice: with the listener's connections on its handler's loop, and on I/O loops.
     private func withChannels(
         _ adjust: (inout PeerLinkSettings) -> Void = { _ in },
         limits: PeerChannelLimits = PeerChannelLimits(),
@@ -13,27 +16,51 @@ import Transport
         _ body: (TestLinks, PeerAddress, TestAcceptor.Accepted, HTTPServer) async throws -> Void
     ) async throws {
         let certificates = try TestCertificates.shared.get()
-        let accepted = TestAcceptor.Accepted()
-        let links = try await TestLinks.make(certificates.peer(), adjust)
-        let server = try await HTTPServer.start(
-            group: MultiThreadedEventLoopGroup.singleton,
-            host: "127.0.0.1",
-            port: 0,
-            tls: certificates.peerListener(),
-            configuration: .patient
-        ) { loop in
-            PeerChannelHandler(
-                paths: ["/up", "/no"],
-                acceptor: TestAcceptor(accepted, loop, listens: acceptorListens),
-                limits: limits,
-                otherwise: TestHandler(TestHandler.echo),
-                clock: EventLoopClock(eventLoop: loop)
+        for hasLoops in [false, true] {
+            let accepted = TestAcceptor.Accepted()
+            let links = try await TestLinks.make(certificates.peer(), adjust)
+            let server = try await start(hasLoops: hasLoops) { loop in
+                PeerChannelHandler(
+                    paths: ["/up", "/no"],
+                    acceptor: TestAcceptor(accepted, loop, listens: acceptorListens),
+                    limits: limits,
+                    otherwise: TestHandler(TestHandler.echo),
+                    clock: EventLoopClock(eventLoop: loop)
+                )
+            }
+            try await server.use { server in
+                try await body(links, TestLinks.address(server.port), accepted, server)
+                try await links.close()
+            }
+        }
+    }
+
+    private func start(
+        hasLoops: Bool,
+        _ handler: @escaping @Sendable (any EventLoop) -> any HTTPRequestHandler
+    ) async throws -> HTTPServer {
+        let (group, tls) = (MultiThreadedEventLoopGroup.singleton, try TestCertificates.shared.get().peerListener())
+        guard hasLoops else {
+            return try await HTTPServer.start(
+                group: group,
+                host: "127.0.0.1",
+                port: 0,
+                tls: tls,
+                configuration: .patient,
+                makeHandler: handler
             )
         }
-        try await server.use { server in
-            try await body(links, TestLinks.address(server.port), accepted, server)
-            try await links.close()
-        }
+        return try await HTTPServer.start(
+            shard: group.next(),
+            loops: Self.loops,
+            host: "127.0.0.1",
+            port: 0,
+            tls: tls,
+            configuration: .patient,
+            prepare: { _ in nil },
+            channels: [ChannelRoute("/up") { { _ in nil } }, ChannelRoute("/no")],
+            makeHandler: handler
+        )
     }
 
     @Test func messagesGoBothWaysWholeAndInOrder() async throws {

@@ -72,6 +72,8 @@ final class CellNode: Sendable {
             gate: gate
         ) {
             entrance.value.core?.admin.changes
+        } prepareForPeers: {
+            RelayedRequests.prepare($0, with: $1)
         } handler: { purpose in
             switch purpose {
             case .api: entrance.value.api

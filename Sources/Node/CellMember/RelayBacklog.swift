@@ -7,7 +7,7 @@ import Transport
 final class RelayBacklog {
     private static let maximumBytes: Int = 64 << 20
     /// Smaller responses are bounded by the number of streams.
-    private static let uncountedBytes: Int = 64 << 10
+    static let uncountedBytes: Int = 64 << 10
 
     private var responses: [AccountID: [(bytes: Int, isUnsent: () -> Bool)]] = [:]
 

@@ -23,14 +23,33 @@ final class RelayedRequests {
         weak var reply: RelayedReply?
     }
 
+    private final class Prepared: Sendable {
+        let message: RelayMessage
+
+        init(_ message: RelayMessage) { self.message = message }
+    }
+
     /// Decodes large uploads.
     private let side: any SidePort
 
     init(side: any SidePort = InlineWork()) { self.side = side }
 
+    /// Computes `HTTPRequest.preparation` on an I/O loop of the peer listener. Only calls of clients that have signed before are
+    /// hashed and parsed.
+    static func prepare(_ request: HTTPRequest, with preparer: CallPreparer) -> (any AnyObject & Sendable)? {
+        guard request.target == path, var message = RelayMessage(decoding: request.body) else { return nil }
+        if case .request(var relayed) = message.content, relayed.listener == .api, relayed.account != nil {
+            relayed.request.preparation = preparer.prepare(relayed.request)
+            message.content = .request(relayed)
+        }
+        return Prepared(message)
+    }
+
     /// Answers a request that another member has passed on. The caller has checked the member's certificate.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         guard request.fault == nil else { return reply.send(HTTPResponse(status: 413)) }
+        if let prepared = request.preparation as? Prepared { return take(prepared.message, reply) }
+        reply.carrier?.enablePreparation()
         guard request.body.count > Upload.largeBytes else { return take(RelayMessage(decoding: request.body), reply) }
         side.run({ RelayMessage(decoding: request.body) }) { [self] in take($0, reply) }
     }
@@ -115,6 +134,20 @@ private final class RelayedReply: HTTPReply {
         }
         let answer = RelayedResponse(response, endsConnection: connection.endsSoon, account: account)
         base.send(HTTPResponse(status: 200, body: answer.encoded))
+    }
+
+    func send(deferred response: DeferredResponse) {
+        // The backlog needs the exact size of a larger one.
+        guard response.estimatedBytes <= RelayBacklog.uncountedBytes else { return send(response.render()) }
+        guard state.answer() else { return }
+        endAction = nil
+        guard !state.isCancelled else { return }
+        let (account, ends) = ((connection.claim as? ConnectionClaim)?.usage.account, connection.endsSoon)
+        let wrapped = DeferredResponse(estimatedBytes: response.estimatedBytes) {
+            let answer = RelayedResponse(response.render(), endsConnection: ends, account: account)
+            return HTTPResponse(status: 200, body: answer.encoded)
+        }
+        base.send(deferred: wrapped)
     }
 
     var onCancel: (() -> Void)? {

@@ -6,6 +6,8 @@ import SansIO
 /// its own, and the channel has closed. A stream that is reset, or that ends inside a message, closes it with an error.
 final class StreamChannel: PeerChannel {
     let identity: CertificateIdentity
+    /// The same stream, if its connection is on an I/O loop.
+    let proxy: StreamProxy?
     private let limits: PeerChannelLimits
     private let stream: any HTTPBodyStream
     private let later: (@escaping () -> Void) -> Void
@@ -26,6 +28,7 @@ final class StreamChannel: PeerChannel {
         later: @escaping (@escaping () -> Void) -> Void
     ) {
         self.stream = stream
+        proxy = stream as? StreamProxy
         self.identity = identity
         self.limits = limits
         self.later = later
@@ -85,7 +88,9 @@ final class StreamChannel: PeerChannel {
         receivedBytes += bytes.count
         reader.append(bytes)
         do {
-            while !isClosing, !isClosed, let message = try reader.next() { handOver(message) }
+            while !isClosing, !isClosed, let message = try reader.next() {
+                if let proxy { proxy.withNextPreparation { handOver(message) } } else { handOver(message) }
+            }
         } catch {
             let text = "a message of \(error.length) bytes is longer than \(limits.maximumMessageBytes)"
             fail(PeerLinkError(.broken, text))

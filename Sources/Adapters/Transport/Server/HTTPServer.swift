@@ -79,7 +79,7 @@ public final class HTTPServer: Sendable {
         return try await open(ServerBootstrap(group: group), host, port, socket, configuration, members)
     }
 
-    /// Binds a listener with one handler on `shard`, and its connections on `loops`. The handler cannot take bodies in parts.
+    /// Binds a listener with one handler on `shard`, and its connections on `loops`. The handler takes bodies in parts only at `channels`.
     ///
     /// The shard accepts the connections, so a shard that is behind gets no new clients.
     package static func start(
@@ -91,6 +91,7 @@ public final class HTTPServer: Sendable {
         tls: TLSContext?,
         configuration: HTTPServerConfiguration,
         prepare: @escaping Preparer,
+        channels: [ChannelRoute] = [],
         makeHandler: @escaping @Sendable (any EventLoop) -> any HTTPRequestHandler
     ) async throws -> HTTPServer {
         let problems = configuration.validate()
@@ -98,9 +99,14 @@ public final class HTTPServer: Sendable {
         let handler = try await shard.submit { NIOLoopBound(makeHandler(shard), eventLoop: shard) }.get()
         let limits = try await handler.run { SharedLimits(configuration, knowsSenders: $0.senderDirectory != nil) }
             .get()
+        let channels = try await handler.run { handler in
+            channels.filter {
+                (handler as? any HTTPStreamHandler)?.takesInParts(method: "POST", target: $0.path) == true
+            }
+        }.get()
         var members: [Member] = []
         for eventLoop in loops.makeIterator() {
-            let handover = try await Handover.open(from: eventLoop, to: handler, prepare: prepare)
+            let handover = try await Handover.open(from: eventLoop, to: handler, prepare: prepare, channels: channels)
             var member = try await handover.loopEnd.run { end in
                 Member(
                     ServerShard(

@@ -12,6 +12,9 @@ extension ServerConnection {
             session?.uploads = { [unowned self] in (shard.configuration.bodyLimit($0, $1), uploadBudget($2)) }
             if let streamHandler = shard.streamHandler {
                 session?.takesInParts = { streamHandler.takesInParts(method: $0, target: $1) }
+            } else if let channels = shard.loopEnd?.channels, !channels.isEmpty {
+                session?.takesInParts = { method, target in method == "POST" && channels.contains { $0.path == target }
+                }
             }
             begin(.http2)
         } catch {
@@ -86,7 +89,7 @@ extension ServerConnection {
         guard verifyClient() else {
             return body.respond(HTTPResponse(status: 503, body: Array("the certificate is no longer valid\n".utf8)))
         }
-        shard.streamHandler?.handle(request, body)
+        if let link { link.open(request, body) } else { shard.streamHandler?.handle(request, body) }
     }
 
     func respondHTTP2(_ stream: Int32, _ response: HTTPResponse) {

@@ -289,6 +289,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         isDraining = false
         if phase == .http2, session?.isFinished ?? true, pendingOutputIsEmpty { closeGracefully() }
         countUnsent()
+        if session != nil { link?.reportOutput() }
         resumeReading()
         drainIfWanted()
     }

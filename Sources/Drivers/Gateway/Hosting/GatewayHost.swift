@@ -29,6 +29,8 @@ package final class GatewayHost: PeerChannelAcceptor, HTTPRequestHandler {
     package weak var api: (any HostedAPI)?
     /// Decodes large uploads.
     package var side: any SidePort = InlineWork()
+    /// Finds the I/O loop of a channel.
+    package var findLoop: (any PeerChannel) -> (any HostLoop)? = { _ in nil }
     package private(set) var statistics: Statistics = Statistics()
 
     private let trustDomain: String
@@ -61,6 +63,7 @@ package final class GatewayHost: PeerChannelAcceptor, HTTPRequestHandler {
     package func accepted(_ channel: any PeerChannel, path: String) {
         let session = HostSession(channel, clock: clock) { [weak self] in self?.servingAPI }
         session.side = side
+        session.loop = findLoop(channel)
         session.onRequest = { [weak self] in self?.statistics.requests += 1 }
         session.onClose = { [weak self] closed in self?.sessions.removeAll { $0 === closed } }
         sessions.append(session)

@@ -6,6 +6,7 @@ final class HostSession {
     var onRequest: () -> Void = {}
     var onClose: (HostSession) -> Void = { _ in }
     var side: any SidePort = InlineWork()
+    var loop: (any HostLoop)?
 
     private let multiplexer: Multiplexer<AccountID?>
     /// Returns nil while the node must not run requests.
@@ -15,6 +16,8 @@ final class HostSession {
     private var partial: [UInt64: [UInt8]] = [:]
     private var partialBytes: Int = 0
 
+    /// About the size of a result without its body.
+    private static let resultBytes: Int = 128
     private static let maximumCalls: Int = 65_536
     private static let maximumPartialBytes: Int = 256 << 20
     private static let maximumUnsentBytesPerAccount: Int = 64 << 20
@@ -47,8 +50,12 @@ final class HostSession {
     }
 
     private func receive(request frame: GatewayFrame) {
-        guard let bytes = assemble(frame) else { return }
         let number = frame.number
+        if let prepared = loop?.preparation as? PreparedFrame, prepared.earlierBytes == partial[number]?.count ?? 0 {
+            partialBytes -= partial.removeValue(forKey: number)?.count ?? 0
+            return take(prepared.relayed, number)
+        }
+        guard let bytes = assemble(frame) else { return }
         guard bytes.count > Upload.largeBytes else { return take(GatewayRequest(decoding: bytes), number) }
         side.run({ GatewayRequest(decoding: bytes) }) { [weak self] in self?.take($0, number) }
     }
@@ -90,6 +97,12 @@ final class HostSession {
             self?.replies[number] = nil
             self?.send(response.encoded, number, for: account)
         }
+        if loop != nil {
+            reply.respondLater = { [weak self] bytes, render in
+                self?.replies[number] = nil
+                self?.send(render, bytes: bytes + Self.resultBytes, number, for: account)
+            }
+        }
         replies[number] = reply
         onRequest()
         api.run(relayed: relayed.request, reply, knownAccount: relayed.isKnownClient ? account : nil)
@@ -128,6 +141,15 @@ final class HostSession {
     private func send(_ result: [UInt8], _ number: UInt64, for account: AccountID?) {
         guard hasRoom(for: account) else { return decline(number, .responseDropped) }
         multiplexer.send(GatewayFrame(kind: .result, number: number, payload: result[...]), from: account)
+    }
+
+    private func send(_ render: @escaping HostedReply.Renderer, bytes: Int, _ number: UInt64, for account: AccountID) {
+        guard hasRoom(for: account) else { return decline(number, .responseDropped) }
+        multiplexer.sendResult(number, bytes: bytes, from: account) { [loop] in
+            loop?.send(estimatedBytes: bytes) {
+                GatewayFrame(kind: .result, number: number, payload: render().encoded[...]).encoded
+            }
+        }
     }
 
     private func decline(_ number: UInt64, _ reason: Decline) {

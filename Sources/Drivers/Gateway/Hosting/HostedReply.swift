@@ -10,6 +10,10 @@ package final class GatewayClient: HTTPConnection {
 
 /// The reply to a request that a gateway has relayed.
 final class HostedReply: HTTPReply {
+    typealias Renderer = @Sendable () -> GatewayResponse
+
+    /// Takes the responses of up to a fragment that are not rendered yet; nil if the channel has no I/O loop.
+    var respondLater: ((_ estimatedBytes: Int, @escaping Renderer) -> Void)?
     private let client: GatewayClient = GatewayClient()
     private let respond: (GatewayResponse) -> Void
     private var state: ReplyState = ReplyState()
@@ -35,10 +39,25 @@ final class HostedReply: HTTPReply {
     }
 
     func send(_ response: HTTPResponse) {
-        guard state.answer(), !state.isCancelled else { return }
-        let isKnown = client.claim != nil
-        (endAction, client.claim) = (nil, nil)
+        guard let isKnown = finish() else { return }
         respond(GatewayResponse(response: response, isKnownClient: isKnown, endsConnection: client.endsSoon))
+    }
+
+    func send(deferred response: DeferredResponse) {
+        guard let respondLater, response.estimatedBytes <= Multiplexer<Never>.fragmentBytes else {
+            return send(response.render())
+        }
+        guard let isKnown = finish() else { return }
+        respondLater(response.estimatedBytes) { [ends = client.endsSoon] in
+            GatewayResponse(response: response.render(), isKnownClient: isKnown, endsConnection: ends)
+        }
+    }
+
+    /// Returns whether the client is known; nil if no response is due.
+    private func finish() -> Bool? {
+        guard state.answer(), !state.isCancelled else { return nil }
+        defer { (endAction, client.claim) = (nil, nil) }
+        return client.claim != nil
     }
 
     func cancel() {

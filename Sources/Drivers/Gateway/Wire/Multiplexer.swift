@@ -10,6 +10,8 @@ final class Multiplexer<Sender: Hashable> {
         fileprivate let number: UInt64
         fileprivate let sender: Sender
         fileprivate var rest: ArraySlice<UInt8>
+        /// Set instead of `rest` for a message that gives itself to the channel, in one fragment.
+        fileprivate var deferred: (bytes: Int, send: () -> Void)?
         /// Whether the last fragment was given to the channel. Until then, the other side cannot act on the message.
         fileprivate(set) var isSent: Bool = false
 
@@ -39,7 +41,7 @@ final class Multiplexer<Sender: Hashable> {
     private var receivedBytes: Int = 0
     private var silentBeats: Int = 0
 
-    private static var fragmentBytes: Int { 64 << 10 }
+    static var fragmentBytes: Int { 64 << 10 }
     private static var congestionBytes: Int { 256 << 10 }
     private static var heartbeatInterval: Duration { .seconds(2) }
     private static var maximumSilentBeats: Int { 5 }
@@ -65,12 +67,25 @@ final class Multiplexer<Sender: Hashable> {
             channel.send(message.encoded)
             return nil
         }
-        let (queued, lane) = (Queued(message, sender), lanes[sender] ?? Lane(sender))
-        if lanes.updateValue(lane, forKey: sender) == nil { ring.enter(lane) }
-        lane.messages.append(queued)
-        lane.bytes += queued.rest.count
-        pump()
+        let queued = Queued(message, sender)
+        enqueue(queued, bytes: queued.rest.count)
         return queued
+    }
+
+    /// Calls `send` in the sender's turn. It must give a result of about `bytes` to the channel.
+    func sendResult(_ number: UInt64, bytes: Int, from sender: Sender, by send: @escaping () -> Void) {
+        if lanes.isEmpty, hasRoom { return send() }
+        let queued = Queued(GatewayFrame(kind: .result, number: number), sender)
+        queued.deferred = (bytes, send)
+        enqueue(queued, bytes: bytes)
+    }
+
+    private func enqueue(_ queued: Queued, bytes: Int) {
+        let lane = lanes[queued.sender] ?? Lane(queued.sender)
+        if lanes.updateValue(lane, forKey: queued.sender) == nil { ring.enter(lane) }
+        lane.messages.append(queued)
+        lane.bytes += bytes
+        pump()
     }
 
     /// Sends a short message ahead of the queued ones.
@@ -100,6 +115,13 @@ final class Multiplexer<Sender: Hashable> {
             guard let message = lane.messages.first else {
                 ring.leave()
                 lanes[lane.sender] = nil
+                continue
+            }
+            if let (bytes, send) = message.deferred {
+                lane.messages.removeFirst()
+                lane.bytes -= bytes
+                lane.credit -= bytes
+                send()
                 continue
             }
             let part = message.rest.prefix(Self.fragmentBytes)

@@ -32,6 +32,7 @@ package final class NodeGateway {
         host = cluster.gateways
         host.api = api
         host.side = SideWork(eventLoop: eventLoop)
+        host.findLoop = { ChannelLoop($0) }
         cluster.tunnels.acceptors[GatewayProtocol.channelPath] = host
         guard let settings = configuration.gateway else { return }
         let tls = try cluster.certificates.makeContext(
@@ -76,6 +77,8 @@ package final class NodeGateway {
         _ = links?.close(within: .zero)
     }
 }
+
+extension ChannelLoop: HostLoop {}
 
 extension DialFailure {
     fileprivate init(_ end: TunnelEnd) {

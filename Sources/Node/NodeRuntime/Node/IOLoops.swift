@@ -2,13 +2,21 @@ import AWSWire
 import Assembly
 import EmbeddedStore
 import Foundation
+import Gateway
 import NIOCore
 import NIOPosix
 import NodeSettings
 import NodeSupport
+import PeerProtocol
+import Replication
+import SansIO
+import Transport
 
-/// The event loops for the connections of the API and webhook listeners (architecture §5). They run until the process ends.
+/// The event loops for the connections of the API, webhook and peer listeners (architecture §5). They run until the process ends.
 package struct IOLoops: Sendable {
+    /// Computes `HTTPRequest.preparation` for a listener.
+    package typealias Preparer = @Sendable (HTTPRequest, CallPreparer) -> (any AnyObject & Sendable)?
+
     private static let variable: String = "BUSBAR_IO_THREADS"
 
     let group: MultiThreadedEventLoopGroup
@@ -25,6 +33,15 @@ package struct IOLoops: Sendable {
     }
 
     package var all: [any EventLoop] { Array(group.makeIterator()) }
+
+    /// All channels that a peer listener may take.
+    var peerChannels: [ChannelRoute] {
+        let gateways = ChannelRoute(GatewayProtocol.channelPath) { [preparer] in
+            let frames = FramePreparer { preparer.prepare($0) }
+            return { frames.prepare($0) }
+        }
+        return [gateways, ChannelRoute(PeerPath.uplink), ChannelRoute(CellChannels.path)]
+    }
 
     /// By default, half of the cores are left to the shard and the store. One shard cannot keep more than eight loops busy.
     static func count(_ configured: Int?, _ environment: [String: String], cores: Int) throws(StartFailure) -> Int {

@@ -26,6 +26,12 @@ package struct NodeListeners: Sendable {
         case enrollment
     }
 
+    /// What the I/O loops of a listener do besides TLS and HTTP.
+    private struct LoopWork: Sendable {
+        var prepare: IOLoops.Preparer = { $1.prepare($0) }
+        var channels: [ChannelRoute] = []
+    }
+
     /// Decides who may use the admin API.
     package let gate: AdminGate
     package let loops: IOLoops?
@@ -53,6 +59,7 @@ package struct NodeListeners: Sendable {
         group: MultiThreadedEventLoopGroup,
         gate: AdminGate,
         audit: @escaping @Sendable () -> OperatorChanges?,
+        prepareForPeers: @escaping IOLoops.Preparer = { _, _ in nil },
         handler: @escaping @Sendable (Purpose) -> any HTTPRequestHandler
     ) async throws -> NodeListeners {
         @Sendable func withConsole(_ next: any HTTPRequestHandler, isAdmin: Bool) -> any HTTPRequestHandler {
@@ -100,7 +107,8 @@ package struct NodeListeners: Sendable {
                 applicationProtocols: .http2
             )
             let limits = configuration.withinDescriptors(peers.limits)
-            opened.peers = try await bind(listener, kept, tls, limits, group, for: " for peers") { _ in
+            let work = LoopWork(prepare: prepareForPeers, channels: loops?.peerChannels ?? [])
+            opened.peers = try await bind(listener, kept, tls, limits, group, loops, work, for: " for peers") { _ in
                 handler(.peers)
             }
         }
@@ -121,6 +129,7 @@ package struct NodeListeners: Sendable {
         _ limits: HTTPServerConfiguration,
         _ group: MultiThreadedEventLoopGroup,
         _ loops: IOLoops? = nil,
+        _ work: LoopWork = LoopWork(),
         for purpose: String = "",
         handler: @escaping @Sendable (any EventLoop) -> any HTTPRequestHandler
     ) async throws -> HTTPServer {
@@ -134,7 +143,8 @@ package struct NodeListeners: Sendable {
                     socket: kept[listener],
                     tls: tls,
                     configuration: limits,
-                    prepare: { loops.preparer.prepare($0) },
+                    prepare: { work.prepare($0, loops.preparer) },
+                    channels: work.channels,
                     makeHandler: handler
                 )
             }

@@ -7,6 +7,8 @@ import SansIO
 /// The budget of a body depends on the access key in its header, and only the shard knows the keys. The connection asks, and stops
 /// reading until the shard responds. So at most one read of each connection is outside the budgets.
 final class ConnectionLink {
+    typealias Watch = (mark: Handover.UnsentMark, isUnsent: () -> Bool)
+
     /// A key of the account that has signed on this connection.
     private struct KnownKey {
         let credential: [UInt8]
@@ -33,6 +35,11 @@ final class ConnectionLink {
     var isPrepared: Bool = false
     /// The account that signed last.
     private(set) var account: UInt64?
+    /// The responses that the shard counts until they are sent.
+    var watches: [Watch] = []
+    private(set) var streams: [Int32: LoopStream] = [:]
+    /// The weight of the parts that the shard has not confirmed.
+    private var waitingParts: Int = 0
     private unowned let connection: ServerConnection
     private let end: LoopEnd
     private var known: KnownKey?
@@ -46,7 +53,29 @@ final class ConnectionLink {
         self.end = end
     }
 
-    var isWaitingForShard: Bool { !lookups.isEmpty }
+    var isWaitingForShard: Bool { !lookups.isEmpty || waitingParts >= Handover.partWindow }
+
+    func open(_ head: HTTPRequest, _ stream: BodyStream) {
+        let route = end.channels.first { $0.path == head.target }
+        streams[stream.id] = LoopStream(head, stream, link: self, prepare: route?.makePreparer?())
+    }
+
+    func post(_ event: LoopStream.Event, of stream: Int32) {
+        if case .part(let part, _) = event { waitingParts += Handover.weight(of: part) }
+        if case .closed = event { streams[stream] = nil }
+        end.post(.stream(stream, event, connection: id))
+    }
+
+    func consumed(_ weight: Int) {
+        waitingParts -= weight
+        connection.resumeReading()
+    }
+
+    /// Tells the shard how far the output has come. Call it after the connection has sent what it can.
+    func reportOutput() {
+        if !watches.isEmpty { watches.removeAll { !$0.isUnsent() } }
+        if !streams.isEmpty { for stream in streams.values { stream.report() } }
+    }
 
     /// Begins to count the body of a request with these fields.
     func holdBody(_ fields: [HTTPField]) -> HeldBytes {

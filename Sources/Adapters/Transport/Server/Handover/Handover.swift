@@ -11,6 +11,7 @@ struct Handover: Sendable {
         case clientEnded(Int)
         /// Asks for a `sender`.
         case findSender([HTTPField], connection: Int)
+        case stream(Int32, LoopStream.Event, connection: Int)
         case closed(connection: Int)
     }
 
@@ -23,7 +24,19 @@ struct Handover: Sendable {
         case claimed(account: UInt64?, connection: Int)
         case enablePreparation(connection: Int)
         case endSoon(connection: Int)
+        /// Precedes a response. The loop holds the mark until the response is sent or dropped.
+        case watch(Int, UnsentMark)
+        case stream(Int32, LoopStream.Command, connection: Int)
+        /// The shard has taken this much of the connection's parts, by ``weight(of:)``.
+        case consumed(Int, connection: Int)
     }
+
+    final class UnsentMark: Sendable {}
+
+    /// A connection stops reading while parts of this weight wait for the shard.
+    static let partWindow: Int = 256 << 10
+
+    static func weight(of part: [UInt8]) -> Int { part.count + 128 }
 
     let loopEnd: NIOLoopBound<LoopEnd>
     private let toShard: Mailbox<ToShard>
@@ -32,14 +45,18 @@ struct Handover: Sendable {
     static func open(
         from eventLoop: any EventLoop,
         to handler: NIOLoopBound<any HTTPRequestHandler>,
-        prepare: @escaping HTTPServer.Preparer
+        prepare: @escaping HTTPServer.Preparer,
+        channels: [ChannelRoute]
     ) async throws -> Handover {
         let (toShard, toLoop, shard) = (try Mailbox<ToShard>(), try Mailbox<ToLoop>(), handler.eventLoop)
         let shardEnd = try await shard.submit {
             NIOLoopBound(ShardEnd(handler.value, on: shard, toLoop), eventLoop: shard)
         }.get()
         let loopEnd = try await eventLoop.submit {
-            NIOLoopBound(LoopEnd(on: eventLoop, toShard, toLoop, prepare: prepare), eventLoop: eventLoop)
+            NIOLoopBound(
+                LoopEnd(on: eventLoop, toShard, toLoop, prepare: prepare, channels: channels),
+                eventLoop: eventLoop
+            )
         }.get()
         try await toShard.open(on: shard) { shardEnd.value.receive($0) }
         try await toLoop.open(on: eventLoop) { loopEnd.value.receive($0) }

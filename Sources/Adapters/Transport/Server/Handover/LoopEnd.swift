@@ -13,6 +13,7 @@ final class LoopEnd: HTTPRequestHandler {
         /// Set while the response waits for its rendering.
         var response: DeferredResponse?
         var isCancelled: Bool = false
+        var watch: ConnectionLink.Watch?
 
         init(_ reply: any HTTPReply, _ connection: ServerConnection) {
             self.reply = reply
@@ -20,6 +21,7 @@ final class LoopEnd: HTTPRequestHandler {
         }
     }
 
+    let channels: [ChannelRoute]
     private let eventLoop: any EventLoop
     private let toShard: Mailbox<Handover.ToShard>
     private let own: Mailbox<Handover.ToLoop>
@@ -35,8 +37,10 @@ final class LoopEnd: HTTPRequestHandler {
         on eventLoop: any EventLoop,
         _ toShard: Mailbox<Handover.ToShard>,
         _ own: Mailbox<Handover.ToLoop>,
-        prepare: @escaping HTTPServer.Preparer
+        prepare: @escaping HTTPServer.Preparer,
+        channels: [ChannelRoute]
     ) {
+        self.channels = channels
         self.eventLoop = eventLoop
         self.toShard = toShard
         self.own = own
@@ -51,6 +55,7 @@ final class LoopEnd: HTTPRequestHandler {
 
     func remove(_ link: ConnectionLink) {
         connections[link.id] = nil
+        link.watches = []
         post(.closed(connection: link.id))
     }
 
@@ -80,6 +85,11 @@ final class LoopEnd: HTTPRequestHandler {
             case .claimed(let account, let id): connections[id]?.link?.claimed(by: account)
             case .enablePreparation(let id): connections[id]?.link?.isPrepared = true
             case .endSoon(let id): connections[id]?.endSoon()
+            case .watch(let id, let mark):
+                guard let exchange = exchanges[id], let reply = exchange.reply as? any WatchableReply else { break }
+                exchange.watch = (mark, reply.watchResponse())
+            case .stream(let stream, let command, let id): connections[id]?.link?.streams[stream]?.run(command)
+            case .consumed(let weight, let id): connections[id]?.link?.consumed(weight)
             }
         }
         while let id = turns.next(where: { exchanges[$0] != nil }), let exchange = exchanges[id] {
@@ -127,7 +137,11 @@ final class LoopEnd: HTTPRequestHandler {
     /// Drops a reply. Its connection may have stopped reading because of it.
     private func release(_ id: Int) { finish(id)?.connection.scheduleDrain() }
 
-    private func finish(_ id: Int) -> Exchange? { exchanges.removeValue(forKey: id) }
+    private func finish(_ id: Int) -> Exchange? {
+        let exchange = exchanges.removeValue(forKey: id)
+        if let watch = exchange?.watch { exchange?.connection.link?.watches.append(watch) }
+        return exchange
+    }
 
     private func scheduleRoundEnd() {
         guard !isRoundEndScheduled else { return }

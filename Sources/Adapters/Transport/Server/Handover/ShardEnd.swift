@@ -5,6 +5,7 @@ import SansIO
 final class ShardEnd {
     private let handler: any HTTPRequestHandler
     private let senders: (any HTTPSenderDirectory)?
+    fileprivate let streamHandler: (any HTTPStreamHandler)?
     private let shard: any EventLoop
     fileprivate let mailbox: Mailbox<Handover.ToLoop>
     fileprivate let backlog: RenderBacklog = RenderBacklog()
@@ -18,6 +19,7 @@ final class ShardEnd {
         self.shard = shard
         self.mailbox = mailbox
         senders = handler.senderDirectory
+        streamHandler = handler as? any HTTPStreamHandler
     }
 
     func receive(_ messages: [Handover.ToShard]) {
@@ -32,7 +34,10 @@ final class ShardEnd {
             case .findSender(let fields, let connection):
                 let sender = senders?.sender(of: fields, claim: connections[connection]?.claim)
                 post(.sender(sender ?? .unknown, connection: connection))
-            case .closed(let connection): connections.removeValue(forKey: connection)?.claim = nil
+            case .stream(let id, .opened(let head, let isRetired), let connection):
+                proxy(of: connection).open(id, head, isRetired: isRetired)
+            case .stream(let id, let event, let connection): connections[connection]?.receive(event, of: id)
+            case .closed(let connection): connections.removeValue(forKey: connection)?.closed()
             }
         }
     }
@@ -57,6 +62,9 @@ private final class ConnectionProxy: HTTPConnection {
     private let id: Int
     private let end: ShardEnd
     private var isPrepared: Bool = false
+    private var streams: [Int32: StreamProxy] = [:]
+    /// The weight of the parts that the loop still counts.
+    private var consumed: Int = 0
 
     init(_ id: Int, end: ShardEnd) {
         self.id = id
@@ -75,9 +83,28 @@ private final class ConnectionProxy: HTTPConnection {
     func enablePreparation() {
         if !exchange(&isPrepared, with: true) { end.post(.enablePreparation(connection: id)) }
     }
+
+    func open(_ stream: Int32, _ head: HTTPRequest, isRetired: Bool) {
+        let proxy = StreamProxy(isRetired: isRetired) { [end, id] in end.post(.stream(stream, $0, connection: id)) }
+        streams[stream] = proxy
+        end.streamHandler?.handle(head, proxy)
+    }
+
+    func receive(_ event: LoopStream.Event, of stream: Int32) {
+        streams[stream]?.receive(event)
+        if case .closed = event { streams[stream] = nil }
+        guard case .part(let part, _) = event else { return }
+        consumed += Handover.weight(of: part)
+        if consumed >= Handover.partWindow / 4 { end.post(.consumed(exchange(&consumed, with: 0), connection: id)) }
+    }
+
+    func closed() {
+        claim = nil
+        for stream in exchange(&streams, with: [:]).values { stream.connectionLost() }
+    }
 }
 
-private final class ReplyProxy: HTTPReply {
+private final class ReplyProxy: HTTPReply, WatchableReply {
     private let id: Int
     private let end: ShardEnd
     private var state: ReplyState = ReplyState()
@@ -102,6 +129,12 @@ private final class ReplyProxy: HTTPReply {
         guard !state.isCancelled else { return finish(.released(id)) }
         guard let admitted = end.backlog.admit(response) else { return send(response.render()) }
         finish(.deferred(id, admitted))
+    }
+
+    func watchResponse() -> () -> Bool {
+        let mark = Handover.UnsentMark()
+        end.post(.watch(id, mark))
+        return { [weak mark] in mark != nil }
     }
 
     private func finish(_ message: Handover.ToLoop) {
