@@ -1,5 +1,5 @@
-/// Rules for names and values of header fields, for both protocol versions.
-package enum HeaderRules {
+/// Rules for names and values of header fields, for both protocol versions. They are public so that other modules can inline them.
+public enum HeaderRules {
     /// True for a non-empty token (RFC 9110 §5.6.2).
     package static func isUsableName(_ name: String) -> Bool {
         let bytes = name.utf8.span
@@ -8,13 +8,11 @@ package enum HeaderRules {
     }
 
     /// True for a byte of a token.
-    package static func isTokenByte(_ byte: UInt8) -> Bool {
-        let word = byte < 64 ? tokenBytes.low : byte < 128 ? tokenBytes.high : 0
+    public static func isTokenByte(_ byte: UInt8) -> Bool {
+        // One bit for each ASCII byte: digits and !#$%&'*+-. below 64, letters and ^_`|~ above.
+        let word: UInt64 = byte < 64 ? 0x03FF_6CFA_0000_0000 : byte < 128 ? 0x57FF_FFFF_C7FF_FFFE : 0
         return word >> UInt64(byte & 63) & 1 == 1
     }
-
-    /// One bit for each ASCII byte: digits and !#$%&'*+-. below 64, letters and ^_`|~ above.
-    private static let tokenBytes: (low: UInt64, high: UInt64) = (0x03FF_6CFA_0000_0000, 0x57FF_FFFF_C7FF_FFFE)
 
     /// True for fields that only the transport may set: connection management and framing.
     package static func isConnectionSpecific(_ name: String) -> Bool {
@@ -31,8 +29,9 @@ package enum HeaderRules {
     /// True when `name` equals `lowercase`, ignoring the case of ASCII letters.
     package static func equals(_ name: String, _ lowercase: StaticString) -> Bool {
         guard name.utf8.count == lowercase.utf8CodeUnitCount else { return false }
-        let expected = UnsafeBufferPointer(start: lowercase.utf8Start, count: lowercase.utf8CodeUnitCount)
-        return zip(name.utf8, expected).allSatisfy { lower($0) == $1 }
+        let bytes = name.utf8.span
+        for index in bytes.indices where lower(bytes[index]) != lowercase.utf8Start[index] { return false }
+        return true
     }
 
     /// True when two authorities name the same host and port; a default port may be left out (RFC 9110 §4.2.3).
@@ -49,7 +48,7 @@ package enum HeaderRules {
 
     /// The byte; an ASCII capital becomes its small letter.
     @inlinable
-    package static func lower(_ byte: UInt8) -> UInt8 {
+    public static func lower(_ byte: UInt8) -> UInt8 {
         byte >= UInt8(ascii: "A") && byte <= UInt8(ascii: "Z") ? byte | 0x20 : byte
     }
 }

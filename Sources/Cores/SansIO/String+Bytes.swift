@@ -1,10 +1,66 @@
+// These are public, because the compiler inlines no `package` function into another module.
+
 extension String {
     /// Compares bytes, like `utf8.starts(with:)`, but several times as fast. `hasPrefix` compares by canonical equivalence.
     @inlinable
-    package func hasBytePrefix(_ prefix: String) -> Bool {
+    public func hasBytePrefix(_ prefix: String) -> Bool {
         let (bytes, expected) = (utf8.span, prefix.utf8.span)
         guard bytes.count >= expected.count else { return false }
         for index in expected.indices where bytes[index] != expected[index] { return false }
         return true
     }
+
+    /// Decodes UTF-8, and replaces what is invalid.
+    @inlinable
+    public init(decoding bytes: Span<UInt8>) {
+        self = bytes.withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Joins texts with one allocation. Interpolation takes three times as many instructions for an ARN.
+    @inlinable
+    public init(joining parts: String...) {
+        self.init(unsafeUninitializedCapacity: parts.reduce(0) { $0 + $1.utf8.count }) { buffer in
+            var count = 0
+            for var part in parts {
+                count = part.withUTF8 { buffer[count...].initialize(fromContentsOf: $0) }
+            }
+            return count
+        }
+    }
+}
+
+extension [UInt8] {
+    /// Copies the bytes.
+    @inlinable
+    public init(copying bytes: Span<UInt8>) {
+        self = bytes.withUnsafeBufferPointer { Array($0) }
+    }
+
+    /// Appends the bytes of a text, in half the instructions of `append(contentsOf: text.utf8)`.
+    @inlinable
+    public mutating func append(utf8 text: String) {
+        var text = text
+        text.withUTF8 { append(contentsOf: $0) }
+    }
+}
+
+extension Span<UInt8> {
+    /// The index of the first such byte in a range, or else the end of the range.
+    @inlinable
+    public func end(at byte: UInt8, in range: Range<Int>) -> Int {
+        for index in range where self[index] == byte { return index }
+        return range.upperBound
+    }
+
+    /// Whether the bytes begin with those of a literal.
+    @inlinable
+    public func starts(with text: StaticString) -> Bool {
+        guard count >= text.utf8CodeUnitCount else { return false }
+        for index in 0..<text.utf8CodeUnitCount where self[index] != text.utf8Start[index] { return false }
+        return true
+    }
+
+    /// Whether these are the bytes of a literal.
+    @inlinable
+    public func equals(_ text: StaticString) -> Bool { count == text.utf8CodeUnitCount && starts(with: text) }
 }
