@@ -25,10 +25,13 @@ import Testing
             clock.cancel(cancelled)
             clock.cancel(cancelled)
             clock.cancel(TimerToken(number: 999))
+            let immediate = clock.schedule(after: .zero) { order.withLock { $0.append("cancelled") } }
+            _ = clock.schedule(after: .seconds(-1)) { order.withLock { $0.append("next") } }
+            clock.cancel(immediate)
             order.withLock { $0.append("now") }
         }.get()
         try await promise.futureResult.get()
-        #expect(order.withLock { $0 } == ["now", "soon", "late"])
+        #expect(order.withLock { $0 } == ["now", "soon", "next", "late"])
     }
 
     @Test func whatYieldsRunsAfterWhatWaits() async throws {

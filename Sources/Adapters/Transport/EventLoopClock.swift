@@ -9,12 +9,20 @@ public final class EventLoopClock: ClockPort {
     private let eventLoop: any EventLoop
     private var lastNumber: UInt64 = 0
     private var timers: [UInt64: Scheduled<Void>] = [:]
+    /// The timers without a delay, in the order of their numbers. A timer of SwiftNIO takes five times the instructions of a task.
+    private var immediate: CircularBuffer<Immediate> = []
     /// What runs when the loop has read from its sockets, in order.
     private var yielded: [Yielded] = []
     /// Whether several accounts use the loop. It then reads from its sockets between results (``take(_:)``).
     public var isShared = false
     /// The round of the loop in which it took results last, and when it took the first of them.
     private var taking: (round: UInt64?, since: NIODeadline) = (nil, .distantPast)
+
+    private struct Immediate {
+        let number: UInt64
+        /// Nil after a cancellation.
+        var action: (() -> Void)?
+    }
 
     private struct Yielded {
         /// The rounds of the loop that had ended before (``LoopRounds``).
@@ -43,6 +51,13 @@ public final class EventLoopClock: ClockPort {
         lastNumber += 1
         let number = lastNumber
         let nanoseconds = max(0, delay.milliseconds).multipliedReportingOverflow(by: 1_000_000)
+        guard nanoseconds.overflow || nanoseconds.partialValue > 0 else {
+            immediate.append(Immediate(number: number, action: action))
+            eventLoop.assumeIsolated().execute { [self] in
+                if let action = immediate.removeFirst().action { turns.run(for: .node, as: "timer", action) }
+            }
+            return TimerToken(number: number)
+        }
         // The loop cannot count delays of centuries; half of its longest is long enough.
         let amount = TimeAmount.nanoseconds(nanoseconds.overflow ? Int64.max / 2 : nanoseconds.partialValue)
         timers[number] = eventLoop.assumeIsolated().scheduleTask(in: amount) { [self] in
@@ -55,7 +70,10 @@ public final class EventLoopClock: ClockPort {
     /// Cancels a timer. A token whose timer has run or was cancelled is ignored.
     public func cancel(_ token: TimerToken) {
         eventLoop.preconditionInEventLoop()
-        timers.removeValue(forKey: token.number)?.cancel()
+        if let timer = timers.removeValue(forKey: token.number) { return timer.cancel() }
+        let index = (0..<immediate.count).orderedIndex { immediate[offset: $0].number < token.number }
+        guard index < immediate.count, immediate[offset: index].number == token.number else { return }
+        immediate[offset: index].action = nil
     }
 
     /// Runs `action` when the loop has read from its sockets. The loop does that only after everything that is due, however long

@@ -24,7 +24,8 @@ public enum HTTP1FuzzCheck {
         try require(whole == cut, "cut, the bytes are answered otherwise: \(whole) and \(cut)")
     }
 
-    private static func answers(_ pieces: [ArraySlice<UInt8>]) -> String {
+    /// `ends` closes the client's side after the last piece.
+    static func answers(_ pieces: [ArraySlice<UInt8>], ends: Bool = false) -> String {
         let channel = EmbeddedChannel()
         var configuration = HTTPServerConfiguration()
         configuration.acceptsPlainTextHTTP2 = false
@@ -47,6 +48,7 @@ public enum HTTP1FuzzCheck {
                 channel.pipeline.fireChannelReadComplete()
                 channel.embeddedEventLoop.run()
             }
+            if ends, channel.isActive { channel.pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed) }
             return try output(channel)
         } catch {
             preconditionFailure("an embedded channel does not work: \(error)")

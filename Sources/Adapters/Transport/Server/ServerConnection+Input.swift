@@ -97,25 +97,16 @@ extension ServerConnection {
         }
     }
 
-    /// Adds the HTTP/1.1 handlers behind this one and gives them the bytes that have come already.
+    /// Adds the HTTP/1.1 handler behind this one and gives it the bytes that have come already.
     func startHTTP1(_ bytes: ByteBuffer) {
         guard let context else { return }
-        let configuration = shard.configuration
-        var limits = NIOHTTPDecoderLimitConfiguration()
-        limits.maxHeaderFieldSize = configuration.maximumHeaderBytes
-        limits.maxHeaderListSize = configuration.maximumHeaderBytes
-        limits.maxHeaderFieldCount = configuration.maximumHeaderCount
-        let decoder = HTTPRequestDecoder(limitConfiguration: limits)
         let info = connectionInfo(majorVersion: 1)
         let handler = HTTP1Handler(connection: self, info: info)
         joinClient(info)
         begin(.http1)
         http1 = handler
         do {
-            try context.pipeline.syncOperations.addHandlers(
-                [ByteToMessageHandler(decoder), handler],
-                position: .after(self)
-            )
+            try context.pipeline.syncOperations.addHandler(handler, position: .after(self))
         } catch {
             closeNow()
             return
@@ -124,9 +115,23 @@ extension ServerConnection {
     }
 
     private func http1Received(_ bytes: ByteBuffer) {
-        http1?.bytesReceived(bytes.readableBytes)
-        guard phase == .http1 else { return }
-        context?.fireChannelRead(wrapInboundOut(bytes))
+        guard let http1 else { return }
+        http1.bytesReceived(bytes.readableBytes)
+        var rest = bytes
+        if phase == .http1, !http1.hasDecoder { http1.readCommonRequests(&rest) }
+        guard phase == .http1, rest.readableBytes > 0, let context else { return }
+        if !http1.hasDecoder {
+            var limits = NIOHTTPDecoderLimitConfiguration()
+            limits.maxHeaderFieldSize = shard.configuration.maximumHeaderBytes
+            limits.maxHeaderListSize = shard.configuration.maximumHeaderBytes
+            limits.maxHeaderFieldCount = shard.configuration.maximumHeaderCount
+            let decoder = ByteToMessageHandler(HTTPRequestDecoder(limitConfiguration: limits))
+            do { try context.pipeline.syncOperations.addHandler(decoder, position: .after(self)) } catch {
+                return closeNow()
+            }
+            http1.hasDecoder = true
+        }
+        context.fireChannelRead(wrapInboundOut(rest))
     }
 
     /// The description of the connection that its requests carry.

@@ -6,7 +6,7 @@ import Synchronization
 import TLS
 
 /// One connection of a server, in one channel handler: TLS, the choice of protocol, HTTP/2, deadlines and closing. For HTTP/1.1
-/// it adds NIO's decoder and an ``HTTP1Handler`` behind itself, and sends their output.
+/// it adds an ``HTTP1Handler`` behind itself, with NIO's decoder once a request needs that, and sends their output.
 ///
 /// It handles bytes as they come, and gathers output that ``drain()`` sends once in each turn.
 final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
@@ -183,7 +183,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         // `inputClosed()` follows, and sends the output.
         guard isReading else { return }
         isReading = false
-        if phase == .http1 { context.fireChannelReadComplete() }
+        if phase == .http1, http1?.hasDecoder == true { context.fireChannelReadComplete() }
         drain()
     }
 
@@ -269,10 +269,13 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
             return
         }
         drainIsScheduled = true
-        shard.eventLoop.assumeIsolated().execute { [self] in
-            drainIsScheduled = false
-            drain()
-        }
+        shard.drainSoon(self)
+    }
+
+    /// Does what ``scheduleDrain()`` has asked for.
+    func drainAsScheduled() {
+        drainIsScheduled = false
+        drain()
     }
 
     /// Sends output while the channel takes it.

@@ -27,6 +27,8 @@ final class ServerShard {
     /// An empty buffer for the next connection with output. One for each connection would not stay in the CPU cache.
     var spareOutput: ByteBuffer = ByteBuffer()
     private var connections: [ServerConnection] = []
+    /// The connections with output to send.
+    private var undrained: [ServerConnection] = []
     /// The index where ``oldest(of:where:)`` continues.
     private var nextLook = 0
     /// The index of the next connection whose certificate is checked.
@@ -77,6 +79,17 @@ final class ServerShard {
     /// Reads the clock. Called for each read and each check of the deadlines.
     func refreshDate() {
         dateCache.update(to: Timestamp.system().seconds)
+    }
+
+    /// Sends the output of a connection in the loop's next turn. One task serves all connections that ask meanwhile.
+    func drainSoon(_ connection: ServerConnection) {
+        undrained.append(connection)
+        guard undrained.count == 1 else { return }
+        eventLoop.assumeIsolated().execute { [self] in
+            var due: [ServerConnection] = []
+            swap(&due, &undrained)
+            for connection in due { connection.drainAsScheduled() }
+        }
     }
 
     func add(_ connection: ServerConnection) {

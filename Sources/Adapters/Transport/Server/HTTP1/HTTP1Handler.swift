@@ -40,12 +40,16 @@ final class HTTP1Handler: ChannelInboundHandler {
     /// Bytes that were received since the header of the present request.
     private var wireBytes = 0
 
-    private var shard: ServerShard { connection.shard }
-    private var configuration: HTTPServerConfiguration { connection.shard.configuration }
+    /// Whether SwiftNIO's decoder reads the connection, instead of ``readCommonRequests(_:)``.
+    var hasDecoder: Bool = false
+
+    private let shard: ServerShard
+    private var configuration: HTTPServerConfiguration { _read { yield shard.configuration } }
 
     init(connection: ServerConnection, info: HTTPConnectionInfo) {
         self.connection = connection
         self.info = info
+        shard = connection.shard
         waitingSince = NIODeadline.now().uptimeNanoseconds
     }
 
@@ -79,9 +83,30 @@ final class HTTP1Handler: ChannelInboundHandler {
         queue.count > configuration.maximumPipelinedRequests || discardedBytes > configuration.lingerBytes
     }
 
+    /// Takes the requests with a ``CommonHead``, and leaves the bytes from the first other one on.
+    func readCommonRequests(_ bytes: inout ByteBuffer) {
+        while bytes.readableBytes > 0 {
+            if stage == .betweenRequests {
+                let (size, count) = (configuration.maximumHeaderBytes, configuration.maximumHeaderCount)
+                guard let head = CommonHead(bytes.readableBytesUInt8Span, maximumBytes: size, maximumFields: count)
+                else { return }
+                bytes.moveReaderIndex(forwardBy: head.length)
+                headReceived(PartialRequest("POST", head.target, head.fields, isVersion10: false, info))
+            }
+            if let part = bytes.readSlice(length: min(missingBytes, bytes.readableBytes)), part.readableBytes > 0 {
+                bodyReceived(part)
+            }
+            guard stage != .ended else { return bytes.moveReaderIndex(to: bytes.writerIndex) }
+            if missingBytes == 0 { requestEnded() }
+        }
+    }
+
+    /// What the body of ``partial`` lacks of its declared length.
+    private var missingBytes: Int { (partial?.declaredBytes ?? 0) - (partial?.body.count ?? 0) }
+
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch (unwrapInboundIn(data), stage) {
-        case (.head(let head), .betweenRequests): headReceived(head)
+        case (.head(let head), .betweenRequests): headReceived(PartialRequest(head, info))
         case (.body(let bytes), .body): bodyReceived(bytes)
         case (.end(let trailers), .body):
             if let trailers {
@@ -89,11 +114,15 @@ final class HTTP1Handler: ChannelInboundHandler {
                     .filter { configuration.mergedTrailers.contains($0.name) }
                 partial?.request.headers += fields
             }
-            stage = .betweenRequests
-            waitFor(.request)
-            if let finished = partial.take() { enqueue(finished) }
+            requestEnded()
         default: break
         }
+    }
+
+    private func requestEnded() {
+        stage = .betweenRequests
+        waitFor(.request)
+        if let finished = partial.take() { enqueue(finished) }
     }
 
     private func bodyReceived(_ bytes: ByteBuffer) {
@@ -128,16 +157,17 @@ final class HTTP1Handler: ChannelInboundHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         guard let event = event as? ChannelEvent, event == .inputClosed else { return }
+        if !hasDecoder, stage == .body { errorCaught(context: context, error: HTTPParserError.invalidEOFState) }
         // Over TLS both the closing alert and the socket's end come here.
         if halfClosedSince == nil { halfClosedSince = NIODeadline.now().uptimeNanoseconds }
         if isHandling { queue.first?.clientEnded() }
         advance()
     }
 
-    private func headReceived(_ head: HTTPRequestHead) {
+    private func headReceived(_ received: consuming PartialRequest?) {
         waitFor(.body)
         wireBytes = 0
-        guard let received = PartialRequest(head, info) else {
+        guard let received else {
             shard.counters.protocolErrors.increment()
             refuse(400)
             return
@@ -181,11 +211,10 @@ final class HTTP1Handler: ChannelInboundHandler {
         enqueue(partial)
     }
 
-    private func enqueue(_ partial: PartialRequest) {
-        var request = partial.request
-        request.body = partial.body
+    private func enqueue(_ partial: consuming PartialRequest) {
+        partial.request.body = partial.body
         let exchange = HTTP1Exchange(
-            request: request,
+            request: partial.request,
             isVersion10: partial.isVersion10,
             closesAfter: partial.closesAfter,
             handler: self
@@ -210,6 +239,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         guard !isAdvancing else { return }
         isAdvancing = true
         defer { isAdvancing = false }
+        let connection = connection
         while let exchange = queue.first, connection.phase == .http1 {
             if let response = exchange.response {
                 isHandling = false
@@ -222,9 +252,7 @@ final class HTTP1Handler: ChannelInboundHandler {
                     connection.closeGracefully()
                     return
                 }
-            } else if let request = exchange.request {
-                guard connection.isWritable else { return }
-                exchange.request = nil
+            } else if connection.isWritable, let request = exchange.request.take() {
                 isHandling = true
                 if halfClosedSince != nil {
                     halfClosedSince = NIODeadline.now().uptimeNanoseconds

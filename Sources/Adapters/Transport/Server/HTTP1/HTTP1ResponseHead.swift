@@ -12,11 +12,11 @@ enum HTTP1ResponseHead {
         date: [UInt8],
         to bytes: inout [UInt8]
     ) -> Bool {
-        bytes.append(static: "HTTP/1.1 ")
-        bytes.appendDecimal(max(100, min(999, response.status)))
-        bytes.append(static: " ")
-        bytes.append(static: reason(response.status))
-        bytes.append(static: "\r\n")
+        if response.status == 200 {
+            bytes.append(static: "HTTP/1.1 200 OK\r\n")
+        } else {
+            bytes.append(utf8: "HTTP/1.1 \(max(100, min(999, response.status))) \(reason(response.status))\r\n")
+        }
         for field in response.headers {
             guard HeaderRules.isUsableName(field.name), !HeaderRules.isConnectionSpecific(field.name),
                 !HeaderRules.equals(field.name, "date")
@@ -75,6 +75,7 @@ enum HTTP1ResponseHead {
 
 extension [UInt8] {
     /// Appends a literal's bytes.
+    @inline(__always)
     mutating func append(static text: StaticString) {
         append(contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
@@ -93,7 +94,7 @@ extension [UInt8] {
     /// Appends text with ASCII capitals as small letters.
     mutating func appendLowercased(_ text: String) {
         let start = count
-        append(contentsOf: text.utf8)
+        append(utf8: text)
         withUnsafeMutableBufferPointer { bytes in
             for index in start..<bytes.count { bytes[index] = HeaderRules.lower(bytes[index]) }
         }
@@ -102,7 +103,7 @@ extension [UInt8] {
     /// Appends a field value; control bytes become spaces, so that no value can end its line.
     mutating func appendFieldValue(_ text: String) {
         let start = count
-        append(contentsOf: text.utf8)
+        append(utf8: text)
         withUnsafeMutableBufferPointer { bytes in
             for index in start..<bytes.count {
                 let byte = bytes[index]

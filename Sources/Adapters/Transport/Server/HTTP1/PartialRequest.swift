@@ -27,29 +27,29 @@ struct PartialRequest {
     /// Chunks with fewer bytes cost more than their content.
     private static let smallChunkBytes = 64
 
-    /// Makes the checks that the decoder does not make: ambiguous framing (RFC 9112 §6.3), and exactly one `host` field (RFC 9112
-    /// §3.2). The authority of a target in absolute form replaces the value of that field (§3.2.2).
+    /// Nil when the request must be refused.
+    init?(_ head: HTTPRequestHead, _ info: HTTPConnectionInfo) {
+        let fields = head.headers.map { HTTPField(Self.lowercased($0.name), Self.trimmed($0.value)) }
+        guard fields.allSatisfy({ HeaderRules.isUsableName($0.name) }) else { return nil }
+        self.init(head.method.rawValue, head.uri, fields, isVersion10: head.version.minor == 0, info)
+        // The decoder reads nothing after a request for another protocol, and this server supports none.
+        if !head.isKeepAlive || head.method == .CONNECT { closesAfter = true }
+    }
+
+    /// Makes the checks that neither reader of headers makes: ambiguous framing (RFC 9112 §6.3), and exactly one `host` field (RFC
+    /// 9112 §3.2). The authority of a target in absolute form replaces the value of that field (§3.2.2).
     ///
     /// - Returns: nil when the request must be refused.
-    init?(_ head: HTTPRequestHead, _ info: HTTPConnectionInfo) {
-        var headers: [HTTPField] = []
-        headers.reserveCapacity(head.headers.count)
-        var framing = Framing()
-        for (name, value) in head.headers {
-            let field = HTTPField(Self.lowercased(name), Self.trimmed(value))
-            guard HeaderRules.isUsableName(field.name), framing.note(field) else { return nil }
-            headers.append(field)
-        }
-        isVersion10 = head.version.minor == 0
+    init?(_ method: String, _ target: String, _ fields: [HTTPField], isVersion10: Bool, _ info: HTTPConnectionInfo) {
+        var (target, headers, framing) = (target, fields, Framing())
+        for index in fields.indices where !framing.note(fields[index]) { return nil }
+        self.isVersion10 = isVersion10
         guard framing.isSound(isVersion10: isVersion10) else { return nil }
         declaredBytes = framing.contentLength ?? 0
         isChunked = framing.transferEncodings > 0
         expectsContinue = framing.expectsContinue && !isVersion10
-        let keepsAlive = framing.hasConnectionField || head.version != .http1_1 ? head.isKeepAlive : true
-        // The decoder reads nothing after a request for another protocol, and this server supports none.
-        closesAfter = !keepsAlive || framing.asksForUpgrade || head.method == .CONNECT
-        var target = head.uri
-        if let parts = Authority.split(target, method: head.method.rawValue) {
+        closesAfter = framing.asksForUpgrade
+        if let parts = Authority.split(target, method: method) {
             guard !parts.authority.isEmpty, Authority.isValid(parts.authority) else { return nil }
             target = parts.rest
             let field = HTTPField("host", parts.authority)
@@ -59,13 +59,7 @@ struct PartialRequest {
                 headers.append(field)
             }
         }
-        request = HTTPRequest(
-            method: head.method.rawValue,
-            target: target,
-            headers: headers,
-            body: [],
-            connection: info
-        )
+        request = HTTPRequest(method: method, target: target, headers: headers, body: [], connection: info)
         if let length = framing.contentLength { body.reserveCapacity(min(length, 64 << 10)) }
     }
 
@@ -140,15 +134,12 @@ private struct Framing {
     var hosts = 0
     var expectsContinue = false
     var asksForUpgrade = false
-    var hasConnectionField: Bool = false
 
     /// Takes one field.
     ///
     /// - Returns: false when the field makes the request invalid.
     mutating func note(_ field: HTTPField) -> Bool {
         switch (field.name.utf8.count, field.name) {
-        case (10, "connection"):
-            hasConnectionField = true
         case (14, "content-length"):
             let digits = field.value.utf8
             guard contentLength == nil, !digits.isEmpty, digits.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }),
