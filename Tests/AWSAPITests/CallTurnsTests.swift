@@ -62,6 +62,32 @@ import Testing
         #expect(log.accounts.count == 552)
     }
 
+    @Test func bodiesThatAreHashedTogetherKeepTheirOwnSignatures() {
+        final class Carried: HTTPReply, HTTPConnection {
+            var statuses: [Int] = []
+            var onCancel: (() -> Void)?
+            var claim: AnyObject?
+            var carrier: (any HTTPConnection)? { self }
+            func send(_ response: HTTPResponse) { statuses.append(response.status) }
+            func endSoon() {}
+        }
+        makeBothActive()
+        let replies = (0..<20).map { _ in Carried() }
+        for reply in replies { scene.front.handle(request(as: "a"), reply) }
+        scene.shard.run()
+        flood(500)
+        for (index, reply) in replies.enumerated() {
+            let body = #"{"Entries":[{"Source":"s\#(index)","DetailType":"d","Detail":"{}"}]}"#
+            var request = scene.request("AWSEvents.PutEvents", body, service: "events")
+            if index % 3 == 1 { request.body.append(0x20) }
+            scene.front.handle(request, reply)
+        }
+        #expect(replies.allSatisfy { $0.statuses.count == 1 }, "the calls wait before their signatures are verified")
+        scene.shard.run()
+        #expect(replies.map { $0.statuses == [200, 200] } == replies.indices.map { $0 % 3 != 1 })
+        #expect(replies.allSatisfy { $0.statuses.count == 2 })
+    }
+
     @Test(arguments: [false, true])
     func othersGetATurnAfterTheSignatureOfALargeCall(isCancelled: Bool) {
         makeBothActive()

@@ -22,6 +22,26 @@ import Testing
         }
     }
 
+    /// Contexts keep the latest keys of 32 bytes. With a zero byte behind it, a key gives the same code, and is not kept.
+    @Test func aKeptKeyIsNeverTakenForAnother() {
+        func code(_ key: [UInt8]) -> [UInt8] {
+            var code = bytes(32)
+            key.withUnsafeBytes { key in
+                code.withUnsafeMutableBytes {
+                    OpenSSLDigest().hmacSHA256(key: key, message: .init(rebasing: key[..<31]), into: $0)
+                }
+            }
+            return code
+        }
+        let keys = (0..<12).map { bytes(31) + [UInt8($0)] }
+        let expected = keys.map { code($0 + [0]) }
+        var generator = SeededGenerator(seed: 1)
+        for index in (0..<500).map({ _ in Int.random(in: keys.indices, using: &generator) }) {
+            #expect(code(index == 0 ? keys[0] + [0] : keys[index]) == expected[index])
+        }
+        #expect(Set(expected).count == keys.count)
+    }
+
     /// Keys that are longer than a block of 64 bytes are hashed first.
     @Test func messagesAreAuthenticatedWithKeysOfAnyLength() {
         let expected = [

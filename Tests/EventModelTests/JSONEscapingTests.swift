@@ -15,6 +15,18 @@ import Testing
         return [0x22] + content + [0x22]
     }
 
+    @Test(arguments: [0, 5, 11, 100])
+    func aWriterRepairsBytesThatAreNotUTF8AndGrows(capacity: Int) {
+        let text = JSONWriter.bytes(capacity: capacity) { json in
+            json.write(syntax: "[")
+            json.write(utf8: Array("é\"".utf8))
+            json.write(syntax: ",")
+            json.write(utf8: [0x61, 0xFF])
+            json.write(syntax: "]")
+        }
+        #expect(text == Array("[\"é\\\"\",\"a\u{FFFD}\"]".utf8))
+    }
+
     /// Texts below 16 bytes take only the scalar path. `density` is the percentage of characters other than plain letters.
     @Test(arguments: [0, 5, 50, 100])
     func vectorAndScalarPathsAgreeWithTheReference(density: Int) throws {

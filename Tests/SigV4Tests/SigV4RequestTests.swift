@@ -46,7 +46,7 @@ import Testing
     func dateHeader(_ text: String) throws {
         let digest = PureDigest()
         var request = Samples.request("GET", "/", [Samples.host, HTTPField("date", text)])
-        let list = try #require(SignedHeaderNames(Array("date;host".utf8)[...]))
+        let list = try #require(SignedHeaderNames(Array("date;host".utf8)))
         var canonical: [UInt8] = []
         let payload = Payload.hash(digest.hash([]))
         CanonicalRequest.append(request, names: list, payloadHash: { payload.append(to: &$0) }, to: &canonical)

@@ -18,6 +18,8 @@ public final class APIFront: HTTPRequestHandler {
         var deferredOutput: CallOutput.Deferred?
         /// What the token of the call is made of.
         var retry: (headers: RetryHeaders, bodyHash: SHA256Hash)?
+        /// Set if the body was hashed together with those of other calls.
+        var bodyHash: SHA256Hash?
 
         package init(
             request: HTTPRequest,
@@ -101,7 +103,7 @@ public final class APIFront: HTTPRequestHandler {
         self.digest = digest
         self.verifier = verifier
         generator = SeededGenerator(seed: seed)
-        turns = CallTurns(clock: clock)
+        turns = CallTurns(clock: clock, digest: digest)
     }
 
     /// Adds a service, or replaces the one of the same name.
@@ -146,7 +148,9 @@ public final class APIFront: HTTPRequestHandler {
             let putsEvents = target == "AWSEvents.PutEvents"
             if let service = exchange.route.service, let usage = knownSender(parsed, exchange) {
                 try count(exchange, service, usage)
-                return takeTurn(exchange, usage, putsEvents: putsEvents) { [self] in verify(parsed, exchange, usage) }
+                return takeTurn(exchange, usage, putsEvents: putsEvents, isVerified: false) { [self] in
+                    verify(parsed, exchange, usage)
+                }
             }
             let (service, caller, region) = try authenticate(parsed, exchange.route, for: exchange)
             let usage = try admit(exchange, service, by: caller)
@@ -189,10 +193,17 @@ public final class APIFront: HTTPRequestHandler {
         _ exchange: Exchange,
         _ usage: AccountUsage,
         putsEvents: Bool,
+        isVerified: Bool = true,
         _ run: @escaping () -> Void
     ) {
         guard turns.mayRun(of: usage, putsEvents: putsEvents) else {
-            return turns.wait(of: usage, putsEvents: putsEvents, unlessCancelled(exchange, usage, run))
+            let unhashed = isVerified || exchange.request.preparation != nil ? nil : exchange
+            return turns.wait(
+                of: usage,
+                putsEvents: putsEvents,
+                unhashed: unhashed,
+                unlessCancelled(exchange, usage, run)
+            )
         }
         clock.turns.run(for: .account(usage.account), as: "call", run)
     }
@@ -279,6 +290,7 @@ public final class APIFront: HTTPRequestHandler {
             // A signature always leads to a service, or the route has refused it.
             guard let service = route.service else { break }
             let key = key(of: signed)
+            if let hash = exchange?.bodyHash { signed.precompute(digest: digest, bodyHash: hash) }
             if key != nil, let exchange, let headers = RetryHeaders(exchange.request) {
                 exchange.retry = (headers, signed.keepBodyHash(digest: digest))
             }
@@ -360,14 +372,14 @@ public final class APIFront: HTTPRequestHandler {
         exchange.request.body = []
         let request = exchange.request
         let reply = exchange.reply
-        let scheme = request.connection.isSecure ? "https" : "http"
+        let scheme = request.connection.isSecure ? "https://" : "http://"
         var call = APICall(
             caller: caller,
             region: region,
             requestID: exchange.requestID,
             now: clock.now,
             input: input,
-            endpoint: "\(scheme)://\(request.header("host") ?? "localhost")",
+            endpoint: String(joining: scheme, request.header("host") ?? "localhost"),
             work: work,
             sourceAddress: request.connection.remoteAddress,
             isSecure: request.connection.isSecure,
@@ -386,7 +398,7 @@ public final class APIFront: HTTPRequestHandler {
         if called.operation.audit.kind == .data, exchange.route.wire.jsonVersion != nil {
             call.output.exchange = exchange
         }
-        exchange.audited = trail.map { _ in AuditedCall(called, call) }
+        if trail != nil { exchange.audited = AuditedCall(called, call) }
         let pass = Self.shortWrites.contains(called.name) ? goFirst(usage) : nil
         called.operation.run(call) { [self] result in
             withExtendedLifetime(reservation) { usage.endCall() }

@@ -2,6 +2,7 @@ import Accounting
 import DequeModule
 import EventModel
 import SansIO
+import SigV4
 
 /// The calls that wait for a turn of their account (`ShardTurns`), or for the disk. Quotas limit how many can wait
 /// (``AccountUsage/beginCall(bytes:)``).
@@ -16,6 +17,8 @@ final class CallTurns {
         var number: UInt64
         /// When it came, in milliseconds since the machine was started.
         var cameAt: Int64
+        /// The request of a put whose body is not hashed yet, and short enough to hash several in one turn.
+        var unhashed: APIFront.Exchange?
         var run: () -> Void
     }
 
@@ -38,6 +41,17 @@ final class CallTurns {
 
         func add(_ call: Call, putsEvents: Bool) {
             if putsEvents { puts.append(call) } else { others.append(call) }
+        }
+
+        /// Hashes the body of the put that is about to run together with those of the next puts, if that is faster.
+        func hashAhead(from first: APIFront.Exchange, digest: any SigV4Digest) {
+            guard first.bodyHash == nil else { return }
+            var calls: [APIFront.Exchange] = []
+            let hashes = digest.sha256(together: {
+                calls = [first] + puts.prefix(CallTurns.hashedAhead).compactMap(\.unhashed)
+                return calls.map(\.request.body)
+            })
+            for (call, hash) in zip(calls, hashes) { call.bodyHash = hash }
         }
 
         /// Whether the account's calls put events, and the disk has not finished a write of the account for some milliseconds.
@@ -73,8 +87,11 @@ final class CallTurns {
     private static let longestRest: Int64 = 500
     /// The disk stands still when it finishes no write for so many milliseconds.
     private static let stallTime: Int64 = 3
+    private static let hashedAhead: Int = 7
+    private static let largestHashedAhead: Int = 64 << 10
 
     private let clock: any ClockPort
+    private let digest: any SigV4Digest
     private var lines: [AccountID: Line] = [:]
     private var lastNumber: UInt64 = 0
     /// How many accounts rest.
@@ -85,7 +102,7 @@ final class CallTurns {
     /// Whether calls wait for those of other accounts, or for the disk.
     var hasWaiting: Bool { !lines.isEmpty && (resting > 0 || clock.turns.isShared) }
 
-    init(clock: any ClockPort) { self.clock = clock }
+    init(clock: any ClockPort, digest: any SigV4Digest) { (self.clock, self.digest) = (clock, digest) }
 
     /// Whether a call may run now.
     func mayRun(of usage: AccountUsage, putsEvents: Bool) -> Bool {
@@ -94,11 +111,14 @@ final class CallTurns {
         return clock.turns.mayRun(.account(usage.account))
     }
 
-    /// Runs a call when it is its turn.
-    func wait(of usage: AccountUsage, putsEvents: Bool, _ run: @escaping () -> Void) {
+    /// Runs a call when it is its turn. `unhashed` is its request, if the body is still to be hashed.
+    func wait(of usage: AccountUsage, putsEvents: Bool, unhashed: APIFront.Exchange? = nil, _ run: @escaping () -> Void)
+    {
         let line = lines[usage.account] ?? Line(usage)
         lastNumber += 1
-        line.add(Call(number: lastNumber, cameAt: clock.uptime.milliseconds, run: run), putsEvents: putsEvents)
+        var call = Call(number: lastNumber, cameAt: clock.uptime.milliseconds, run: run)
+        if putsEvents, let unhashed, unhashed.request.body.count <= Self.largestHashedAhead { call.unhashed = unhashed }
+        line.add(call, putsEvents: putsEvents)
         if lines.updateValue(line, forKey: usage.account) == nil { askForTurn(line) }
         // An account whose few calls wait only because the node is busy does not flood it.
         if line.count >= Self.floodCalls || clock.turns.isBusy(.account(usage.account)) { usage.noteFlood() }
@@ -125,6 +145,7 @@ final class CallTurns {
                 lines[usage.account] = nil
                 return call.run()
             }
+            if let first = call.unhashed { line.hashAhead(from: first, digest: digest) }
             call.run()
         } while clock.turns.hasTimeLeft
         usage.noteFlood()

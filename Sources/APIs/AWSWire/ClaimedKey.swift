@@ -17,19 +17,19 @@ package enum ClaimedKey {
 
     /// The same from the header fields alone.
     package static func id(in fields: [HTTPField]) -> String? {
-        fields.first { $0.name == "authorization" }.flatMap { id(inAuthorization: $0.value) }
+        fields.first { $0.name.utf8.count == 13 && $0.name == "authorization" }.flatMap {
+            id(inAuthorization: $0.value)
+        }
     }
 
     /// The id in `AWS4-HMAC-SHA256 Credential=ID/DATE/...` or in a ``BearerToken``.
     private static func id(inAuthorization value: String) -> String? {
-        var text = value
-        let id: String? = text.withUTF8 { bytes in
-            guard let end = bytes.firstIndex(of: UInt8(ascii: "/")),
-                let sign = bytes[..<end].lastIndex(of: UInt8(ascii: "="))
-            else { return nil }
-            return String(decoding: bytes[(sign + 1)..<end], as: UTF8.self)
-        }
-        return id ?? APIFront.bearer(value).flatMap(BearerToken.parse)?.accessKeyID
+        let bytes = value.utf8.span
+        let end = bytes.end(at: UInt8(ascii: "/"), in: bytes.indices)
+        var start = end
+        while start > 0, bytes[start - 1] != UInt8(ascii: "=") { start -= 1 }
+        if start > 0, end < bytes.count { return String(decoding: bytes.extracting(start..<end)) }
+        return APIFront.bearer(value).flatMap(BearerToken.parse)?.accessKeyID
     }
 
     /// The text from which a holder of the secret computes a ``KeyProof``, and the proof to expect for each account. The text is empty

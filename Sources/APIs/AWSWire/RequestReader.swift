@@ -21,19 +21,20 @@ struct RequestReader {
     }
 
     private func readJSON() throws(AWSError) -> Reading {
-        guard let target = request.header("x-amz-target"), let dot = target.utf8.firstIndex(of: UInt8(ascii: "."))
-        else {
-            throw AWSError(.unknownOperation, "The request has no X-Amz-Target header.")
-        }
-        let name = String(target[target.utf8.index(after: dot)...])
-        guard var operation = service.model.operations[name] else { throw unknown(name) }
+        let header = request.header("x-amz-target") ?? ""
+        let target = header.utf8.span
+        let dot = target.end(at: UInt8(ascii: "."), in: target.indices)
+        guard dot < target.count else { throw AWSError(.unknownOperation, "The request has no X-Amz-Target header.") }
+        let name = String(decoding: target.extracting(droppingFirst: dot + 1))
+        guard let called = service.operations[name] else { throw unknown(name) }
         let prepared = request.prepared
-        if let input = prepared?.input { return (NamedOperation(name: name, operation: operation), input) }
-        if let run = operation.readBody?(request.body, prepared?.parsed) {
+        if let input = prepared?.input { return (called, input) }
+        if let run = called.operation.readBody?(request.body, prepared?.parsed) {
+            var operation = called.operation
             operation.run = run
             return (NamedOperation(name: name, operation: operation), JSONObject())
         }
-        return (NamedOperation(name: name, operation: operation), try body())
+        return (called, try body())
     }
 
     private func readQuery(_ query: QueryProtocol) throws(AWSError) -> Reading {
@@ -59,8 +60,7 @@ struct RequestReader {
     private func readCBOR() throws(AWSError) -> Reading {
         let parts = request.path.utf8.split(separator: UInt8(ascii: "/"))
         let name = parts.count == 4 ? String(parts[3]) ?? "" : ""
-        guard let operation = service.model.operations[name] else { throw unknown(name) }
-        let called = NamedOperation(name: name, operation: operation)
+        guard let called = service.operations[name] else { throw unknown(name) }
         guard !request.body.isEmpty else { return (called, JSONObject()) }
         do throws(CBORReader.Fault) {
             if let input = try CBORReader.value(request.body, work: work).object { return (called, input) }

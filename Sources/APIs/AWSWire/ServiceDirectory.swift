@@ -1,9 +1,9 @@
 import SansIO
 
 /// An operation with its name.
-package struct NamedOperation {
-    package var name: String
-    package var operation: ServiceOperation
+package final class NamedOperation {
+    package let name: String
+    package let operation: ServiceOperation
 
     package init(name: String, operation: ServiceOperation) {
         self.name = name
@@ -17,6 +17,7 @@ package final class ServedService {
     let service: any APIService
     package let model: ServiceModel
     let paths: PathTree
+    let operations: [String: NamedOperation]
 
     init(_ service: any APIService, warnings: IgnoredFieldWarnings?) {
         self.service = service
@@ -24,6 +25,9 @@ package final class ServedService {
         warnings?.watch(&model)
         self.model = model
         paths = PathTree(model.operations)
+        operations = model.operations.reduce(into: [:]) {
+            $0[$1.key] = NamedOperation(name: $1.key, operation: $1.value)
+        }
     }
 }
 
@@ -77,8 +81,9 @@ package struct ServiceDirectory {
     /// Finds the service by the prefix of `X-Amz-Target`, or else by the service in the signature's scope.
     func route(_ request: HTTPRequest, target: String?, signingName: String?) -> ServiceRoute {
         if let target {
-            let dot = target.utf8.firstIndex(of: UInt8(ascii: ".")) ?? target.endIndex
-            if let route = byTargetPrefix[String(target[..<dot])] { return route }
+            let bytes = target.utf8.span
+            let prefix = bytes.extracting(first: bytes.end(at: UInt8(ascii: "."), in: bytes.indices))
+            if let route = byTargetPrefix[String(decoding: prefix)] { return route }
             let missing = signingName.flatMap { bySigningName[$0] == nil ? Self.text($0) : nil }
             let isVersion0 = request.header("content-type")?.hasPrefix("application/x-amz-json-1.0") ?? false
             return ServiceRoute(

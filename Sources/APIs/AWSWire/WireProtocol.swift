@@ -62,8 +62,7 @@ public enum WireProtocol: Sendable {
     /// The AWS JSON response for an output that is not built yet.
     static func response(_ output: CallOutput.Deferred, jsonVersion: String, requestID: String) -> DeferredResponse {
         DeferredResponse(estimatedBytes: output.estimatedBytes + output.hashedBytes) {
-            let body = JSONValue.object(output.build()).bytes(capacity: output.estimatedBytes)
-            return response(200, jsonType(jsonVersion), requestID, body)
+            response(200, jsonType(jsonVersion), requestID, output.render())
         }
     }
 

@@ -53,7 +53,8 @@ extension EventService {
             case .success(let results) where results.contains(where: \.isRefused):
                 answer(.success(Self.output(results)))
             case .success(let results):
-                answer(.success(output.deferred(bytes: 40 + 52 * results.count) { EventService.output(results) }))
+                let bytes = 40 + 52 * results.count
+                answer(.success(output.deferred(bytes: bytes, text: { EventService.allAccepted(results, bytes) })))
             case .failure(let failure): answer(.failure(AWSError(Self.kind(of: failure), failure.text)))
             }
         }
@@ -65,6 +66,19 @@ extension EventService {
         case .keyReused: .validation
         case .throttled, .draining, .overQuota: .throttling
         case .store(let error): AWSErrorKind(error)
+        }
+    }
+
+    /// The output without refusals as JSON text.
+    private static func allAccepted(_ results: [PutEventsResult], _ capacity: Int) -> [UInt8] {
+        JSONWriter.bytes(capacity: capacity) { json in
+            json.write(syntax: #"{"FailedEntryCount":0,"Entries":["#)
+            for case (let index, .accepted(let id)) in results.enumerated() {
+                json.write(syntax: index == 0 ? #"{"EventId":"# : #",{"EventId":"#)
+                json.write(string: id)
+                json.write(syntax: "}")
+            }
+            json.write(syntax: "]}")
         }
     }
 

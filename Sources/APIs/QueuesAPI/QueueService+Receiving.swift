@@ -38,7 +38,8 @@ extension QueueService {
         let token = driver.receive(receive, from: queue.key) { [output = call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { messages in
                 guard !messages.isEmpty else { return .success([:]) }
-                return .success(output.deferred(bytes: view.estimatedBytes(messages)) { view.output(messages) })
+                let bytes = view.estimatedBytes(messages)
+                return .success(output.deferred(bytes: bytes, text: { view.text(messages, capacity: bytes) }))
             }
         }
         call.onCancel { [driver] in driver.cancel(token) }
@@ -67,7 +68,7 @@ struct QueueMessageView: Sendable {
             throw QueueAttributeRules.unknown(name)
         }
         let all = names.contains { $0 == "All" }
-        systemNames = Self.systemNames.filter { all || QueueAttributeRules.contains(names, $0) }
+        systemNames = names.isEmpty ? [] : Self.systemNames.filter { all || QueueAttributeRules.contains(names, $0) }
     }
 
     /// The size of the output as JSON, with room for the usual share of escapes.
@@ -80,29 +81,43 @@ struct QueueMessageView: Sendable {
         return content + content / 4 + messages.count * (224 + 48 * systemNames.count)
     }
 
-    func output(_ messages: [ReceivedQueueMessage]) -> JSONObject {
+    /// The output as JSON text.
+    func text(_ messages: [ReceivedQueueMessage], capacity: Int) -> [UInt8] {
         let digests = MD5.hexDigests(of: messages.map(\.content.body))
-        return ["Messages": .array(messages.indices.map { .object(json(messages[$0], digest: digests[$0])) })]
+        return JSONWriter.bytes(capacity: capacity) { json in
+            json.write(syntax: #"{"Messages":["#)
+            for index in messages.indices {
+                if index > 0 { json.write(syntax: ",") }
+                write(messages[index], digest: digests[index], to: &json)
+            }
+            json.write(syntax: "]}")
+        }
     }
 
-    /// One element of `Messages`.
-    private func json(_ message: ReceivedQueueMessage, digest: String) -> JSONObject {
-        var members = JSONObject([
-            .init(key: "MessageId", value: .string(message.content.id.description)),
-            .init(key: "ReceiptHandle", value: .string(QueueReceiptHandle(message).text)),
-            .init(key: "MD5OfBody", value: .string(digest)),
-            .init(key: "Body", value: .string(String(decoding: message.content.body, as: UTF8.self))),
-        ])
+    private func write(_ message: ReceivedQueueMessage, digest: String, to json: inout JSONWriter) {
+        json.write(syntax: #"{"MessageId":"#)
+        json.write(string: message.content.id.description)
+        json.write(syntax: #","ReceiptHandle":"#)
+        json.write(string: QueueReceiptHandle(message).text)
+        json.write(syntax: #","MD5OfBody":"#)
+        json.write(string: digest)
+        json.write(syntax: #","Body":"#)
+        json.write(utf8: message.content.body)
         let attributes = systemNames.compactMap { name in
             Self.value(name, message).map { JSONObject.Member(key: name, value: .string($0)) }
         }
-        if !attributes.isEmpty { members["Attributes"] = .object(JSONObject(attributes)) }
+        if !attributes.isEmpty {
+            json.write(syntax: #","Attributes":"#)
+            json.write(.object(JSONObject(attributes)))
+        }
         let selected = QueueMessageAttributes.select(message.content.attributes, attributeNames)
         if let digest = QueueMessageAttributes.md5(selected) {
-            members["MD5OfMessageAttributes"] = .string(digest)
-            members["MessageAttributes"] = QueueMessageAttributes.json(selected)
+            json.write(syntax: #","MD5OfMessageAttributes":"#)
+            json.write(string: digest)
+            json.write(syntax: #","MessageAttributes":"#)
+            json.write(QueueMessageAttributes.json(selected))
         }
-        return members
+        json.write(syntax: "}")
     }
 
     private static func value(_ name: String, _ message: ReceivedQueueMessage) -> String? {

@@ -1,4 +1,5 @@
 import AWSWire
+import EventModel
 import Queues
 import SansIO
 import StorePorts
@@ -44,12 +45,29 @@ extension QueueService {
         driver.delete(handles.map { $0.handle.deletion(from: queue) }, from: queue.key) {
             [handles, output = request.call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { outcomes in
+                guard handles.count < checked.entries.count || outcomes.contains(.expired) else {
+                    let ids = checked.entries.map(\.id)
+                    return .success(output.deferred(bytes: 64 * ids.count, text: { Self.allDeleted(ids) }))
+                }
                 var batch = checked
                 for (deleted, outcome) in zip(handles, outcomes) where outcome == .expired {
                     batch.note(deleted.index, deleted.handle.expired)
                 }
-                return .success(output.deferred(bytes: 64 * handles.count) { [batch] in batch.output })
+                return .success(batch.output)
             }
+        }
+    }
+
+    /// The usual output of DeleteMessageBatch as JSON text.
+    private static func allDeleted(_ ids: [String]) -> [UInt8] {
+        JSONWriter.bytes(capacity: 24 + 96 * ids.count) { json in
+            json.write(syntax: #"{"Successful":["#)
+            for index in ids.indices {
+                json.write(syntax: index == 0 ? #"{"Id":"# : #",{"Id":"#)
+                json.write(string: ids[index])
+                json.write(syntax: "}")
+            }
+            json.write(syntax: "]}")
         }
     }
 

@@ -67,7 +67,10 @@ enum Bytes {
 
     /// Lower case in ASCII only. Names of actions and keys are compared in this form.
     static func lowercasedASCII(_ text: String) -> [UInt8] {
-        text.utf8.map { lowercasedASCII($0) }
+        var bytes = Array(text.utf8)
+        var span = bytes.mutableSpan
+        for index in span.indices { span[index] = lowercasedASCII(span[index]) }
+        return bytes
     }
 
     static func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }

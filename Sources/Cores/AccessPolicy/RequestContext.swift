@@ -37,12 +37,13 @@ public struct RequestContext: Sendable {
 
     /// Adds a value to a key; its other values remain.
     public mutating func add(_ key: ConditionKey, _ value: String) {
-        add(key, bytes: value.utf8)
+        var value = value
+        value.withUTF8 { add(key, bytes: $0) }
     }
 
     /// Adds a truth value.
     public mutating func add(_ key: ConditionKey, _ value: Bool) {
-        add(key, bytes: (value ? "true" : "false").utf8)
+        add(key, value ? "true" : "false")
     }
 
     /// Adds a value given as UTF-8 bytes.
@@ -59,7 +60,7 @@ public struct RequestContext: Sendable {
         CivilTime(now).appendISO8601(to: &pool)
         finish(.currentTime, .empty, valueStart: start)
         let epochStart = pool.count
-        pool.append(contentsOf: String(now.seconds).utf8)
+        pool.appendDigits(Int(now.seconds), atLeast: 1)
         finish(.epochTime, .empty, valueStart: epochStart)
     }
 

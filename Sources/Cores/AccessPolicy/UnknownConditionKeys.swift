@@ -5,6 +5,8 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
+    /// Outside this module, `[]` would take an allocation.
+    package static let none: Self = Self(rawValue: 0)
     package static let sourceAddress: Self = Self(rawValue: 1)
     package static let clientHeaders: Self = Self(rawValue: 2)
     package static let session: Self = Self(rawValue: 4)

@@ -1,3 +1,5 @@
+import SansIO
+
 /// An Amazon Resource Name: `arn:partition:service:region:account:resource`.
 public struct ARN: Hashable, Sendable, CustomStringConvertible {
     /// E.g. `aws`.
@@ -54,7 +56,7 @@ public struct ARN: Hashable, Sendable, CustomStringConvertible {
 
     /// The text form.
     public var description: String {
-        "arn:\(partition):\(service):\(region):\(account):\(resource)"
+        String(joining: "arn:", partition, ":", service, ":", region, ":", account, ":", resource)
     }
 }
 

@@ -79,7 +79,7 @@ public enum JSONValue: Sendable, Equatable {
     public var bytes: [UInt8] { bytes(capacity: 0) }
 
     /// The same, but faster if the text has at most `capacity` bytes.
-    package func bytes(capacity: Int) -> [UInt8] { JSONWriter.bytes(of: self, capacity: capacity) }
+    package func bytes(capacity: Int) -> [UInt8] { JSONWriter.bytes(capacity: capacity) { $0.write(self) } }
 
     /// The value as compact JSON text.
     public var text: String { String(decoding: bytes, as: UTF8.self) }

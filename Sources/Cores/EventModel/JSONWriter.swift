@@ -1,7 +1,7 @@
 import CScan
 
 /// Writes compact JSON into a buffer of fixed size. What does not fit is only measured, so a second run has the exact size.
-struct JSONWriter {
+package struct JSONWriter {
     /// A control character takes six bytes.
     private static let maximumExpansion: Int = 6
     /// Strings are escaped in pieces, of which only those near the end of the buffer must be measured first.
@@ -10,20 +10,37 @@ struct JSONWriter {
     private let buffer: UnsafeMutableBufferPointer<UInt8>
     private var count: Int = 0
 
-    /// Takes one run if the text has at most `capacity` bytes, and otherwise two.
-    static func bytes(of value: JSONValue, capacity: Int) -> [UInt8] {
+    /// The text that `write` produces. It runs once if the text has at most `capacity` bytes, and otherwise twice.
+    package static func bytes(capacity: Int, _ write: (inout JSONWriter) -> Void) -> [UInt8] {
         var needed = 0
         let text = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
             var writer = JSONWriter(buffer: UnsafeMutableBufferPointer(start: buffer.baseAddress, count: capacity))
-            writer.write(value)
+            write(&writer)
             needed = writer.count
             count = needed <= capacity ? needed : 0
         }
-        return needed <= capacity ? text : bytes(of: value, capacity: needed)
+        return needed <= capacity ? text : bytes(capacity: needed, write)
+    }
+
+    /// Writes punctuation and names as they are.
+    package mutating func write(syntax text: StaticString) {
+        let length = text.utf8CodeUnitCount
+        if length <= buffer.count - count {
+            buffer.baseAddress?.advanced(by: count).update(from: text.utf8Start, count: length)
+        }
+        count += length
+    }
+
+    /// Writes bytes as a string. What is not UTF-8 becomes U+FFFD.
+    package mutating func write(utf8 bytes: [UInt8]) {
+        guard (try? UTF8Span(validating: bytes.span)) != nil else {
+            return write(string: String(decoding: bytes, as: UTF8.self))
+        }
+        write(valid: bytes.span)
     }
 
     /// Recursion is bounded by the nesting, which parsing bounded.
-    private mutating func write(_ value: JSONValue) {
+    package mutating func write(_ value: JSONValue) {
         switch value {
         case .null: write(lexeme: "null")
         case .bool(let value): write(lexeme: value ? "true" : "false")
@@ -59,9 +76,11 @@ struct JSONWriter {
         count += 1
     }
 
-    private mutating func write(string: String) {
+    package mutating func write(string: String) { write(valid: string.utf8.span) }
+
+    private mutating func write(valid string: Span<UInt8>) {
         write(mark: "\"")
-        string.utf8.span.withUnsafeBufferPointer { text in
+        string.withUnsafeBufferPointer { text in
             for start in stride(from: 0, to: text.count, by: Self.pieceBytes) {
                 escape(text.baseAddress?.advanced(by: start), length: min(Self.pieceBytes, text.count - start))
             }

@@ -57,8 +57,8 @@ private func haveSameElements(_ left: Span<UInt8>, _ right: Span<UInt8>) -> Bool
 
 extension String {
     /// Compares the bytes. `==` would compare by canonical equivalence.
-    func hasBytes(_ other: ArraySlice<UInt8>) -> Bool {
-        utf8.count == other.count && haveSameElements(utf8.span, other.span)
+    func hasBytes(_ other: Span<UInt8>) -> Bool {
+        utf8.count == other.count && haveSameElements(utf8.span, other)
     }
 
     /// Compares the bytes. `==` would compare by canonical equivalence.

@@ -38,7 +38,7 @@ struct CanonicalQuery {
 
     /// The decoded value of the first pair with this name, or nil.
     func value(_ name: String) -> [UInt8]? {
-        for pair in pairs where name.hasBytes(text[pair.name]) {
+        for pair in pairs where name.hasBytes(text.span.extracting(pair.name)) {
             return PercentEncoding.decode(text[pair.value])
         }
         return nil
@@ -47,7 +47,7 @@ struct CanonicalQuery {
     /// Appends the canonical form. It does not contain the signature of a presigned request.
     func append(to out: inout [UInt8]) {
         var isFirst = true
-        for pair in pairs where !"X-Amz-Signature".hasBytes(text[pair.name]) {
+        for pair in pairs where !"X-Amz-Signature".hasBytes(text.span.extracting(pair.name)) {
             if !isFirst { out.append(ASCII.ampersand) }
             isFirst = false
             out.append(contentsOf: text[pair.name])

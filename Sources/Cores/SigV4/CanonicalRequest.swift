@@ -13,21 +13,16 @@ enum CanonicalRequest {
         payloadHash: (inout [UInt8]) -> Void,
         to out: inout [UInt8]
     ) {
-        out.append(contentsOf: request.method.utf8)
+        out.append(utf8: request.method)
         out.append(ASCII.newline)
         appendPathAndQuery(request.target, to: &out)
         out.append(ASCII.newline)
-        // Comparing the lengths first skips most headers. This saves more time than an index.
-        var lengths: [Int] = []
-        lengths.reserveCapacity(request.headers.count)
-        for index in request.headers.indices {
-            lengths.append(request.headers[index].name.utf8.count)
-        }
         var position = 0
         while let range = names.next(from: &position) {
-            out.append(contentsOf: names.bytes[range])
+            let name = names.bytes.span.extracting(range)
+            name.withUnsafeBufferPointer { out.append(contentsOf: $0) }
             out.append(ASCII.colon)
-            appendValues(request.headers, lengths, of: names.bytes[range], to: &out)
+            appendValues(request.headers.span, of: name, to: &out)
             out.append(ASCII.newline)
         }
         out.append(ASCII.newline)
@@ -78,16 +73,9 @@ enum CanonicalRequest {
     }
 
     /// Appends the values of every header of this name, in order, joined by commas.
-    private static func appendValues(
-        _ headers: [HTTPField],
-        _ lengths: [Int],
-        of name: ArraySlice<UInt8>,
-        to out: inout [UInt8]
-    ) {
-        let length = name.count
+    private static func appendValues(_ headers: Span<HTTPField>, of name: Span<UInt8>, to out: inout [UInt8]) {
         var isFirst = true
-        for index in lengths.indices where lengths[index] == length {
-            guard headers[index].name.hasBytes(name) else { continue }
+        for index in headers.indices where headers[index].name.hasBytes(name) {
             if !isFirst { out.append(ASCII.comma) }
             isFirst = false
             appendTrimmed(headers[index].value, to: &out)
@@ -98,7 +86,7 @@ enum CanonicalRequest {
     /// value can look like another line of the canonical request.
     static func appendTrimmed(_ value: String, to out: inout [UInt8]) {
         if isTrimmed(value.utf8.span) {
-            out.append(contentsOf: value.utf8)
+            out.append(utf8: value)
             return
         }
         let base = out.count

@@ -31,15 +31,11 @@ extension CivilTime {
         let time = CivilTime(seconds: Int(seconds))
         time.appendDate(to: &out)
         out.append(UInt8(ascii: "T"))
-        out.appendDigits(time.hour, atLeast: 2)
-        out.appendDigits(time.minute, atLeast: 2)
-        out.appendDigits(time.second, atLeast: 2)
+        out.appendDigits(time.hour * 10_000 + time.minute * 100 + time.second, atLeast: 6)
         out.append(UInt8(ascii: "Z"))
     }
 
     private func appendDate(to out: inout [UInt8]) {
-        out.appendDigits(year, atLeast: 4)
-        out.appendDigits(month, atLeast: 2)
-        out.appendDigits(day, atLeast: 2)
+        out.appendDigits(year * 10_000 + month * 100 + day, atLeast: 8)
     }
 }

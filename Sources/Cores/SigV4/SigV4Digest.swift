@@ -14,6 +14,9 @@ public protocol SigV4Digest {
         message: UnsafeRawBufferPointer,
         into result: UnsafeMutableRawBufferPointer
     )
+
+    /// The SHA-256 of each of the first messages, if it is faster to compute them together than one after the other; else none.
+    func sha256(together messages: () -> [[UInt8]]) -> [SHA256Hash]
 }
 
 /// The 32 bytes of a SHA-256 or HMAC-SHA-256, without an allocation.
@@ -23,6 +26,9 @@ public struct SHA256Hash: Hashable, Sendable {
     init(filledBy fill: (UnsafeMutableRawBufferPointer) -> Void) {
         withUnsafeMutableBytes(of: &words) { fill($0) }
     }
+
+    /// Takes the 32 bytes of a hash.
+    package init(_ bytes: [UInt8]) { self.init { $0.copyBytes(from: bytes) } }
 
     /// The bytes in order.
     public var bytes: [UInt8] {
@@ -81,6 +87,9 @@ public struct SHA256Hash: Hashable, Sendable {
 }
 
 extension SigV4Digest {
+    /// None.
+    public func sha256(together messages: () -> [[UInt8]]) -> [SHA256Hash] { [] }
+
     func hash(_ message: [UInt8]) -> SHA256Hash {
         SHA256Hash { result in
             message.withUnsafeBytes { sha256($0, into: result) }

@@ -52,26 +52,25 @@ public enum SigV4Request {
         _ authorization: String,
         _ fields: Fields
     ) throws(SigV4Failure) -> SignedRequest {
-        let bytes = Array(authorization.utf8)
-        let scheme = bytes[..<(bytes.firstIndex(of: ASCII.space) ?? bytes.endIndex)]
-        let parameters = AuthorizationParameters(bytes[scheme.endIndex...])
-        if scheme.starts(with: "AWS4-".utf8), !SigningKey.algorithm.hasBytes(scheme) {
-            throw .unsupportedAlgorithm(String(decoding: scheme, as: UTF8.self))
-        }
+        let bytes = authorization.utf8.span
+        let scheme = bytes.extracting(first: bytes.end(at: ASCII.space, in: bytes.indices))
+        let parameters = AuthorizationParameters(bytes, from: scheme.count)
+        let isSupported = SigningKey.algorithm.hasBytes(scheme)
+        if !isSupported, scheme.starts(with: "AWS4-") { throw .unsupportedAlgorithm(String(decoding: scheme)) }
         var missing: SigV4Parts = []
         if parameters.credential == nil { missing.insert(.credential) }
         if parameters.signature == nil { missing.insert(.signature) }
         if parameters.signedHeaders == nil { missing.insert(.signedHeaders) }
         if fields.basicDate == nil, fields.date == nil { missing.insert(.date) }
-        guard missing.isEmpty, SigningKey.algorithm.hasBytes(scheme), let credential = parameters.credential,
+        guard missing.isEmpty, isSupported, let credential = parameters.credential,
             let signature = parameters.signature, let signedHeaders = parameters.signedHeaders
         else { throw .incompleteHeader(missing: missing, authorization: authorization) }
         return SignedRequest(
             request: request,
             form: .header,
-            scope: try scope(credential),
-            names: try names(signedHeaders),
-            signature: Array(signature),
+            scope: try scope(bytes.extracting(credential)),
+            names: try names(Array(copying: bytes.extracting(signedHeaders))),
+            signature: Array(copying: bytes.extracting(signature)),
             signedAt: try date(fields),
             sessionToken: fields.token
         )
@@ -110,15 +109,15 @@ public enum SigV4Request {
         guard let algorithm, let credential, let signature, let signedHeaders, let date, let expires else {
             throw .incompleteQuery(missing: missing)
         }
-        guard SigningKey.algorithm.hasBytes(algorithm[...]) else {
+        guard SigningKey.algorithm.hasBytes(algorithm.span) else {
             throw .unsupportedAlgorithm(String(decoding: algorithm, as: UTF8.self))
         }
         guard let seconds = CivilTime.parseBasic(date) else { throw .malformedDate(date) }
         return SignedRequest(
             request: request,
             form: .presigned(expires: .seconds(try expiry(expires))),
-            scope: try scope(credential[...]),
-            names: try names(signedHeaders[...]),
+            scope: try scope(credential.span),
+            names: try names(signedHeaders),
             signature: signature,
             signedAt: seconds,
             sessionToken: query.value("X-Amz-Security-Token").map { String(decoding: $0, as: UTF8.self) }
@@ -140,14 +139,14 @@ public enum SigV4Request {
         return value
     }
 
-    private static func scope(_ text: ArraySlice<UInt8>) throws(SigV4Failure) -> CredentialScope {
+    private static func scope(_ text: Span<UInt8>) throws(SigV4Failure) -> CredentialScope {
         guard let scope = CredentialScope(text) else {
-            throw .malformedCredential(String(decoding: text, as: UTF8.self))
+            throw .malformedCredential(String(decoding: text))
         }
         return scope
     }
 
-    private static func names(_ text: ArraySlice<UInt8>) throws(SigV4Failure) -> SignedHeaderNames {
+    private static func names(_ text: [UInt8]) throws(SigV4Failure) -> SignedHeaderNames {
         guard let names = SignedHeaderNames(text) else {
             throw .malformedSignedHeaders(String(decoding: text, as: UTF8.self))
         }
@@ -155,39 +154,40 @@ public enum SigV4Request {
     }
 }
 
-/// The `name=value` parts after the scheme, separated by commas with or without spaces. Only the first one of each name
-/// counts.
+/// Where the `name=value` parts after the scheme are. They are separated by commas with or without spaces. Only the first one of
+/// each name counts.
 struct AuthorizationParameters {
-    var credential: ArraySlice<UInt8>?
-    var signedHeaders: ArraySlice<UInt8>?
-    var signature: ArraySlice<UInt8>?
+    var credential: Range<Int>?
+    var signedHeaders: Range<Int>?
+    var signature: Range<Int>?
 
-    init(_ text: ArraySlice<UInt8>) {
-        var start = text.startIndex
-        while start < text.endIndex {
-            let end = text[start...].firstIndex(of: ASCII.comma) ?? text.endIndex
-            note(Self.trimmed(text[start..<end]))
+    init(_ text: Span<UInt8>, from first: Int) {
+        var start = first
+        while start < text.count {
+            let end = text.end(at: ASCII.comma, in: start..<text.count)
+            note(text, Self.trimmed(text, start..<end))
             start = end + 1
         }
     }
 
-    private mutating func note(_ part: ArraySlice<UInt8>) {
-        guard let equals = part.firstIndex(of: ASCII.equals) else { return }
-        let (name, value) = (part[..<equals], part[(equals + 1)...])
-        guard !value.isEmpty else { return }
-        if credential == nil, "Credential".hasBytes(name) {
+    private mutating func note(_ text: Span<UInt8>, _ part: Range<Int>) {
+        let equals = text.end(at: ASCII.equals, in: part)
+        guard equals + 1 < part.upperBound else { return }
+        let name = text.extracting(part.lowerBound..<equals)
+        let value = (equals + 1)..<part.upperBound
+        if credential == nil, name.equals("Credential") {
             credential = value
-        } else if signedHeaders == nil, "SignedHeaders".hasBytes(name) {
+        } else if signedHeaders == nil, name.equals("SignedHeaders") {
             signedHeaders = value
-        } else if signature == nil, "Signature".hasBytes(name) {
+        } else if signature == nil, name.equals("Signature") {
             signature = value
         }
     }
 
-    private static func trimmed(_ part: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-        var part = part
-        while let first = part.first, first == ASCII.space || first == ASCII.tab { part.removeFirst() }
-        while let last = part.last, last == ASCII.space || last == ASCII.tab { part.removeLast() }
-        return part
+    private static func trimmed(_ text: Span<UInt8>, _ part: Range<Int>) -> Range<Int> {
+        var (start, end) = (part.lowerBound, part.upperBound)
+        while start < end, text[start] == ASCII.space || text[start] == ASCII.tab { start += 1 }
+        while start < end, text[end - 1] == ASCII.space || text[end - 1] == ASCII.tab { end -= 1 }
+        return start..<end
     }
 }

@@ -121,7 +121,7 @@ public struct SigV4Signer: Sendable {
 
     /// The caller must not pass names that a header cannot have.
     private func signedList(_ names: [String]) -> SignedHeaderNames {
-        guard let list = SignedHeaderNames(Array(names.joined(separator: ";").utf8)[...]) else {
+        guard let list = SignedHeaderNames(Array(names.joined(separator: ";").utf8)) else {
             preconditionFailure("a request to sign has 1 to \(SignedHeaderNames.maximumCount) proper header names")
         }
         return list

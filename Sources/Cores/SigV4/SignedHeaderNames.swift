@@ -6,8 +6,8 @@ struct SignedHeaderNames: Equatable, Sendable {
     let bytes: [UInt8]
 
     /// Takes a client's list. Returns nil when a name is empty or cannot be a header name, or when there are too many.
-    init?(_ list: ArraySlice<UInt8>) {
-        var bytes = Array(list)
+    init?(_ list: [UInt8]) {
+        var bytes = list
         guard Self.isList(bytes.span) else { return nil }
         if bytes.contains(where: { $0 != lowercased($0) }) {
             bytes = bytes.map(lowercased)
@@ -45,7 +45,7 @@ struct SignedHeaderNames: Equatable, Sendable {
     func contains(_ name: String) -> Bool {
         var position = 0
         while let range = next(from: &position) {
-            if name.hasBytes(bytes[range]) { return true }
+            if name.hasBytes(bytes.span.extracting(range)) { return true }
         }
         return false
     }

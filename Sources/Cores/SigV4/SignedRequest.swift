@@ -10,31 +10,55 @@ public struct SignedRequest: Sendable {
         case presigned(expires: Duration)
     }
 
-    /// The request itself.
-    public let request: HTTPRequest
+    /// A call copies its request many times, and each field of a structure would cost a reference count.
+    private final class Claims: Sendable {
+        let request: HTTPRequest
+        let scope: CredentialScope
+        let names: SignedHeaderNames
+        let signature: [UInt8]
+        let sessionToken: String?
+
+        init(
+            _ request: HTTPRequest,
+            _ scope: CredentialScope,
+            _ names: SignedHeaderNames,
+            _ signature: [UInt8],
+            _ sessionToken: String?
+        ) {
+            self.request = request
+            self.scope = scope
+            self.names = names
+            self.signature = signature
+            self.sessionToken = sessionToken
+        }
+    }
+
+    private let claims: Claims
     /// Where the signature was found.
     public let form: Form
-    /// The access key id of the credential. Any text.
-    public let accessKeyID: String
-    /// The day of the credential scope, `YYYYMMDD` if well-formed.
-    public let scopeDate: String
-    /// The region of the credential scope; it selects the region the request is for (spec: control §2.9). Any text.
-    public let region: String
-    /// The service of the credential scope, a name of `a-z`, `0-9` and `-`.
-    public let service: String
     /// When the request says it was signed, in whole seconds.
     public let signedAt: Timestamp
-    /// The session token of temporary credentials.
-    public let sessionToken: String?
-
-    let terminator: String
-    let names: SignedHeaderNames
-    let signature: [UInt8]
-    /// Set by ``precompute(digest:)``.
+    /// Set by ``precompute(digest:bodyHash:)``.
     var precomputed: (bodyHash: SHA256Hash, stringToSign: [UInt8])?
 
+    /// The request itself.
+    public var request: HTTPRequest { _read { yield claims.request } }
+    /// The access key id of the credential. Any text.
+    public var accessKeyID: String { claims.scope.accessKeyID }
+    /// The day of the credential scope, `YYYYMMDD` if well-formed.
+    public var scopeDate: String { claims.scope.date }
+    /// The region of the credential scope; it selects the region the request is for (spec: control §2.9). Any text.
+    public var region: String { claims.scope.region }
+    /// The service of the credential scope, a name of `a-z`, `0-9` and `-`.
+    public var service: String { claims.scope.service }
+    /// The session token of temporary credentials.
+    public var sessionToken: String? { claims.sessionToken }
     /// The names of the signed headers: lower-case, in byte order, without repeats.
     public var signedHeaders: [String] { names.strings }
+
+    var terminator: String { claims.scope.terminator }
+    var names: SignedHeaderNames { claims.names }
+    var signature: [UInt8] { claims.signature }
 
     init(
         request: HTTPRequest,
@@ -45,17 +69,9 @@ public struct SignedRequest: Sendable {
         signedAt: Int64,
         sessionToken: String?
     ) {
-        self.request = request
+        claims = Claims(request, scope, names, signature, sessionToken)
         self.form = form
-        accessKeyID = scope.accessKeyID
-        scopeDate = scope.date
-        region = scope.region
-        service = scope.service
-        terminator = scope.terminator
-        self.names = names
-        self.signature = signature
         self.signedAt = Timestamp(milliseconds: signedAt * 1000)
-        self.sessionToken = sessionToken
     }
 }
 
@@ -67,30 +83,26 @@ struct CredentialScope {
     var service: String
     var terminator: String
 
-    init?(_ text: ArraySlice<UInt8>) {
-        var rest = text
-        guard let accessKeyID = Self.cut(&rest), let date = Self.cut(&rest), let region = Self.cut(&rest),
-            let service = Self.cut(&rest), !rest.contains(ASCII.slash), !accessKeyID.isEmpty,
+    init?(_ text: Span<UInt8>) {
+        var start = 0
+        guard let accessKeyID = Self.cut(text, &start), let date = Self.cut(text, &start),
+            let region = Self.cut(text, &start), let service = Self.cut(text, &start),
+            text.end(at: ASCII.slash, in: start..<text.count) == text.count, !accessKeyID.isEmpty,
             Self.isServiceName(service)
         else { return nil }
-        self.accessKeyID = String(decoding: accessKeyID, as: UTF8.self)
-        self.date = String(decoding: date, as: UTF8.self)
-        self.region = String(decoding: region, as: UTF8.self)
-        self.service = String(decoding: service, as: UTF8.self)
-        terminator = String(decoding: rest, as: UTF8.self)
+        (self.accessKeyID, self.date, self.region, self.service) = (accessKeyID, date, region, service)
+        terminator = String(decoding: text.extracting(droppingFirst: start))
     }
 
-    private static func cut(_ rest: inout ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
-        guard let slash = rest.firstIndex(of: ASCII.slash) else { return nil }
-        let part = rest[..<slash]
-        rest = rest[(slash + 1)...]
-        return part
+    private static func cut(_ text: Span<UInt8>, _ start: inout Int) -> String? {
+        let slash = text.end(at: ASCII.slash, in: start..<text.count)
+        guard slash < text.count else { return nil }
+        defer { start = slash + 1 }
+        return String(decoding: text.extracting(start..<slash))
     }
 
     /// True for the text of a service name in any letter case. The answer to a wrong case names the service.
-    private static func isServiceName(_ bytes: ArraySlice<UInt8>) -> Bool {
-        isName(bytes.lazy.map { $0 >= 0x41 && $0 <= 0x5A ? $0 + 0x20 : $0 })
-    }
+    private static func isServiceName(_ text: String) -> Bool { isName(text.utf8.lazy.map(lowercased)) }
 
     /// True for the text of a region or service name. It ends up in ARNs, and in the string to sign between separators.
     static func isName(_ bytes: some Collection<UInt8>) -> Bool {

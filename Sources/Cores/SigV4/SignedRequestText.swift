@@ -9,7 +9,7 @@ enum Payload {
 
     func append(to out: inout [UInt8]) {
         switch self {
-        case .literal(let text): out.append(contentsOf: text.utf8)
+        case .literal(let text): out.append(utf8: text)
         case .hash(let hash): hash.appendHexadecimal(to: &out)
         }
     }
@@ -28,8 +28,8 @@ extension SignedRequest {
     }
 
     /// Does the hashing that needs no secret, so that verification takes only one HMAC.
-    package mutating func precompute(digest: some SigV4Digest) {
-        let hash = digest.hash(request.body)
+    package mutating func precompute(digest: some SigV4Digest, bodyHash: SHA256Hash? = nil) {
+        let hash = bodyHash ?? digest.hash(request.body)
         let payload = request.header("x-amz-content-sha256").map(Payload.literal) ?? .hash(hash)
         precomputed = (hash, stringToSign(payload: payload, digest: digest))
     }

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Derives signing keys: one for each secret, day, region and service (spec: control §2.3).
 enum SigningKey {
@@ -27,15 +28,15 @@ enum SigningKey {
         hash: SHA256Hash,
         to out: inout [UInt8]
     ) {
-        out.append(contentsOf: algorithm.utf8)
+        out.append(utf8: algorithm)
         out.append(ASCII.newline)
         CivilTime.appendBasic(seconds, to: &out)
         out.append(ASCII.newline)
         for part in [date, region, service] {
-            out.append(contentsOf: part.utf8)
+            out.append(utf8: part)
             out.append(ASCII.slash)
         }
-        out.append(contentsOf: terminator.utf8)
+        out.append(utf8: terminator)
         out.append(ASCII.newline)
         hash.appendHexadecimal(to: &out)
     }

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Rules for particular actions, which API calls and explanations share.
 extension AccessRequest {
@@ -54,8 +55,9 @@ extension AccessRequest.Subject {
 
     /// The subject under its name in a partition, so that `aws:PrincipalArn` does not depend on what the caller wrote.
     func named(in partition: String) -> Self {
-        let present = name.utf8.dropFirst("arn:".utf8.count).prefix { $0 != UInt8(ascii: ":") }
         if case .service = self { return self }
+        if partition == "aws", name.hasBytePrefix("arn:aws:") { return self }
+        let present = name.utf8.dropFirst("arn:".utf8.count).prefix { $0 != UInt8(ascii: ":") }
         guard !present.elementsEqual(partition.utf8), var arn = ARN(name) else { return self }
         arn.partition = partition
         switch self {

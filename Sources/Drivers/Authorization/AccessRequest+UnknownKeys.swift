@@ -18,8 +18,8 @@ extension AccessRequest {
             }
         case .service(_, _, let account):
             if case .unproven = sourceOrganization { return directory.declares(account) ? [] : .sourceOrganization }
-            return isInRemoteCell ? .resourceTags : []
-        default: return isInRemoteCell ? .resourceTags : []
+            return isInRemoteCell ? .resourceTags : .none
+        default: return isInRemoteCell ? .resourceTags : .none
         }
     }
 

@@ -93,10 +93,13 @@ extension PolicyDecider {
 
     /// Parsing the whole ARN would allocate for each delivery.
     private static func region(ofARN arn: String) -> String {
-        let colon = UInt8(ascii: ":")
-        var rest = arn.utf8[...]
-        for _ in 0..<3 { rest = rest.drop { $0 != colon }.dropFirst() }
-        return String(Substring(rest.prefix { $0 != colon }))
+        let bytes = arn.utf8.span
+        var (start, end) = (0, -1)
+        for _ in 0..<4 {
+            start = min(end + 1, bytes.count)
+            end = bytes.end(at: UInt8(ascii: ":"), in: start..<bytes.count)
+        }
+        return String(decoding: bytes.extracting(start..<end))
     }
 }
 

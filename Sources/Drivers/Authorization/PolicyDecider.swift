@@ -123,7 +123,7 @@ public final class PolicyDecider: AccessDecider {
     /// Whether a caller's ARN is that of an account's root: `arn:aws:iam::` and twelve digits come before `:root`. The names of
     /// other partitions are longer.
     package static func isRoot(_ arn: String) -> Bool {
-        guard arn.utf8.suffix(5).elementsEqual(":root".utf8) else { return false }
+        guard arn.utf8.span.extracting(last: 5).equals(":root") else { return false }
         return arn.utf8.count == 30 || ARN(arn)?.resource == "root"
     }
 
@@ -163,7 +163,7 @@ public final class PolicyDecider: AccessDecider {
         }
         let asksKeyPolicy = request.policy != nil && !isAbove && request.action.hasBytePrefix("kms:")
         // The remark on unknown keys takes two further decisions.
-        let passes = passes + (asksKeyPolicy ? 1 : 0) + (question.unknownKeys.isEmpty ? 0 : 2)
+        let passes = passes + (asksKeyPolicy ? 1 : 0) + (question.unknownKeys.rawValue == 0 ? 0 : 2)
         guard policies.spend(on: question, passes: passes, from: work) else { return .refused(Self.excess(request)) }
         if asksKeyPolicy {
             // Identity policies and the root count only where the key policy allows them (spec: kms §3).
@@ -186,8 +186,8 @@ public final class PolicyDecider: AccessDecider {
     /// A placeholder role has the rights of its account. So it cannot manage identities, and those that tenants make cannot
     /// pass it, which would take them beyond their policies.
     private func placeholderRefusal(_ request: AccessRequest, by origin: IdentityDirectory.Origin) -> String? {
-        let action = request.action.utf8
-        guard origin != .configuration, action.starts(with: "iam:".utf8) || action.starts(with: "sts:".utf8) else {
+        let action = request.action.utf8.span
+        guard origin != .configuration, action.starts(with: "iam:") || action.starts(with: "sts:") else {
             return nil
         }
         guard request.action == PolicyAction.passRole.name else {

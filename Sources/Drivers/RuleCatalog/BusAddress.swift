@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The address of an event bus. Every account has its own buses in every region.
 public struct BusAddress: Hashable, Sendable {
@@ -51,7 +52,16 @@ public struct BusAddress: Hashable, Sendable {
 
     /// The bus's ARN.
     public var arn: String {
-        "arn:\(ARN.partition(of: region)):events:\(region):\(account):event-bus/\(name)"
+        String(
+            joining: "arn:",
+            ARN.partition(of: region),
+            ":events:",
+            region,
+            ":",
+            account.description,
+            ":event-bus/",
+            name
+        )
     }
 
     /// The ARN of the partner event source with the name of this bus. It has no account (spec: control §3.1).

@@ -151,7 +151,8 @@ package final class AdminEndpoints: HTTPRequestHandler {
 
     package func count(service: String, operation: String, status: Int, error: String?) {
         var key = CallKey(service: service, operation: operation, status: status, error: error ?? "")
-        if calls[key] == nil, calls.count >= Self.callSeriesLimit {
+        if let index = calls.index(forKey: key) { return calls.values[index] += 1 }
+        if calls.count >= Self.callSeriesLimit {
             key = CallKey(service: service, operation: "other", status: status, error: "")
         }
         calls[key, default: 0] += 1

@@ -1,4 +1,5 @@
 import COpenSSL
+import Checksums
 import SigV4
 
 /// SHA-256 and HMAC-SHA-256 with OpenSSL.
@@ -9,8 +10,15 @@ package struct OpenSSLDigest: SigV4Digest, Sendable {
 
     package init() {}
     package func sha256(_ message: UnsafeRawBufferPointer, into result: UnsafeMutableRawBufferPointer) {
-        let done = busbar_sha256(message.baseAddress, message.count, result.baseAddress)
+        let done = busbar_evp_sha256(message.baseAddress, message.count, result.baseAddress)
         precondition(done == 1, "OpenSSL cannot compute SHA-256")
+    }
+
+    package func sha256(together messages: () -> [[UInt8]]) -> [SHA256Hash] {
+        guard SHA256Lanes.isFaster else { return [] }
+        let first = Array(messages().prefix(SHA256Lanes.count))
+        let (total, longest) = (first.reduce(0) { $0 + $1.count }, first.map(\.count).max() ?? 0)
+        return total >= SHA256Lanes.minimum * longest ? SHA256Lanes.digests(of: first).map { SHA256Hash($0) } : []
     }
 
     package func hmacSHA256(

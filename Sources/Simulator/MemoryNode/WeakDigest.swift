@@ -9,6 +9,15 @@ package struct WeakDigest: SigV4Digest {
         mix(0x9E37_79B9_7F4A_7C15, [message], result)
     }
 
+    /// Takes all, so that tests use this path on every processor.
+    package func sha256(together messages: () -> [[UInt8]]) -> [SHA256Hash] {
+        messages().map { message in
+            var hash = [UInt8](repeating: 0, count: 32)
+            message.withUnsafeBytes { message in hash.withUnsafeMutableBytes { sha256(message, into: $0) } }
+            return SHA256Hash(hash)
+        }
+    }
+
     package func hmacSHA256(
         key: UnsafeRawBufferPointer,
         message: UnsafeRawBufferPointer,

@@ -2,6 +2,7 @@
 #define BUSBAR_COPENSSL_SHIM_H
 
 #include <stdint.h>
+#include <string.h>
 #include <time.h>
 
 #include <openssl/bio.h>
@@ -155,7 +156,7 @@ static inline int64_t busbar_seconds(const ASN1_TIME *time) {
 // SHA-256 and HMAC-SHA-256; `result` has 32 bytes. OpenSSL's functions for whole messages look the algorithm up by its name and
 // allocate memory in each call, which takes longer than to hash a kilobyte. So each thread keeps what it needs.
 
-static inline int busbar_sha256(const void *message, size_t count, void *result) {
+static inline int busbar_evp_sha256(const void *message, size_t count, void *result) {
     static _Thread_local EVP_MD_CTX *state;
     static _Thread_local EVP_MD *algorithm;
     if (algorithm == NULL) algorithm = EVP_MD_fetch(NULL, "SHA256", NULL);
@@ -164,25 +165,37 @@ static inline int busbar_sha256(const void *message, size_t count, void *result)
         && EVP_DigestUpdate(state, message, count) == 1 && EVP_DigestFinal_ex(state, (unsigned char *)result, NULL) == 1;
 }
 
+static inline EVP_MAC_CTX *busbar_hmac_new(void) {
+    EVP_MAC *algorithm = EVP_MAC_fetch(NULL, "HMAC", NULL);
+    EVP_MAC_CTX *created = EVP_MAC_CTX_new(algorithm);
+    EVP_MAC_free(algorithm);
+    char name[] = "SHA256";
+    OSSL_PARAM digest[] = {OSSL_PARAM_construct_utf8_string("digest", name, 0), OSSL_PARAM_construct_end()};
+    if (created != NULL && EVP_MAC_CTX_set_params(created, digest) == 1) return created;
+    EVP_MAC_CTX_free(created);
+    return NULL;
+}
+
+// To set a key takes two fifths of the instructions for a signature, so the contexts of the latest signing keys keep theirs.
 static inline int busbar_hmac_sha256(const void *key, size_t key_count, const void *message, size_t count, void *result) {
-    static _Thread_local EVP_MAC_CTX *state;
-    size_t written = 0;
-    if (state == NULL) {
-        EVP_MAC *algorithm = EVP_MAC_fetch(NULL, "HMAC", NULL);
-        EVP_MAC_CTX *created = EVP_MAC_CTX_new(algorithm);
-        EVP_MAC_free(algorithm);
-        char name[] = "SHA256";
-        OSSL_PARAM digest[] = {OSSL_PARAM_construct_utf8_string("digest", name, 0), OSSL_PARAM_construct_end()};
-        if (created == NULL || EVP_MAC_CTX_set_params(created, digest) != 1) {
-            EVP_MAC_CTX_free(created);
-            return 0;
-        }
-        state = created;
+    enum { SLOTS = 8, KEY_BYTES = 32 };
+    static _Thread_local struct { EVP_MAC_CTX *state; int has_key; unsigned char key[KEY_BYTES]; } slots[SLOTS];
+    static _Thread_local unsigned latest;
+    unsigned slot = 0;
+    while (slot < SLOTS && !(key_count == KEY_BYTES && slots[slot].has_key && CRYPTO_memcmp(slots[slot].key, key, KEY_BYTES) == 0)) slot++;
+    if (slot < SLOTS) {
+        // Without a key, the function takes the former one.
+        if (EVP_MAC_init(slots[slot].state, NULL, 0, NULL) != 1) return 0;
+    } else {
+        slot = latest = (latest + 1) % SLOTS;
+        slots[slot].has_key = 0;
+        if (slots[slot].state == NULL && (slots[slot].state = busbar_hmac_new()) == NULL) return 0;
+        if (EVP_MAC_init(slots[slot].state, key_count > 0 ? (const unsigned char *)key : (const unsigned char *)"", key_count, NULL) != 1) return 0;
+        if ((slots[slot].has_key = key_count == KEY_BYTES)) memcpy(slots[slot].key, key, KEY_BYTES);
     }
-    // Without a key, the function would take the former one.
-    return EVP_MAC_init(state, key_count > 0 ? (const unsigned char *)key : (const unsigned char *)"", key_count, NULL) == 1
-        && EVP_MAC_update(state, (const unsigned char *)message, count) == 1
-        && EVP_MAC_final(state, (unsigned char *)result, &written, 32) == 1;
+    size_t written = 0;
+    return EVP_MAC_update(slots[slot].state, (const unsigned char *)message, count) == 1
+        && EVP_MAC_final(slots[slot].state, (unsigned char *)result, &written, 32) == 1;
 }
 
 // Picks the first protocol of the server's list (wire format, in `list`, zero-terminated) that the client offers too.
