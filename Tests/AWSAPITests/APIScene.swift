@@ -42,13 +42,14 @@ final class APIScene {
         prepare(&environment)
         parts = AssembledNode(hosting: Set(accounts), settings, in: environment)
         for (account, name) in zip(accounts, ["AKIAAAAAAAAAAAAAAAAA", "AKIABBBBBBBBBBBBBBBB"]) {
-            front.keys[name] = AccessKeys.Key(
-                credential: SigV4Credential(secret: Self.secret),
-                caller: .root(of: account)
-            )
+            front.keys[name] = Self.key(of: .root(of: account))
         }
         parts.start { _ in }
         shard.run()
+    }
+
+    static func key(of caller: Caller) -> AccessKeys.Key {
+        AccessKeys.Key(credential: SigV4Credential(secret: secret), caller: caller)
     }
 
     /// An answer, taken apart.

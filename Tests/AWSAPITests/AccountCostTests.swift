@@ -20,7 +20,7 @@ import Testing
     private var api: APIScene { pipes.base.api }
 
     /// The scene gives the second key to a user of the first account.
-    init() { api.front.keys["AKIABBBBBBBBBBBBBBBB"]?.caller = .root(of: api.accounts[1]) }
+    init() { api.front.keys["AKIABBBBBBBBBBBBBBBB"] = APIScene.key(of: .root(of: api.accounts[1])) }
 
     private func begin(_ target: String, _ input: String, service: String, as account: Character) -> Reply {
         let reply = Reply()

@@ -79,7 +79,7 @@ final class DenyScene {
             ]
         }
         parts.outbound.services = HTTPTargets.ServiceDirectory(endpoints ?? [])
-        api.front.keys["AKIABBBBBBBBBBBBBBBB"]?.caller = .user(alice, name: "alice", of: api.accounts[0])
+        api.front.keys["AKIABBBBBBBBBBBBBBBB"] = APIScene.key(of: .user(alice, name: "alice", of: api.accounts[0]))
         deny(nil)
         createResources()
     }

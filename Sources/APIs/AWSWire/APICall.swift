@@ -54,30 +54,30 @@ public struct Caller: Sendable, Equatable {
     }
 }
 
-/// One authenticated call of an operation.
-public struct APICall {
+/// One authenticated call of an operation. It is a class, because the pipeline and its continuations pass it on many times.
+public final class APICall {
     /// The principal that calls.
-    public var caller: Caller
+    public let caller: Caller
     /// The region of the signature's credential scope, in which the operation acts (spec: control §2.9).
-    public var region: String
+    public let region: String
     /// The request's id, as the response header shows it.
-    public var requestID: String
+    public let requestID: String
     /// The time of the request.
-    public var now: Timestamp
+    public let now: Timestamp
     /// The fields of the request. No object repeats a name, so policies, handler and audit log read the same values.
-    public var input: JSONObject
+    public let input: JSONObject
     /// `scheme://host[:port]` by which the client reached the server.
-    public var endpoint: String
+    public let endpoint: String
     /// The client's address.
-    public var sourceAddress: String
+    public let sourceAddress: String
     /// Whether the connection is protected by TLS.
-    public var isSecure: Bool
+    public let isSecure: Bool
     /// The client's `User-Agent`, or empty.
-    public var userAgent: String
+    public let userAgent: String
     /// The client's `Referer`, or empty.
-    public var referer: String
+    public let referer: String
     /// The trace that the client has sent as `X-Amzn-Trace-Id` or `traceparent`, in the form of X-Ray; empty without one.
-    public var traceHeader: String
+    public let traceHeader: String
     /// For a call that brings CloudEvents: the attributes of each entry that PutEvents has no field for, as JSON.
     package var cloudAttributes: [[UInt8]] = []
     /// What the attempts of the call have in common, for the operations that take effect once.
@@ -86,10 +86,10 @@ public struct APICall {
     package let work: WorkBudget
     package internal(set) var output: CallOutput = CallOutput()
     /// Runs an action once if the client disconnects before the call is answered. After that, the operation does not answer.
-    public var onCancel: (@escaping () -> Void) -> Void
+    public let onCancel: (@escaping () -> Void) -> Void
     /// Runs an action once if the client ends its side of the connection before the call is answered
     /// (``HTTPReply/onClientEnd``).
-    public var onClientEnd: (@escaping () -> Void) -> Void
+    public package(set) var onClientEnd: (@escaping () -> Void) -> Void
 
     /// Creates a call.
     public init(
@@ -122,6 +122,28 @@ public struct APICall {
         self.traceHeader = traceHeader
         self.onCancel = onCancel
         self.onClientEnd = onClientEnd
+    }
+
+    /// The same call with other fields.
+    package func with(input: JSONObject) -> APICall {
+        let call = APICall(
+            caller: caller,
+            region: region,
+            requestID: requestID,
+            now: now,
+            input: input,
+            endpoint: endpoint,
+            work: work,
+            sourceAddress: sourceAddress,
+            isSecure: isSecure,
+            userAgent: userAgent,
+            referer: referer,
+            traceHeader: traceHeader,
+            onCancel: onCancel,
+            onClientEnd: onClientEnd
+        )
+        (call.cloudAttributes, call.token, call.output) = (cloudAttributes, token, output)
+        return call
     }
 }
 

@@ -373,7 +373,7 @@ public final class APIFront: HTTPRequestHandler {
         let request = exchange.request
         let reply = exchange.reply
         let scheme = request.connection.isSecure ? "https://" : "http://"
-        var call = APICall(
+        let call = APICall(
             caller: caller,
             region: region,
             requestID: exchange.requestID,

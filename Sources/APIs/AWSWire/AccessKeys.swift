@@ -3,11 +3,11 @@ import SigV4
 /// The access keys that may sign API calls, with the principal of each.
 public struct AccessKeys: Sendable {
     /// A key.
-    public struct Key: Sendable {
+    public final class Key: Sendable {
         /// The secret by which signatures are verified.
-        public var credential: SigV4Credential
+        public let credential: SigV4Credential
         /// The principal that signs with the key.
-        public var caller: Caller
+        public let caller: Caller
 
         /// Creates a key.
         public init(credential: SigV4Credential, caller: Caller) {

@@ -61,7 +61,7 @@ extension APIFront {
                 usage.endCall()
                 return answer(.success(["FailedEntryCount": 0, "Entries": .array([])]), to: exchange)
             }
-            var call = APICall(
+            let call = APICall(
                 caller: caller.named(in: region),
                 region: region,
                 requestID: exchange.requestID,

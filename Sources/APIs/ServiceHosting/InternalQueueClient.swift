@@ -34,8 +34,14 @@ package final class InternalQueueClient: QueueAPIPort {
             completion(.failure(DeliveryFailure(code: "THROTTLING", message: excess.description, isRetryable: true)))
             return {}
         }
-        var call = APICall(
-            caller: .session(reader.session, of: reader.role, reader.account, for: reader.sourceARN),
+        var (caller, input) = (
+            Caller.session(reader.session, of: reader.role, reader.account, for: reader.sourceARN), input
+        )
+        // The source counts only for the trust policy. Other cells accept none but rules and schedule groups.
+        caller.source = nil
+        input["QueueUrl"] = .string("/\(queue.account)/\(queue.name)")
+        let call = APICall(
+            caller: caller,
             region: queue.region,
             requestID: EventID.make(using: &front.generator),
             now: front.clock.now,
@@ -44,9 +50,6 @@ package final class InternalQueueClient: QueueAPIPort {
             work: usage.work.budget(),
             isSecure: true
         )
-        // The source counts only for the trust policy. Other cells accept none but rules and schedule groups.
-        call.caller.source = nil
-        call.input["QueueUrl"] = .string("/\(queue.account)/\(queue.name)")
         var endWait: (() -> Void)?
         var isOpen = true
         call.onClientEnd = { if isOpen { endWait = $0 } }

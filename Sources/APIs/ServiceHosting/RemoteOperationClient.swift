@@ -89,7 +89,11 @@ final class RemoteOperationClient: APIService {
                 if let error = key.refusal(of: call, access, router: router) { return answer(.failure(error)) }
                 var checked = request
                 checked.checkedKey = key.key
-                if hasClientEnded { checked.call.input["WaitTimeSeconds"] = 0 }
+                if hasClientEnded {
+                    var input = call.input
+                    input["WaitTimeSeconds"] = 0
+                    checked.call = call.with(input: input)
+                }
                 run(checked, operation, access, forwarder, answer)
             case .success(let part):
                 absent.noteResponse(of: owner, now: now)

@@ -59,7 +59,7 @@ final class RemoteOperationServer {
             return respond(.rejected("The request is malformed, or names a principal of another account."))
         }
         guard let operation = served.model.operations[request.name] else { return respond(.unsupported) }
-        var call = request.call
+        let call = request.call
         guard let access = operation.foreignAccess?(call), access.resource.account == incoming.account
         else { return respond(.rejected("The request names no resource of account \(incoming.account).")) }
         if let check = RemoteKeyCheck(for: call, access, router: router), check.key != request.checkedKey {

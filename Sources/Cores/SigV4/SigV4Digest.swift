@@ -43,14 +43,14 @@ public struct SHA256Hash: Hashable, Sendable {
     }
 
     func appendHexadecimal(to out: inout [UInt8]) {
-        let base = out.count
-        out.append(contentsOf: repeatElement(0, count: 64))
-        var digits = out.mutableSpan
-        withBytes { bytes in
-            for index in 0..<32 {
-                digits[base + 2 * index] = Hexadecimal.digit(bytes[index] >> 4)
-                digits[base + 2 * index + 1] = Hexadecimal.digit(bytes[index] & 15)
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 64) { digits in
+            withBytes { bytes in
+                for index in 0..<32 {
+                    digits[2 * index] = Hexadecimal.digit(bytes[index] >> 4)
+                    digits[2 * index + 1] = Hexadecimal.digit(bytes[index] & 15)
+                }
             }
+            out.append(contentsOf: digits)
         }
     }
 
