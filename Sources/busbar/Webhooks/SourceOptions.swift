@@ -9,7 +9,7 @@ struct SourceClientOptions: ParsableArguments {
     var endpoint: String?
     @Option(help: "The profile with the access key.")
     var profile: String?
-    @Option(help: "The region of the source and its bus.")
+    @Option(help: "The region of the source and its bus, or of the destination.")
     var region: String?
     @Option(help: "A PEM file with the CA of the listener's certificate.")
     var ca: String?
