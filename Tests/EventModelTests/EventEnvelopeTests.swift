@@ -27,10 +27,20 @@ import Testing
     }
 
     @Test func noResourcesAreAnEmptyList() throws {
-        var envelope = try envelope()
+        var envelope = try self.envelope()
         envelope.resources = []
         let text = String(decoding: try envelope.bytes(detail: Array("{}".utf8)), as: UTF8.self)
         #expect(text.hasSuffix(#""resources":[],"detail":{}}"#))
+    }
+
+    @Test(arguments: [0, 1, 300]) func textsMayConsistOfTheLongestEscapes(count: Int) throws {
+        let text = String(repeating: "\u{1}", count: count)
+        var envelope = try self.envelope()
+        (envelope.source, envelope.detailType, envelope.resources) = (text, text, [text, "", text])
+        let event = try #require(JSONValue(parsing: envelope.bytes(detail: Array("{}".utf8))).object)
+        #expect(event["source"] == .string(text))
+        #expect(event["detail-type"] == .string(text))
+        #expect(event["resources"] == .array([.string(text), .string(""), .string(text)]))
     }
 
     @Test func detailMustBeAnObject() throws {

@@ -84,6 +84,15 @@ import Testing
         }
     }
 
+    /// The check of compact text relies on the last brace to end each token.
+    @Test func aBraceAfterAnyPartOfATextIsJudgedLikeTheReaderDoes() {
+        let whole = Array(#"{"a":[1,-2.5e+3,{"b\"":null}],"c":{"d":"é\n\u0041"},"e":true,"f":false}"#.utf8)
+        for count in 0...whole.count {
+            let text = Array(whole[..<count]) + [UInt8(ascii: "}")]
+            #expect(JSONCompaction.isCompactObject(text) == (fault(text) == nil), "\(count)")
+        }
+    }
+
     /// Why a text is no object, by the reader.
     private func fault(_ text: [UInt8]) -> JSONError? {
         var reader = JSONReader(text)

@@ -27,7 +27,8 @@ import Testing
         #expect(text == Array("[\"é\\\"\",\"a\u{FFFD}\"]".utf8))
     }
 
-    /// Texts below 16 bytes take only the scalar path. `density` is the percentage of characters other than plain letters.
+    /// Short texts, and the ends of long ones, take other paths than whole vectors.
+    /// `density` is the percentage of characters other than plain letters.
     @Test(arguments: [0, 5, 50, 100])
     func vectorAndScalarPathsAgreeWithTheReference(density: Int) throws {
         var generator = SeededGenerator(seed: 7)
@@ -45,6 +46,19 @@ import Testing
                 #expect(appended == expected + expected)
                 #expect(JSONValue.string(text).bytes == expected)
                 #expect(try JSONValue(parsing: expected) == .string(text))
+            }
+        }
+    }
+
+    /// Short texts are tested for escapes as two parts that overlap.
+    @Test(arguments: ["\"", "\\", "\u{1F}"]) func aSingleEscapeIsFoundAtEveryPlace(special: String) {
+        for length in 0..<100 {
+            for place in 0...length {
+                let text =
+                    String(repeating: "a", count: place) + special + String(repeating: "b", count: length - place)
+                var appended: [UInt8] = []
+                JSONStrings.append(text.utf8, to: &appended)
+                #expect(appended == reference(text))
             }
         }
     }

@@ -39,6 +39,20 @@ import Testing
         }
     }
 
+    @Test func findsOnlyDotsWithinAName() {
+        for place in 0..<40 {
+            var text = [UInt8](repeating: UInt8(ascii: "a"), count: 40)
+            text[place] = UInt8(ascii: ".")
+            text.withUnsafeBufferPointer { buffer in
+                guard let start = buffer.baseAddress else { return }
+                for length in 0...40 {
+                    #expect(cscan_has_dot(start, start + length, start + 40) == (place < length))
+                    #expect(cscan_has_dot(start, start + length, start + length) == (place < length))
+                }
+            }
+        }
+    }
+
     @Test func stopsAtEveryOffset() {
         for stop in Array("\"\\".utf8) {
             for count in 0..<40 {

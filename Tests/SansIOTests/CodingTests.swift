@@ -22,7 +22,9 @@ import Testing
         #expect(Base64.decode(text.utf8.span, allowsStrayBits: true) == bytes)
     }
 
-    @Test(arguments: ["Z", "Zg", "Zg=", "Z===", "====", "Zm9v=", "Zm9*", "Zg=a", "=Zg=", "Zm-_"])
+    @Test(arguments: [
+        "Z", "Zg", "Zg=", "Z===", "====", "Zm9v=", "Zm9*", "Zg=a", "=Zg=", "Zm-_", "*m9vZg==", "Z*==", "Zm*=",
+    ])
     func refusesWhatIsNotBase64(text: String) {
         #expect(Base64.decode(text.utf8.span) == nil)
         #expect(Base64.decode(text.utf8.span, allowsStrayBits: true) == nil)

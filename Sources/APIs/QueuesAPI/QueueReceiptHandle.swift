@@ -36,14 +36,19 @@ struct QueueReceiptHandle: Equatable {
 
     /// The opaque text that clients see.
     var text: String {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(49)
-        bytes.append(Self.version)
-        for word in [queue, key.major, key.minor, UInt64(bitPattern: receivedAt.milliseconds), UInt64(receiveCount)] {
-            bytes.appendInteger(word)
+        withUnsafeTemporaryAllocation(byteCount: 49, alignment: 1) { bytes in
+            @inline(__always) func put(_ word: UInt64, _ index: Int) {
+                bytes.storeBytes(of: word.bigEndian, toByteOffset: 1 + 8 * index, as: UInt64.self)
+            }
+            bytes[0] = Self.version
+            put(queue, 0)
+            put(key.major, 1)
+            put(key.minor, 2)
+            put(UInt64(bitPattern: receivedAt.milliseconds), 3)
+            put(UInt64(receiveCount), 4)
+            put(Self.checkSum(UnsafeRawBufferPointer(bytes)), 5)
+            return Base64.encode(UnsafeRawBufferPointer(rebasing: bytes[..<49]))
         }
-        bytes.appendInteger(Self.checkSum(bytes[...]))
-        return Base64.encode(bytes)
     }
 
     /// Reads a handle; nil when the text is none.
@@ -51,16 +56,22 @@ struct QueueReceiptHandle: Equatable {
         guard text.utf8.count == 68, let bytes = Base64.decode(text.utf8.span), bytes.count == 49,
             bytes[0] == Self.version
         else { return nil }
-        func word(_ index: Int) -> UInt64 { (1...8).reduce(0) { $0 << 8 | UInt64(bytes[8 * index + $1]) } }
-        guard word(5) == Self.checkSum(bytes[..<41]), let count = UInt32(exactly: word(4)) else { return nil }
+        @inline(__always) func word(_ index: Int) -> UInt64 {
+            bytes.withUnsafeBytes {
+                UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 1 + 8 * index, as: UInt64.self))
+            }
+        }
+        guard word(5) == bytes.withUnsafeBytes({ Self.checkSum($0) }), let count = UInt32(exactly: word(4)) else {
+            return nil
+        }
         queue = word(0)
         key = MessageKey(major: word(1), minor: word(2))
         receivedAt = Timestamp(milliseconds: Int64(bitPattern: word(3)))
         receiveCount = count
     }
 
-    /// FNV-1a.
-    private static func checkSum(_ bytes: ArraySlice<UInt8>) -> UInt64 {
-        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+    /// FNV-1a of the version and the five words.
+    private static func checkSum(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+        (0..<41).reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64(bytes[$1])) &* 0x100_0000_01B3 }
     }
 }

@@ -1,3 +1,4 @@
+import CScan
 import SansIO
 
 /// Writes the event as EventBridge delivers it: compact, keys in the recorded order (spec: patterns §1.1, §1.3).
@@ -51,24 +52,56 @@ public struct EventEnvelope: Sendable {
     package func bytes(detail: [UInt8], isCompact: Bool, after head: [UInt8]) throws(JSONError) -> [UInt8] {
         var output: [UInt8] = []
         let texts = resources.reduce(source.utf8.count + detailType.utf8.count) { $0 + $1.utf8.count + 3 }
-        output.reserveCapacity(head.count + detail.count + 224 + texts)
-        output.append(contentsOf: head)
-        output.append(static: "{\"version\":\"0\",\"id\":\"")
-        output.append(contentsOf: id.utf8)
-        output.append(static: "\",\"detail-type\":")
-        JSONStrings.append(detailType.utf8, to: &output)
-        output.append(static: ",\"source\":")
-        JSONStrings.append(source.utf8, to: &output)
-        output.append(contentsOf: origin.members)
-        output.append(static: ",\"resources\":[")
-        for (index, resource) in resources.enumerated() {
-            if index > 0 { output.append(UInt8(ascii: ",")) }
-            JSONStrings.append(resource.utf8, to: &output)
+        // An escape takes at most six bytes, and the names of the members take less than 100.
+        let capacity = 100 + id.utf8.count + origin.members.count + 6 * texts
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
+            var front = Front(buffer: buffer)
+            front.append(static: "{\"version\":\"0\",\"id\":\"")
+            id.utf8.span.withUnsafeBufferPointer { front.append($0) }
+            front.append(static: "\",\"detail-type\":\"")
+            front.append(escaping: detailType)
+            front.append(static: "\",\"source\":\"")
+            front.append(escaping: source)
+            front.append(static: "\"")
+            origin.members.withUnsafeBufferPointer { front.append($0) }
+            front.append(static: ",\"resources\":[")
+            for index in resources.indices {
+                front.append(static: index > 0 ? ",\"" : "\"")
+                front.append(escaping: resources[index])
+                front.append(static: "\"")
+            }
+            front.append(static: "],\"detail\":")
+            output.reserveCapacity(head.count + front.count + detail.count + 1)
+            if !head.isEmpty { output.append(contentsOf: head) }
+            output.append(contentsOf: UnsafeBufferPointer(rebasing: buffer[..<front.count]))
         }
-        output.append(static: "],\"detail\":")
         if isCompact { output.append(contentsOf: detail) } else { try JSONCompaction.appendObject(detail, to: &output) }
         output.append(UInt8(ascii: "}"))
         return output
+    }
+}
+
+/// Collects the members before the detail. An array would take a hundred instructions for each piece.
+private struct Front {
+    let buffer: UnsafeMutableBufferPointer<UInt8>
+    var count: Int = 0
+
+    @inline(__always) mutating func append(_ bytes: UnsafeBufferPointer<UInt8>) {
+        precondition(bytes.count <= buffer.count - count, "the envelope is larger than its estimate")
+        guard let source = bytes.baseAddress else { return }
+        buffer.baseAddress?.advanced(by: count).initialize(from: source, count: bytes.count)
+        count += bytes.count
+    }
+
+    @inline(__always) mutating func append(static text: StaticString) {
+        append(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+    }
+
+    mutating func append(escaping text: String) {
+        text.utf8.span.withUnsafeBufferPointer { bytes in
+            precondition(6 * bytes.count <= buffer.count - count, "the envelope is larger than its estimate")
+            count += cscan_escape(bytes.baseAddress, bytes.count, buffer.baseAddress?.advanced(by: count))
+        }
     }
 }
 

@@ -16,22 +16,18 @@ public enum EventID {
     /// The text form of an identifier.
     public static func text(high: UInt64, low: UInt64) -> String {
         String(unsafeUninitializedCapacity: 36) { buffer in
-            func write(_ count: Int, of digits: UInt64, at index: Int) {
-                for place in 0..<count {
-                    buffer[index + place] = UInt8(truncatingIfNeeded: digits >> UInt64(56 - 8 * place))
-                }
-            }
+            let text = UnsafeMutableRawBufferPointer(buffer)
             let (middle, rear) = (digits(high), digits(low >> 32))
-            write(8, of: digits(high >> 32), at: 0)
-            buffer[8] = UInt8(ascii: "-")
-            write(4, of: middle, at: 9)
-            buffer[13] = UInt8(ascii: "-")
-            write(4, of: middle << 32, at: 14)
-            buffer[18] = UInt8(ascii: "-")
-            write(4, of: rear, at: 19)
-            buffer[23] = UInt8(ascii: "-")
-            write(4, of: rear << 32, at: 24)
-            write(8, of: digits(low), at: 28)
+            text.storeBytes(of: digits(high >> 32).bigEndian, toByteOffset: 0, as: UInt64.self)
+            text[8] = UInt8(ascii: "-")
+            text.storeBytes(of: UInt32(middle >> 32).bigEndian, toByteOffset: 9, as: UInt32.self)
+            text[13] = UInt8(ascii: "-")
+            text.storeBytes(of: UInt32(truncatingIfNeeded: middle).bigEndian, toByteOffset: 14, as: UInt32.self)
+            text[18] = UInt8(ascii: "-")
+            text.storeBytes(of: UInt32(rear >> 32).bigEndian, toByteOffset: 19, as: UInt32.self)
+            text[23] = UInt8(ascii: "-")
+            text.storeBytes(of: UInt32(truncatingIfNeeded: rear).bigEndian, toByteOffset: 24, as: UInt32.self)
+            text.storeBytes(of: digits(low).bigEndian, toByteOffset: 28, as: UInt64.self)
             return 36
         }
     }

@@ -1,3 +1,5 @@
+import CScan
+
 /// Rewrites JSON without the white space between its tokens and nothing else changed (spec: patterns §1.3).
 public enum JSONCompaction {
     /// Appends the compact form of `text`, which must be one JSON object.
@@ -26,70 +28,82 @@ public enum JSONCompaction {
     ///
     /// It makes no tokens, which saves time, and says no to whatever is rare, such as containers within dozens of others.
     package static func isCompactObject(_ text: [UInt8]) -> Bool {
-        guard text.first == UInt8(ascii: "{") else { return false }
-        var position = 1
-        // A bit for each open container, the innermost one lowest: 1 for an object, 0 for an array. Before them stands a 1.
-        var containers: UInt64 = 0b11
-        // Whether the innermost container has just begun.
-        var isFirst = true
-        while containers > 1 {
-            guard position < text.count else { return false }
-            let isObject = containers & 1 == 1
-            if text[position] == (isObject ? UInt8(ascii: "}") : UInt8(ascii: "]")) {
-                containers >>= 1
-                position += 1
-                isFirst = false
-                continue
-            }
-            if !isFirst {
-                guard text[position] == UInt8(ascii: ",") else { return false }
-                position += 1
-            }
-            if isObject {
-                guard let end = stringEnd(text, position), end < text.count, text[end] == UInt8(ascii: ":") else {
-                    return false
+        text.withUnsafeBufferPointer { bytes in
+            guard let start = bytes.baseAddress, bytes.first == UInt8(ascii: "{"), bytes.last == UInt8(ascii: "}")
+            else { return false }
+            return Check(text: text, start: start, last: start + (bytes.count - 1)).isCompact
+        }
+    }
+
+    /// Walks over a text that begins with `{` and ends with `}`. No other token includes that last byte, so a byte follows each of
+    /// them, and only a closing brace needs a test for the end.
+    private struct Check {
+        typealias Place = UnsafePointer<UInt8>
+
+        let text: [UInt8]
+        let start: Place
+        let last: Place
+
+        @inline(__always) var isCompact: Bool {
+            var place = start + 1
+            // A bit for each open container, the innermost one lowest: 1 for an object, 0 for an array. Before them stands a 1.
+            var containers: UInt64 = 0b11
+            // Whether the innermost container has just begun.
+            var isFirst = true
+            while true {
+                let isObject = containers & 1 == 1
+                if place[0] == (isObject ? UInt8(ascii: "}") : UInt8(ascii: "]")) {
+                    containers >>= 1
+                    if containers == 1 || place == last { return containers == 1 && place == last }
+                    place += 1
+                    isFirst = false
+                    continue
                 }
-                position = end + 1
-            }
-            guard position < text.count else { return false }
-            let byte = text[position]
-            isFirst = byte == UInt8(ascii: "{") || byte == UInt8(ascii: "[")
-            if isFirst {
-                guard containers.leadingZeroBitCount > 0 else { return false }
-                containers = containers << 1 | (byte == UInt8(ascii: "{") ? 1 : 0)
-                position += 1
-            } else {
-                guard let end = scalarEnd(text, position) else { return false }
-                position = end
+                if !isFirst {
+                    guard place[0] == UInt8(ascii: ",") else { return false }
+                    place += 1
+                }
+                if isObject {
+                    guard place[0] == UInt8(ascii: "\""), let end = stringEnd(place), end[0] == UInt8(ascii: ":")
+                    else { return false }
+                    place = end + 1
+                }
+                let byte = place[0]
+                isFirst = byte == UInt8(ascii: "{") || byte == UInt8(ascii: "[")
+                if isFirst {
+                    guard containers.leadingZeroBitCount > 0 else { return false }
+                    containers = containers << 1 | (byte == UInt8(ascii: "{") ? 1 : 0)
+                    place += 1
+                } else {
+                    guard let end = byte == UInt8(ascii: "\"") ? stringEnd(place) : scalarEnd(place) else {
+                        return false
+                    }
+                    place = end
+                }
             }
         }
-        return position == text.count
-    }
 
-    /// The offset behind the string that begins at `start`; nil if there is none.
-    @inline(__always)
-    private static func stringEnd(_ text: [UInt8], _ start: Int) -> Int? {
-        guard start < text.count, text[start] == UInt8(ascii: "\"") else { return nil }
-        // Most strings have no escapes.
-        let end = JSONStrings.plainEnd(text, start + 1)
-        if end < text.count, text[end] == UInt8(ascii: "\"") { return end + 1 }
-        return (try? JSONStrings.end(of: text, from: end)).map { $0.end + 1 }
-    }
-
-    /// The offset behind the string, number or literal that begins at `start`; nil if there is none.
-    private static func scalarEnd(_ text: [UInt8], _ start: Int) -> Int? {
-        let literal: StaticString
-        switch text[start] {
-        case UInt8(ascii: "\""): return stringEnd(text, start)
-        case UInt8(ascii: "t"): literal = "true"
-        case UInt8(ascii: "f"): literal = "false"
-        case UInt8(ascii: "n"): literal = "null"
-        default: return try? JSONNumberGrammar.end(of: text, from: start)
+        /// The place behind the string whose quote is at `place`; nil if it is not valid.
+        @inline(__always) private func stringEnd(_ place: Place) -> Place? {
+            // Most strings have no escapes.
+            let end: Place = cscan_plain_end(place + 1, last)
+            if end[0] == UInt8(ascii: "\"") { return end + 1 }
+            return (try? JSONStrings.end(of: text, from: end - start)).map { start + $0.end + 1 }
         }
-        let end = start + literal.utf8CodeUnitCount
-        guard end <= text.count else { return nil }
-        for index in start..<end where text[index] != literal.utf8Start[index - start] { return nil }
-        return end
+
+        /// The place behind the number or literal that begins at `place`; nil if there is none.
+        @inline(__always) private func scalarEnd(_ place: Place) -> Place? {
+            let literal: StaticString
+            switch place[0] {
+            case UInt8(ascii: "t"): literal = "true"
+            case UInt8(ascii: "f"): literal = "false"
+            case UInt8(ascii: "n"): literal = "null"
+            default: return (try? JSONNumberGrammar.end(of: text, from: place - start)).map { start + $0 }
+            }
+            // The last byte of the text differs from each letter.
+            for index in 0..<literal.utf8CodeUnitCount where place[index] != literal.utf8Start[index] { return nil }
+            return place + literal.utf8CodeUnitCount
+        }
     }
 
     private static func copy(_ text: [UInt8], to output: inout [UInt8]) throws(JSONError) {

@@ -131,11 +131,12 @@ public enum JSONStrings {
     /// The bytes of ``text(_:_:)``, without a string in between.
     public static func utf8(_ bytes: [UInt8], _ token: JSONToken) -> [UInt8] {
         guard token.hasEscapes else { return Array(bytes[token.range]) }
-        var hasSurrogates = false
-        let decoded = [UInt8](unsafeUninitializedCapacity: token.end - token.start) { buffer, count in
+        var decoded = [UInt8](zeros: token.end - token.start)
+        let (count, hasSurrogates) = decoded.withUnsafeMutableBufferPointer { buffer in
             let writer = decode(bytes, token, into: buffer)
-            (count, hasSurrogates) = (writer.count, writer.hasSurrogates)
+            return (writer.count, writer.hasSurrogates)
         }
+        decoded.removeLast(decoded.count - count)
         return hasSurrogates ? Array(text(bytes, token).utf8) : decoded
     }
 

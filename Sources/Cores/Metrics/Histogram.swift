@@ -27,9 +27,11 @@ struct Histogram: Equatable, Sendable {
     mutating func add(_ value: UInt64, count: UInt64 = 1) { add(range: Self.number(of: value), count: count) }
 
     mutating func add(range number: UInt16, count: UInt64) {
-        // Most values are near the ones before, and there are few ranges.
-        var place = ranges.count
-        while place > 0, ranges[place - 1].number >= number { place -= 1 }
+        var (place, end): (Int, Int) = (0, ranges.count)
+        while place < end {
+            let middle = (place &+ end) >> 1
+            if ranges[middle].number < number { place = middle &+ 1 } else { end = middle }
+        }
         if place < ranges.count, ranges[place].number == number {
             ranges[place].count &+= count
         } else {

@@ -1,4 +1,9 @@
 extension [UInt8] {
+    /// An array of `count` zeros. `init(repeating:count:)` and `init(unsafeUninitializedCapacity:)` look up type metadata in each
+    /// call, which takes about 400 instructions more.
+    @inlinable
+    public init(zeros count: Int) { self.init(repeatElement(0, count: count)) }
+
     /// Appends an integer in network byte order.
     @inlinable
     public mutating func appendInteger(_ value: some FixedWidthInteger) {

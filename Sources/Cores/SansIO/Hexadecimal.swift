@@ -3,7 +3,7 @@ public enum Hexadecimal {
     /// The digit of a value below 16.
     @inlinable
     public static func digit(_ value: UInt8) -> UInt8 {
-        value < 10 ? value + 0x30 : value + 0x57
+        value &+ (value < 10 ? 0x30 : 0x57)
     }
 
     /// The value of a digit, or nil.
@@ -24,8 +24,8 @@ public enum Hexadecimal {
             var count = 0
             for byte in bytes {
                 digits[count] = digit(byte >> 4)
-                digits[count + 1] = digit(byte & 15)
-                count += 2
+                digits[count &+ 1] = digit(byte & 15)
+                count &+= 2
             }
             return count
         }

@@ -64,20 +64,19 @@ final class ValueCipher {
         subkey.bytes += body.count
         let start = isHead ? StoredPayload.prefixBytes : 0
         let size = start + body.count + StoredPayload.overhead
-        let value = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            let bytes = UnsafeMutableRawBufferPointer(buffer)
+        var value = [UInt8](zeros: size)
+        let succeeded = value.withUnsafeMutableBytes { bytes in
             if let compositeCount {
                 bytes.put(StoredPayload.Marker.composite.rawValue, at: 0)
                 bytes.put(UInt32(compositeCount), at: 4)
             }
             header.write(to: UnsafeMutableRawBufferPointer(rebasing: bytes[start...]))
             let output = UnsafeMutableRawBufferPointer(rebasing: bytes[(start + CiphertextHeader.byteCount)..<size])
-            let succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
+            return header.authenticate(at: location, isHead: isHead) { nonce, associated in
                 body.withUnsafeBytes { subkey.key.encrypt($0, nonce: nonce, associated: associated, into: output) }
             }
-            count = succeeded ? size : 0
         }
-        guard !value.isEmpty else { throw .noKey }
+        guard succeeded else { throw .noKey }
         return value
     }
 
@@ -98,17 +97,15 @@ final class ValueCipher {
             value.count <= header.count + StoredPayload.overhead
         else { throw .notAuthentic }
         let subkey = try reader(header.key, salt: header.salt)
-        var succeeded = false
         let size = value.count - StoredPayload.overhead
-        let body = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            let output = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: size)
-            succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
+        var body = [UInt8](zeros: size)
+        let succeeded = body.withUnsafeMutableBytes { output in
+            header.authenticate(at: location, isHead: isHead) { nonce, associated in
                 value.withUnsafeBytes { bytes in
                     let text = UnsafeRawBufferPointer(rebasing: bytes[CiphertextHeader.byteCount...])
                     return subkey.key.decrypt(text, nonce: nonce, associated: associated, into: output)
                 }
             }
-            count = succeeded ? size : 0
         }
         guard succeeded else { throw .notAuthentic }
         guard size < header.count else { return (body, header.key) }

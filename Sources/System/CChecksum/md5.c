@@ -18,11 +18,15 @@ static const uint32_t constants[64] = {
 static const int shifts[4][4] = {{7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23}, {6, 10, 15, 21}};
 static const uint32_t initial[4] = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476};
 
+/* The compiler does not find the scalar instruction by itself. */
+#define ROTATE_uint32_t(x, n) __builtin_rotateleft32(x, n)
+#define ROTATE_vector(x, n) ((x) << (n) | (x) >> (32 - (n)))
+
 #define ROUND(type, words, round, mix, word)                                    \
     UNROLLED for (int i = 0; i < 16; i++) {                                     \
         type sum = a + constants[16 * round + i] + words[(word) % 16] + (mix);  \
         a = d, d = c, c = b;                                                    \
-        b += sum << shifts[round][i % 4] | sum >> (32 - shifts[round][i % 4]);  \
+        b += ROTATE_##type(sum, shifts[round][i % 4]);                          \
     }
 
 /* Adds a block to a state, for scalars and vectors alike. */

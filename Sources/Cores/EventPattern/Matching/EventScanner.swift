@@ -172,7 +172,7 @@ enum EventScanner {
                 return (MapEntry.at(entry).pointee.child, ())
             }
             guard PathNode.at(node).pointee.head.flags & PathNode.hasGrandchildren != 0 else { return (nil, ()) }
-            return (descend(from: node, start, stop), ())
+            return (ScanKernels.hasDot(start, stop, end) ? descend(from: node, start, stop) : nil, ())
         }
         StringDecoder.decode(start, stop, into: &scratch.decoded)
         return (descend(from: node, scratch.decoded.base, scratch.decoded.base + scratch.decoded.count), ())

@@ -34,6 +34,11 @@ enum ScanKernels {
         return stop
     }
 
+    /// Whether the name from `p` to `stop` contains a dot.
+    @inline(__always) static func hasDot(_ p: BytePointer, _ stop: BytePointer, _ end: BytePointer) -> Bool {
+        cscan_has_dot(p, stop, end)
+    }
+
     @inline(__always) static func skipSpace(_ p: inout BytePointer, _ end: BytePointer) {
         while p < end, p[0] <= 0x20 { p += 1 }
     }

@@ -2,6 +2,7 @@
 #ifndef CSCAN_H
 #define CSCAN_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -34,6 +35,20 @@ static inline const uint8_t *cscan_string_stop(const uint8_t *p, const uint8_t *
 #endif
     while (p < end && *p != '"' && *p != '\\') p++;
     return p;
+}
+
+/* Whether [p, stop) contains a dot. stop must not be behind end. */
+static inline bool cscan_has_dot(const uint8_t *p, const uint8_t *stop, const uint8_t *end) {
+#if defined(__SSE2__)
+    if (stop - p <= 16 && end - p >= 16) {
+        unsigned dots = (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(_mm_loadu_si128((const __m128i *)p), _mm_set1_epi8('.')));
+        return __builtin_ctz(dots | 1u << 16) < stop - p;
+    }
+#else
+    (void)end;
+#endif
+    while (p < stop && *p != '.') p++;
+    return p < stop;
 }
 
 /* The first byte that cannot belong to a number or literal: a comma, a closing bracket, white space or below; or end. */
@@ -94,7 +109,7 @@ struct cscan_copied {
     size_t written;
 };
 
-/* Copies the text of a string without the backslashes before quotation marks, up to another escape. Where less than 80 bytes are
+/* Copies the text of a string without the backslashes before quotation marks, up to another escape. Where less than 64 bytes are
    left, it may stop earlier. The rest is then to be copied from there, even if it begins with a quotation mark. The memory at out
    must have room for the whole text, and not overlap it. */
 struct cscan_copied cscan_unescape_quotes(const uint8_t *text, size_t count, uint8_t *out);
