@@ -1,3 +1,6 @@
+import EventModel
+import SansIO
+
 /// A pattern of the service model: the text that error messages show, and a test of the whole value.
 public struct TextPattern: Sendable {
     /// The regular expression as the service prints it.
@@ -76,24 +79,29 @@ public struct TextPattern: Sendable {
 
     private static func isBusReference(_ value: String, allowsSlash: Bool) -> Bool {
         var name = Substring(value).utf8
-        if name.starts(with: "arn:".utf8) {
-            let parts = name.split(separator: UInt8(ascii: ":"), maxSplits: 5, omittingEmptySubsequences: false)
-            let prefix = Array("event-bus/".utf8)
-            guard parts.count == 6, parts[1].starts(with: "aws".utf8), parts[2].elementsEqual("events".utf8),
-                isRegion(parts[3]), parts[4].count == 12, parts[4].allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }),
-                parts[5].starts(with: prefix)
+        if value.hasBytePrefix("arn:") {
+            guard let arn = ARN(value), arn.partition.hasBytePrefix("aws"), arn.service == "events",
+                isRegion(arn.region), AccountID(arn.account) != nil, arn.resource.hasBytePrefix("event-bus/")
             else { return false }
-            name = parts[5].dropFirst(prefix.count)
+            name = arn.resource[...].utf8.dropFirst("event-bus/".utf8.count)
         }
         return !name.isEmpty && name.allSatisfy { isNameByte($0) || allowsSlash && $0 == UInt8(ascii: "/") }
     }
 
     /// `[a-z]+-[a-z]+-[\w-]+`
-    private static func isRegion(_ text: Substring.UTF8View) -> Bool {
-        let parts = text.split(separator: 0x2D, maxSplits: 2, omittingEmptySubsequences: false)
-        guard parts.count == 3, !parts[0].isEmpty, !parts[1].isEmpty, !parts[2].isEmpty else { return false }
-        return parts[0].allSatisfy { $0 >= 0x61 && $0 <= 0x7A } && parts[1].allSatisfy { $0 >= 0x61 && $0 <= 0x7A }
-            && parts[2].allSatisfy { isAlphanumeric($0) || $0 == 0x5F || $0 == 0x2D }
+    private static func isRegion(_ text: String) -> Bool {
+        var (part, length) = (0, 0)
+        for byte in text.utf8 {
+            if part < 2, byte == 0x2D, length > 0 {
+                (part, length) = (part + 1, 0)
+                continue
+            }
+            guard part < 2 ? byte >= 0x61 && byte <= 0x7A : isAlphanumeric(byte) || byte == 0x5F || byte == 0x2D else {
+                return false
+            }
+            length += 1
+        }
+        return part == 2 && length > 0
     }
 
     /// Letters, digits, `.`, `-`, `_`.

@@ -8,6 +8,8 @@ import Router
 struct EntryReader {
     private let body: [UInt8]
     private var reader: JSONReader
+    /// The bus of the latest entry that names one. It is ASCII, so an equal text of its length has its bytes.
+    private var validBus: String?
 
     /// The entries in a body, at most `limit`; nil if its members must be read.
     static func entries(in body: [UInt8], limit: Int) -> [PutEventsEntry]? {
@@ -58,8 +60,12 @@ struct EntryReader {
             } else if isNamed(key, "DetailType") {
                 entry.detailType = text
             } else if isNamed(key, "EventBusName") {
-                guard 1...1_600 ~= text.utf8.count, TextPattern.ownBusNameOrARN.matches(text) else { return false }
-                entry.bus = text
+                let isKnown = validBus.map { $0.utf8.count == text.utf8.count && $0 == text } ?? false
+                guard isKnown || 1...1_600 ~= text.utf8.count && TextPattern.ownBusNameOrARN.matches(text) else {
+                    return false
+                }
+                if !isKnown { validBus = text }
+                entry.bus = validBus
             } else if isNamed(key, "TraceHeader") {
                 guard 1...500 ~= text.utf8.count else { return false }
                 entry.traceHeader = text

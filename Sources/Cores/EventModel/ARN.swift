@@ -28,18 +28,17 @@ public struct ARN: Hashable, Sendable, CustomStringConvertible {
     /// Only ASCII is taken. Swift holds texts for equal that differ in bytes, such as the letter K and the sign of the unit
     /// kelvin, and policies do not: a resource would be found by a name that no statement about it sees.
     public init?(_ text: String) {
-        guard text.utf8.allSatisfy({ $0 < 0x80 }) else { return nil }
-        let parts = text.utf8.split(separator: UInt8(ascii: ":"), maxSplits: 5, omittingEmptySubsequences: false)
-        guard parts.count == 6, parts[0].elementsEqual("arn".utf8) else { return nil }
-        let strings = parts.dropFirst().map { String($0) ?? "" }
-        guard !strings[0].isEmpty, !strings[1].isEmpty, !strings[4].isEmpty else { return nil }
-        self.init(
-            partition: strings[0],
-            service: strings[1],
-            region: strings[2],
-            account: strings[3],
-            resource: strings[4]
-        )
+        let bytes = text.utf8.span
+        for index in bytes.indices where bytes[index] >= 0x80 { return nil }
+        let colon = UInt8(ascii: ":")
+        var start = 4
+        guard bytes.starts(with: "arn:"), let partition = bytes.text(from: &start, upTo: colon),
+            let service = bytes.text(from: &start, upTo: colon), let region = bytes.text(from: &start, upTo: colon),
+            let account = bytes.text(from: &start, upTo: colon), !partition.isEmpty, !service.isEmpty,
+            start < bytes.count
+        else { return nil }
+        let resource = String(decoding: bytes.extracting(droppingFirst: start))
+        self.init(partition: partition, service: service, region: region, account: account, resource: resource)
     }
 
     /// Reads an ARN that is to be kept, such as that of a target; nil also if nothing can have it.

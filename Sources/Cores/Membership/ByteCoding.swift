@@ -29,6 +29,6 @@ extension ByteReader {
     /// A short field with UTF-8 text of at most `limit` bytes.
     mutating func text(limit: Int) -> String? {
         guard let range = short(), range.count <= limit else { return nil }
-        return String(validating: bytes[range], as: UTF8.self)
+        return String(validating: bytes[range].span)
     }
 }

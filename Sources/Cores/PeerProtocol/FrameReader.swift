@@ -50,7 +50,7 @@ struct FrameReader {
             throw FrameError(.tooLarge, "\(name) of \(range.count) bytes, at most \(limit) are accepted")
         }
         guard !range.isEmpty else { return "" }
-        guard let text = String(validating: reader.bytes[range], as: UTF8.self) else {
+        guard let text = String(validating: reader.bytes[range].span) else {
             throw FrameError(.malformed, "\(name) is not UTF-8")
         }
         return text

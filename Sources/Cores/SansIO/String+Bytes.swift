@@ -16,6 +16,13 @@ extension String {
         self = bytes.withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
     }
 
+    /// Nil unless the bytes are UTF-8. `String(validating:as:)` looks up type metadata, which takes several times as long.
+    @inlinable
+    public init?(validating bytes: Span<UInt8>) {
+        guard let text = try? UTF8Span(validating: bytes) else { return nil }
+        self.init(copying: text)
+    }
+
     /// Joins texts with one allocation. Interpolation takes three times as many instructions for an ARN.
     @inlinable
     public init(joining parts: String...) {
@@ -50,6 +57,15 @@ extension Span<UInt8> {
     public func end(at byte: UInt8, in range: Range<Int>) -> Int {
         for index in range where self[index] == byte { return index }
         return range.upperBound
+    }
+
+    /// The text from `start` up to a separator, behind which `start` then is; nil if no separator follows.
+    @inlinable
+    public func text(from start: inout Int, upTo separator: UInt8) -> String? {
+        let end = end(at: separator, in: start..<count)
+        guard end < count else { return nil }
+        defer { start = end + 1 }
+        return String(decoding: extracting(start..<end))
     }
 
     /// Whether the bytes begin with those of a literal.

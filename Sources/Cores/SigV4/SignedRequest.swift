@@ -83,22 +83,17 @@ struct CredentialScope {
     var service: String
     var terminator: String
 
-    init?(_ text: Span<UInt8>) {
+    init?(_ bytes: Span<UInt8>) {
         var start = 0
-        guard let accessKeyID = Self.cut(text, &start), let date = Self.cut(text, &start),
-            let region = Self.cut(text, &start), let service = Self.cut(text, &start),
-            text.end(at: ASCII.slash, in: start..<text.count) == text.count, !accessKeyID.isEmpty,
+        guard let accessKeyID = bytes.text(from: &start, upTo: ASCII.slash),
+            let date = bytes.text(from: &start, upTo: ASCII.slash),
+            let region = bytes.text(from: &start, upTo: ASCII.slash),
+            let service = bytes.text(from: &start, upTo: ASCII.slash),
+            bytes.end(at: ASCII.slash, in: start..<bytes.count) == bytes.count, !accessKeyID.isEmpty,
             Self.isServiceName(service)
         else { return nil }
         (self.accessKeyID, self.date, self.region, self.service) = (accessKeyID, date, region, service)
-        terminator = String(decoding: text.extracting(droppingFirst: start))
-    }
-
-    private static func cut(_ text: Span<UInt8>, _ start: inout Int) -> String? {
-        let slash = text.end(at: ASCII.slash, in: start..<text.count)
-        guard slash < text.count else { return nil }
-        defer { start = slash + 1 }
-        return String(decoding: text.extracting(start..<slash))
+        terminator = String(decoding: bytes.extracting(droppingFirst: start))
     }
 
     /// True for the text of a service name in any letter case. The answer to a wrong case names the service.

@@ -105,11 +105,11 @@ extension EventRouter {
     private func denial(_ entries: [PutEventsEntry], _ paths: [IntakePath?]) -> String? {
         for (index, path) in paths.enumerated() {
             guard let path, paths.firstIndex(where: { $0 === path }) == index else { continue }
-            let own = { zip(entries, paths).filter { $0.1 === path }.map(\.0) }
+            let own = { entries.indices.filter { paths[$0] === path } }
             let failure = intake.rules.denial(
                 ofCallBy: path,
-                sources: own().map(\.source),
-                detailTypes: own().map(\.detailType)
+                sources: own().map { entries[$0].source },
+                detailTypes: own().map { entries[$0].detailType }
             )
             guard let failure else { continue }
             if !isRemote(path) { context.books[path.destination, default: BusBook()].denied += 1 }

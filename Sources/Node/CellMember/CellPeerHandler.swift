@@ -27,6 +27,8 @@ final class CellPeerHandler: HTTPStreamHandler {
     private let requests: RelayedRequests
     private let checkpoints: CheckpointSource
     private let channels: PeerChannelHandler
+    /// The names in the latest certificates of members, each of which comes with every relayed call.
+    private var names: [(certificate: CertificateIdentity, name: String)] = []
 
     init(
         _ setup: CellSetup,
@@ -73,11 +75,11 @@ final class CellPeerHandler: HTTPStreamHandler {
             return node.handle(request, reply)
         }
         if request.target.hasPrefix(JoinRequest.path), let operations { return operations.join(request, reply) }
-        guard let name = setup.identities.member(request.connection.clientIdentity) else {
+        guard let name = name(in: request.connection.clientIdentity) else {
             let text = "the certificate names no other node of this cell\n"
             return reply.send(HTTPResponse(status: 403, body: Array(text.utf8)))
         }
-        let path = request.target.prefix { $0 != "?" }
+        let path = Substring(request.target.utf8.prefix { $0 != UInt8(ascii: "?") })
         // A node that was removed still has its certificate. One that waits to be added only asks who is there.
         guard path == CellGreeting.path || setup.board.hasMember(name) else {
             return reply.send(HTTPResponse(status: 403, body: Array("\(name) is not a member of this cell\n".utf8)))
@@ -97,6 +99,13 @@ final class CellPeerHandler: HTTPStreamHandler {
         case let path where path.hasPrefix(CheckpointSource.path): checkpoints.answer(request, reply)
         default: reply.send(HTTPResponse(status: 404))
         }
+    }
+
+    private func name(in certificate: CertificateIdentity?) -> String? {
+        if let known = names.first(where: { $0.certificate == certificate }) { return known.name }
+        guard let certificate, let name = setup.identities.member(certificate) else { return nil }
+        names = [(certificate, name)] + names.prefix(7)
+        return name
     }
 
     /// Answers with what the event loop of the cell knows.

@@ -9,7 +9,7 @@ package enum RelayCoding {
 
     package static func append(_ text: String, to bytes: inout [UInt8]) {
         bytes.appendInteger(UInt32(text.utf8.count))
-        bytes.append(contentsOf: text.utf8)
+        bytes.append(utf8: text)
     }
 
     package static func append(_ texts: [String], to bytes: inout [UInt8]) {
@@ -34,7 +34,7 @@ package enum RelayCoding {
     }
 
     package static func text(_ reader: inout ByteReader) -> String? {
-        range(&reader).flatMap { String(validating: reader.bytes[$0], as: UTF8.self) }
+        range(&reader).flatMap { String(validating: reader.bytes[$0].span) }
     }
 
     package static func texts(_ reader: inout ByteReader) -> [String]? {
