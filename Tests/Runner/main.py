@@ -162,6 +162,7 @@ class Run:
             with self.phase("test tools"):
                 self.install_tools(tests)
         self.build_last_release(tests)
+        self.build_for_budgets(tests)
         for name, lanes in plan(tests).items():
             with self.phase(name):
                 self.report.results += executor.run_lanes(lanes)
@@ -171,6 +172,7 @@ class Run:
         with self.phase("test tools"):
             self.install_tools(options.targets or [END_TO_END])
         self.build_last_release(options.targets or [END_TO_END])
+        self.build_for_budgets(options.targets or [END_TO_END])
         with self.phase("swift test"):
             executor = Executor(["swift", "test"], self.environment, self.timeout)
             self.report.results += executor.run(options.for_swift_test)
@@ -254,7 +256,7 @@ class Run:
                 self.step("install_seaweedfs")
                 self.step("install_vault")
                 self.step("install_kubernetes")
-                self.step("install_packages", "chromium")
+                self.step("install_packages", "chromium", "valgrind", "gcc", "libc6-dev")
             self.step("install_tinyproxy")
 
     def build_last_release(self, tests: list[str]) -> None:
@@ -267,6 +269,13 @@ class Run:
                 program = f"{TOOLS}/releases/{commit}/busbar"
                 if self.step("build_release", commit, program):
                     self.environment[variable] = program
+
+    def build_for_budgets(self, tests: list[str]) -> None:
+        counts = any(test == END_TO_END or "theReleaseBuild" in test for test in tests)
+        if self.options.long and counts and not self.environment.get("BUSBAR_RELEASE_BINARY"):
+            with self.phase("release build"):
+                if self.options.skip_build or self.step("build_program"):
+                    self.environment["BUSBAR_RELEASE_BINARY"] = f"{ROOT}/.build/release/busbar"
 
     @contextlib.contextmanager
     def shifted_clock(self) -> Iterator[None]:

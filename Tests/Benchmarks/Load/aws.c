@@ -1,4 +1,5 @@
-/* Signed PutEvents, ReceiveMessage and DeleteMessageBatch over HTTP/1.1, for the queues q0, q1 and so on. */
+/* Signed PutEvents, ReceiveMessage and DeleteMessageBatch over HTTP/1.1, for the queues q0, q1 and so on.
+ * The variables PRODUCER and CONSUMER have an access key ID, its secret, and optionally a session token, separated by spaces. */
 #define _GNU_SOURCE
 /* The low-level SHA-256 functions save EVP's lookup and allocation for each digest. */
 #define OPENSSL_SUPPRESS_DEPRECATED
@@ -14,12 +15,13 @@
 
 static struct service {
     const char *name, *version, *prefix;
+    char key_id[129], secret[129], token[4096];
     char date[17], scope[100];
     time_t dated;
     SHA256_CTX inner, outer; /* HMAC with the signing key */
 } events = {.name = "events", .version = "1.1", .prefix = "AWSEvents"}, sqs = {.name = "sqs", .version = "1.0", .prefix = "AmazonSQS"};
 
-static const char *account, *region, *key_id, *secret;
+static const char *account, *region, *bus;
 static struct buffer body, text;
 
 static const char *variable(const char *name) {
@@ -30,8 +32,9 @@ static const char *variable(const char *name) {
 static void open_aws(struct connection *connection __attribute__((unused))) {
     account = variable("AWS_ACCOUNT_ID");
     region = variable("AWS_REGION");
-    key_id = variable("AWS_ACCESS_KEY_ID");
-    secret = variable("AWS_SECRET_ACCESS_KEY");
+    bus = getenv("EVENT_BUS");
+    sscanf(variable("PRODUCER"), "%128s %128s %4095s", events.key_id, events.secret, events.token);
+    sscanf(variable("CONSUMER"), "%128s %128s %4095s", sqs.key_id, sqs.secret, sqs.token);
 }
 
 static void start_hmac(SHA256_CTX *state, const unsigned char *key, unsigned char padding) {
@@ -48,7 +51,7 @@ static void derive_key(struct service *service) {
     strftime(service->date, sizeof service->date, "%Y%m%dT%H%M%SZ", gmtime(&service->dated));
     snprintf(day, sizeof day, "%.8s", service->date);
     snprintf(service->scope, sizeof service->scope, "%s/%s/%s/aws4_request", day, region, service->name);
-    unsigned length = snprintf((char *)key, sizeof key, "AWS4%.128s", secret);
+    unsigned length = snprintf((char *)key, sizeof key, "AWS4%.128s", service->secret);
     const char *parts[] = {day, region, service->name, "aws4_request"};
     for (int index = 0; index < 4; index++)
         HMAC(EVP_sha256(), key, length, (const unsigned char *)parts[index], strlen(parts[index]), key, &length);
@@ -76,11 +79,12 @@ static const char *hex_digest(const struct buffer *buffer, const struct service 
 
 /* Signs and sends `body`. */
 static void call(struct connection *connection, struct service *service, const char *operation) {
-    static const char names[] = "content-type;host;x-amz-date;x-amz-target";
+    const char *names = *service->token ? "content-type;host;x-amz-date;x-amz-security-token;x-amz-target" : "content-type;host;x-amz-date;x-amz-target";
     if (time(NULL) != service->dated) derive_key(service);
     text.length = 0;
-    append_format(&text, "POST\n/\n\ncontent-type:application/x-amz-json-%s\nhost:127.0.0.1:%ld\nx-amz-date:%s\nx-amz-target:%s.%s\n\n%s\n%s",
-                  service->version, port, service->date, service->prefix, operation, names, hex_digest(&body, NULL));
+    append_format(&text, "POST\n/\n\ncontent-type:application/x-amz-json-%s\nhost:127.0.0.1:%ld\nx-amz-date:%s\n", service->version, port, service->date);
+    if (*service->token) append_format(&text, "x-amz-security-token:%s\n", service->token);
+    append_format(&text, "x-amz-target:%s.%s\n\n%s\n%s", service->prefix, operation, names, hex_digest(&body, NULL));
     const char *digest = hex_digest(&text, NULL);
     text.length = 0;
     append_format(&text, "AWS4-HMAC-SHA256\n%s\n%s\n%s", service->date, service->scope, digest);
@@ -89,7 +93,8 @@ static void call(struct connection *connection, struct service *service, const c
     append_format(&text,
                   "POST / HTTP/1.1\r\nContent-Type: application/x-amz-json-%s\r\nHost: 127.0.0.1:%ld\r\nX-Amz-Date: %s\r\nX-Amz-Target: %s.%s\r\n"
                   "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s\r\nContent-Length: %zu\r\n",
-                  service->version, port, service->date, service->prefix, operation, key_id, service->scope, names, signature, body.length);
+                  service->version, port, service->date, service->prefix, operation, service->key_id, service->scope, names, signature, body.length);
+    if (*service->token) append_format(&text, "X-Amz-Security-Token: %s\r\n", service->token);
     static unsigned long calls;
     if (retryable) append_format(&text, "amz-sdk-invocation-id: %08x-0000-4000-8000-%012lx\r\namz-sdk-request: attempt=1\r\n", getpid(), ++calls);
     append_format(&text, "\r\n");
@@ -100,7 +105,9 @@ static void call(struct connection *connection, struct service *service, const c
 static void put(struct connection *connection) {
     body.length = 0;
     for (int index = 0; index < batch; index++) {
-        append_format(&body, "%s{\"Source\":\"bench\",\"DetailType\":\"measured\",\"Detail\":\"", index ? "\"}," : "{\"Entries\":[");
+        append_format(&body, "%s{", index ? "\"}," : "{\"Entries\":[");
+        if (bus) append_format(&body, "\"EventBusName\":\"%s\",", bus);
+        append_format(&body, "\"Source\":\"bench\",\"DetailType\":\"measured\",\"Detail\":\"");
         append_event(&body, true);
     }
     append_format(&body, "\"}]}");

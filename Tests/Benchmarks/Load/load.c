@@ -1,6 +1,8 @@
 /* Puts, receives and deletes events from one thread, checks that each arrives once in every queue, and prints the figures as JSON.
  *
  *   load aws|nats NAME=NUMBER...
+ *
+ * It pauses before and after the load, with its connections open: it prints a line, and waits for one.
  */
 #define _GNU_SOURCE
 #include "load.h"
@@ -8,6 +10,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +25,8 @@ static long queues = 1, producers = 16, consumers = 32, outstanding = 5000;
 static long events = 10000000, milliseconds = 3600000; /* producers stop at the first of these limits */
 static long rate;                                      /* events a second; 0 for as many as possible */
 static long backlog;                                   /* 1: consumers and the measurement start after the last put */
+static long tls;                                       /* 1: TLS, without verifying the server */
+static long warmup;                                    /* how many of the events precede the first pause; the figures include them */
 
 enum { VARIANTS = 4096, DEVICES = 1000, DIGITS = 9, STALL_SECONDS = 60 };
 static const char marker[] = "event#";
@@ -58,7 +63,9 @@ void append_format(struct buffer *buffer, const char *format, ...) {
 }
 
 void transmit(struct connection *connection, const struct buffer *buffer) {
-    if (send(connection->socket, buffer->bytes, buffer->length, MSG_NOSIGNAL) != (ssize_t)buffer->length) fail("send", strerror(errno));
+    ssize_t count = tls ? SSL_write(connection->tls, buffer->bytes, buffer->length)
+                        : send(connection->socket, buffer->bytes, buffer->length, MSG_NOSIGNAL);
+    if (count != (ssize_t)buffer->length) fail("send", strerror(errno));
 }
 
 /* Orders with random IDs, numbers and words, so that compression finds no more than in real events. */
@@ -112,7 +119,7 @@ static void read_options(char **arguments) {
     const struct { const char *name; long *value; } options[] = {
         {"port=", &port}, {"batch=", &batch}, {"queues=", &queues}, {"producers=", &producers}, {"consumers=", &consumers},
         {"outstanding=", &outstanding}, {"events=", &events}, {"milliseconds=", &milliseconds}, {"rate=", &rate},
-        {"backlog=", &backlog}, {"retryable=", &retryable}, {NULL, NULL},
+        {"backlog=", &backlog}, {"retryable=", &retryable}, {"tls=", &tls}, {"warmup=", &warmup}, {NULL, NULL},
     };
     protocol = !*arguments ? NULL : !strcmp(*arguments, "aws") ? &aws_protocol : !strcmp(*arguments, "nats") ? &nats_protocol : NULL;
     if (!protocol) fail("usage", "load aws|nats NAME=NUMBER...");
@@ -123,7 +130,18 @@ static void read_options(char **arguments) {
         *options[index].value = atol(strchr(*arguments, '=') + 1);
     }
     if (queues < 1 || queues > 8 || consumers < queues) fail("usage", "1 to 8 queues, and a consumer for each");
+    if (warmup > events) fail("usage", "the events include those of the warm-up");
     if (batch < 1 || batch > 10 || events < batch) fail("usage", "at least one batch of 1 to 10 events");
+}
+
+static void start_tls(struct connection *connection) {
+    static SSL_CTX *context;
+    if (!context) context = SSL_CTX_new(TLS_client_method());
+    connection->tls = SSL_new(context);
+    /* Otherwise a read that finds only a session ticket would block. */
+    SSL_clear_mode(connection->tls, SSL_MODE_AUTO_RETRY);
+    SSL_set_fd(connection->tls, connection->socket);
+    if (SSL_connect(connection->tls) != 1) fail("TLS", "the handshake failed");
 }
 
 static void open_connection(struct connection *connection, int number, int poller) {
@@ -134,12 +152,16 @@ static void open_connection(struct connection *connection, int number, int polle
     if (connect(connection->socket, (struct sockaddr *)&address, sizeof address)) fail("connect", strerror(errno));
     setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     epoll_ctl(poller, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
+    if (tls) start_tls(connection);
     protocol->open(connection);
 }
 
 static void read_responses(struct connection *connection) {
     struct buffer *input = &connection->input;
-    ssize_t count = read(connection->socket, input->bytes + input->length, BUFFER_BYTES - 1 - input->length);
+    size_t room = BUFFER_BYTES - 1 - input->length;
+    ssize_t count = tls ? SSL_read(connection->tls, input->bytes + input->length, room)
+                        : read(connection->socket, input->bytes + input->length, room);
+    if (count <= 0 && tls && SSL_get_error(connection->tls, count) == SSL_ERROR_WANT_READ) return;
     if (count <= 0) fail("read", count ? strerror(errno) : "the connection has closed");
     input->bytes[input->length += count] = 0;
     size_t used = protocol->read(connection);
@@ -169,6 +191,25 @@ static void step(struct connection *connections, int poller) {
     if (now > progress + STALL_SECONDS) fail("events are missing", "no progress for a minute");
 }
 
+/* Runs until `limit` events in all have been deleted, or the time is over. */
+static void run(struct connection *connections, int poller, long limit) {
+    events = limit;
+    while (is_producing() || accepted < created || deleted < created * queues) step(connections, poller);
+}
+
+static void open_consumers(struct connection *connections, int poller) {
+    for (int number = producers; number < producers + consumers; number++) {
+        open_connection(&connections[number], number, poller);
+        protocol->receive(&connections[number]);
+    }
+}
+
+static void wait_for_line(void) {
+    puts("paused");
+    fflush(stdout);
+    getchar();
+}
+
 static int ascending(const void *left, const void *right) {
     return (*(const double *)left > *(const double *)right) - (*(const double *)left < *(const double *)right);
 }
@@ -183,16 +224,20 @@ int main(int count __attribute__((unused)), char **arguments) {
     if (!connections || !put_times || !latencies || !arrivals) fail("calloc", strerror(errno));
     int poller = epoll_create1(0);
     for (int number = 0; number < producers; number++) open_connection(&connections[number], number, poller);
+    if (!backlog) open_consumers(connections, poller);
+    long total = events;
+    start = progress = now = seconds(CLOCK_MONOTONIC);
+    run(connections, poller, warmup);
+    wait_for_line();
+    events = total;
     double cpu = seconds(CLOCK_PROCESS_CPUTIME_ID);
     start = progress = now = seconds(CLOCK_MONOTONIC);
     while (backlog && (is_producing() || accepted < created)) step(connections, poller);
     double measured_since = now;
-    for (int number = producers; number < producers + consumers; number++) {
-        open_connection(&connections[number], number, poller);
-        protocol->receive(&connections[number]);
-    }
-    while (is_producing() || accepted < created || deleted < created * queues) step(connections, poller);
+    if (backlog) open_consumers(connections, poller);
+    run(connections, poller, total);
     cpu = seconds(CLOCK_PROCESS_CPUTIME_ID) - cpu;
+    wait_for_line();
     qsort(latencies, arrived, sizeof(double), ascending);
     printf("{\"events\":%ld,\"events_per_second\":%f,\"p50_ms\":%f,\"p99_ms\":%f,\"client_us\":%f}\n", created,
            created / (now - measured_since), latencies[arrived / 2] * 1e3, latencies[arrived * 99 / 100] * 1e3, cpu * 1e6 / created);

@@ -14,6 +14,7 @@ struct buffer {
 /* A producer or a consumer. It has one batch in flight at a time. */
 struct connection {
     int socket, number;
+    struct ssl_st *tls;
     int queue;   /* that a consumer reads; -1 for a producer */
     int pending; /* events whose put or delete is unconfirmed */
     struct buffer input;

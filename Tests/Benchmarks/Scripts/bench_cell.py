@@ -22,6 +22,7 @@ import urllib.request
 import boto3
 
 import bench_put
+from end_to_end_servers import root_key
 
 ACCOUNT, KEY, SECRET = bench_put.ACCOUNT, "AKIABENCHCELL0000000", "a-secret-for-benchmarks-of-forty-letters"
 NAMES = ["west-1", "west-2", "west-3"]
@@ -49,6 +50,7 @@ class Nodes:
         free = free_ports(3 * len(names))
         ports = {name: free[number::len(names)] for number, name in enumerate(names)}
         self.urls = {name: [f"http://127.0.0.1:{port}" for port in ports[name]] for name in names}
+        self.encryption = {} if options.unencrypted else root_key(self.directory)
         for name in names:
             self._start(options, name, ports)
         try:
@@ -65,6 +67,7 @@ class Nodes:
             "cell": "west", "node": name, "data": os.path.join(self.directory, name),
             "listeners": [{"host": "127.0.0.1", "port": api}], "admin": {"host": "127.0.0.1", "port": admin},
             "accounts": [{"id": ACCOUNT, "keys": [{"id": KEY, "secret": SECRET}]}], "log": {"level": "warning"},
+            **self.encryption,
         }
         if len(ports) > 1:
             files = os.path.join(options.directory, "certs")
@@ -300,6 +303,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=6, help="of each measurement (6)")
     parser.add_argument("--rounds", type=int, default=3, help="whose medians are told (3)")
     parser.add_argument("--connections", type=int, default=32, help="each with one call at a time (32)")
+    parser.add_argument("--unencrypted", action="store_true", help="without encryption at rest")
     options = parser.parse_args()
     os.makedirs(options.directory, exist_ok=True)
     members = [f"west/{name}={ACCOUNT}" for name in NAMES]

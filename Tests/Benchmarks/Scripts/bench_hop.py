@@ -34,6 +34,7 @@ class Cells:
 
     def _start(self, options, role, more):
         command = [options.hop, role, "--directory", os.path.join(self.directory, role), "--certs", options.certs] + more
+        command += ["--encryption", "off" if options.unencrypted else "on"]
         return subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.log, text=True, bufsize=1
         )
@@ -164,6 +165,7 @@ def main():
     parser.add_argument("--messages", type=int, default=60_000)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--json", action="store_true")
+    parser.add_argument("--unencrypted", action="store_true", help="without encryption at rest")
     options = parser.parse_args()
     os.makedirs(options.directory, exist_ok=True)
     hop, bridge, half, calm = measure(options)

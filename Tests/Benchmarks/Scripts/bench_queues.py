@@ -25,7 +25,7 @@ import urllib.request
 
 from bench_fairness import FLOODER as ACCOUNT
 from bench_fairness import KEYS, REGION, SECRET, Node
-from bench_targets import thread_times
+from bench_targets import encryption, thread_times
 
 BATCH, CONNECTIONS, WAIT, BODY = 10, 16, 20, "m" * 500
 FEW, GOAL = 1_000, 0.9
@@ -218,7 +218,7 @@ def kinds():
 
 
 def measure_rate(options):
-    node = Node(options, "rate", {})
+    node = Node(options, "rate", {}, **encryption(options))
     moto = Moto(options.moto, options.directory) if options.moto else None
     try:
         if not options.json:
@@ -258,7 +258,7 @@ def work_counted(node, queue, seconds):
 def measure_size(options):
     for is_fifo, groups in ((False, 0), (True, 100)):
         name = f"fifo, {groups} groups" if is_fifo else "standard"
-        node = Node(options, "size", {})
+        node = Node(options, "size", {}, **encryption(options))
         try:
             queues = {count: Queue(Signer(node.http), is_fifo, groups) for count in (FEW, options.waiting)}
             for count, queue in queues.items():
@@ -311,6 +311,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=2, help="of the comparison of sizes (2)")
     parser.add_argument("--rest", type=int, default=0, help="seconds between filling the queues and measuring them (0)")
     parser.add_argument("--waiting", type=int, default=1_000_000, help="the larger number of waiting messages (1000000)")
+    parser.add_argument("--unencrypted", action="store_true", help="without encryption at rest")
     options = parser.parse_args()
     os.makedirs(options.directory, exist_ok=True)
     if options.part != "size":

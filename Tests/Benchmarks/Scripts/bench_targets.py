@@ -25,6 +25,7 @@ import bench_put
 from bench_fairness import FLOODER as ACCOUNT
 from bench_fairness import Call, Client, Node, ask, load_command, p99_of, part_of, range_of_ratio, run, settle
 from bench_fairness import verdict as verdict_of_ratio
+from end_to_end_servers import root_key
 from put_comparison import range_of_median, verdict
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/bench"
@@ -40,6 +41,10 @@ THREADS = {
 }
 
 
+def encryption(options):
+    return {} if options.unencrypted else root_key(options.directory)
+
+
 def start_node(options, name):
     key = os.path.join(options.directory, "sealing.key")
     with open(key, "w", encoding="ascii") as file:
@@ -47,7 +52,7 @@ def start_node(options, name):
     endpoints = {
         "allowedNetworks": ["127.0.0.0/8"], "authorities": os.path.join(options.certs, "ca.pem"), "sealingKeyFile": key,
     }
-    return Node(options, name, {}, endpoints=endpoints)
+    return Node(options, name, {}, endpoints=endpoints, **encryption(options))
 
 
 async def make_connection(node):
@@ -377,6 +382,7 @@ def main():
     parser.add_argument("--hanging", type=int, default=100, help="how many of them hang (100)")
     parser.add_argument("--calls", type=int, default=25, help="a second for the isolation, each with ten events (25)")
     parser.add_argument("--warmup", type=int, default=20, help="seconds before each measurement of the isolation (20)")
+    parser.add_argument("--unencrypted", action="store_true", help="without encryption at rest")
     options = parser.parse_args()
     parts = options.part.split(",")
     if unknown := set(parts) - {"rate", "isolation"}:

@@ -2,6 +2,7 @@ import Assembly
 import Authorization
 import Cluster
 import EmbeddedStore
+import Encryption
 import EventModel
 import MemoryNode
 import NIOCore
@@ -41,6 +42,7 @@ enum BenchmarkCell {
             store: store,
             seed: Usage.clock()
         )
+        environment.cipher = OpenSSLCipher()
         let links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: 1)
         var network = MemoryNetwork(of: "spiffe://\(trustDomain)/cell/c/node/n", links: links)
         network.directory = StaticDirectory(routes)
@@ -48,6 +50,16 @@ enum BenchmarkCell {
         var settings = AssemblySettings()
         settings.router.peers = PeerSettings(trustDomain: trustDomain)
         return AssembledNode(hosting: [account], settings, in: environment)
+    }
+
+    /// Starts the router of a new store.
+    static func start(_ core: NIOLoopBound<EventRouter>, _ eventLoop: any EventLoop, encrypts: Bool) async throws {
+        try await step(eventLoop) { done in
+            if encrypts { core.value.encryption.unlock(storeKey: (0..<32).map { _ in .random(in: 0...255) }) }
+            core.value.start(completion: done)
+        }
+        guard encrypts else { return }
+        try await step(eventLoop) { done in core.value.encryption.enable(completion: done) }
     }
 
     /// Certificate, key and authority of the development certificates, for either role.

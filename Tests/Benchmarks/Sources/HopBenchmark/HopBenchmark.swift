@@ -12,7 +12,8 @@ import Transport
 /// for as fast as possible, puts that many events on a bus whose rule forwards them to the other end, and prints one JSON
 /// object when the last delivery is settled.
 ///
-/// Both keep their data in an embedded store, as nodes do, and end with their standard input.
+/// Both keep their data in an embedded store, as nodes do, and end with their standard input. `--encryption off` leaves it
+/// unencrypted.
 @main
 struct HopBenchmark {
     static func main() async {
@@ -24,11 +25,12 @@ struct HopBenchmark {
         guard let role = arguments.first, let directory = options["--directory"], let certs = options["--certs"] else {
             return usage()
         }
+        let encrypts = options["--encryption"] != "off"
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         do {
             switch role {
             case "receive":
-                let cell = try await ReceivingEnd.start(group, directory: directory, certs: certs)
+                let cell = try await ReceivingEnd.start(group, directory: directory, certs: certs, encrypts: encrypts)
                 print("listening \(cell.port)")
                 fflush(nil)
                 while readLine() != nil {
@@ -37,7 +39,13 @@ struct HopBenchmark {
                 }
             case "send":
                 guard let port = options["--port"].flatMap(UInt16.init) else { return usage() }
-                let cell = try await SendingEnd.start(group, directory: directory, certs: certs, port: port)
+                let cell = try await SendingEnd.start(
+                    group,
+                    directory: directory,
+                    certs: certs,
+                    port: port,
+                    encrypts: encrypts
+                )
                 print("ready")
                 fflush(nil)
                 while let line = readLine() {
@@ -56,7 +64,7 @@ struct HopBenchmark {
     }
 
     private static func usage() {
-        print("usage: HopBenchmark receive|send --directory PATH --certs PATH [--port PORT]")
+        print("usage: HopBenchmark receive|send --directory PATH --certs PATH [--port PORT] [--encryption off]")
         exit(2)
     }
 }

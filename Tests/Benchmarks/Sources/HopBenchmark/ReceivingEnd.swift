@@ -38,7 +38,8 @@ final class ReceivingEnd: Sendable {
     static func start(
         _ group: MultiThreadedEventLoopGroup,
         directory: String,
-        certs: String
+        certs: String,
+        encrypts: Bool
     ) async throws -> ReceivingEnd {
         let eventLoop = group.next()
         let account = BenchmarkCell.receiver
@@ -48,13 +49,13 @@ final class ReceivingEnd: Sendable {
             guard let receiver = node.peers?.receiver else { preconditionFailure("the node has a network") }
             return NIOLoopBound(Parts(node, WatchedReceiver(receiver)), eventLoop: eventLoop)
         }.get()
-        try await BenchmarkCell.step(eventLoop) { done in parts.value.router.start(completion: done) }
+        let core = try await eventLoop.submit { NIOLoopBound(parts.value.router, eventLoop: eventLoop) }.get()
+        try await BenchmarkCell.start(core, eventLoop, encrypts: encrypts)
         let queue = QueueKey(region: BenchmarkCell.region, account: account, name: "bench")
         let arn = "arn:aws:sqs:\(BenchmarkCell.region):\(account):bench"
         try await BenchmarkCell.step(eventLoop) { done in
             parts.value.router.queues.create(queue, attributes: [], tags: [], completion: done)
         }
-        let core = try await eventLoop.submit { NIOLoopBound(parts.value.router, eventLoop: eventLoop) }.get()
         try await BenchmarkCell.putRule(core, eventLoop, of: account, to: arn)
         try await BenchmarkCell.step(eventLoop) { done in
             core.value.putPolicy(policy, on: BenchmarkCell.bus(account), completion: done)

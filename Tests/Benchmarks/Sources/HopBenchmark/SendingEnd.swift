@@ -22,7 +22,8 @@ final class SendingEnd: Sendable {
         _ group: MultiThreadedEventLoopGroup,
         directory: String,
         certs: String,
-        port: UInt16
+        port: UInt16,
+        encrypts: Bool
     ) async throws -> SendingEnd {
         let eventLoop = group.next()
         let tls = try BenchmarkCell.tls(.client, certs: certs)
@@ -38,7 +39,7 @@ final class SendingEnd: Sendable {
             return NIOLoopBound(Load(node, eventLoop), eventLoop: eventLoop)
         }.get()
         let core = try await eventLoop.submit { NIOLoopBound(load.value.router, eventLoop: eventLoop) }.get()
-        try await BenchmarkCell.step(eventLoop) { done in core.value.start(completion: done) }
+        try await BenchmarkCell.start(core, eventLoop, encrypts: encrypts)
         let destination = BenchmarkCell.bus(BenchmarkCell.receiver).arn
         try await BenchmarkCell.putRule(core, eventLoop, of: BenchmarkCell.sender, to: destination)
         return SendingEnd(eventLoop: eventLoop, load: load)
