@@ -83,16 +83,17 @@ package struct CallAuthorizer {
             },
             "\(policies.actions[0].name) does not declare \(action) with \(conditions.map(\.key))"
         )
-        for var request in AccessRequest.checks(
+        var requests = AccessRequest.checks(
             subject: subject,
             action: action,
             resource: resource,
             origin: origin,
             keys: conditions
-        ) {
-            if !needsAllow { request.needsAllow = false }
-            request.contextAliases += aliases
-            if case .denied(let text) = policies.decider.decide(request, work: work) { return text }
+        )
+        for index in requests.indices {
+            if !needsAllow { requests[index].needsAllow = false }
+            if !aliases.isEmpty { requests[index].contextAliases += aliases }
+            if case .denied(let text) = policies.decider.decide(requests[index], work: work) { return text }
         }
         return nil
     }

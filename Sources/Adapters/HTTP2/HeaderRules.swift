@@ -8,6 +8,7 @@ public enum HeaderRules {
     }
 
     /// True for a byte of a token.
+    @inlinable
     public static func isTokenByte(_ byte: UInt8) -> Bool {
         // One bit for each ASCII byte: digits and !#$%&'*+-. below 64, letters and ^_`|~ above.
         let word: UInt64 = byte < 64 ? 0x03FF_6CFA_0000_0000 : byte < 128 ? 0x57FF_FFFF_C7FF_FFFE : 0

@@ -55,8 +55,26 @@ extension Span<UInt8> {
     /// The index of the first such byte in a range, or else the end of the range.
     @inlinable
     public func end(at byte: UInt8, in range: Range<Int>) -> Int {
-        for index in range where self[index] == byte { return index }
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        let start = skipWords(in: range) { word in
+            let difference = word ^ (ones &* UInt64(byte))
+            return (difference &- ones) & ~difference & (ones &* 0x80) == 0
+        }
+        for index in start..<range.upperBound where self[index] == byte { return index }
         return range.upperBound
+    }
+
+    /// Passes over eight bytes at a time while they are of no interest, and returns the index of the rest.
+    @inlinable @inline(__always)
+    public func skipWords(in range: Range<Int>, while isPlain: (UInt64) -> Bool) -> Int {
+        precondition(range.lowerBound >= 0 && range.upperBound <= count, "the range is not within the bytes")
+        return withUnsafeBytes { bytes in
+            var index = range.lowerBound
+            while range.upperBound &- index >= 8, isPlain(bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self)) {
+                index &+= 8
+            }
+            return index
+        }
     }
 
     /// The text from `start` up to a separator, behind which `start` then is; nil if no separator follows.

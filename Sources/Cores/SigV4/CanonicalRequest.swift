@@ -107,8 +107,10 @@ enum CanonicalRequest {
     }
 
     private static func isTrimmed(_ bytes: Span<UInt8>) -> Bool {
-        var wasSpace = true
-        for index in bytes.indices {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        let start = bytes.skipWords(in: bytes.indices) { ($0 | ($0 &- ones &* 0x21)) & (ones &* 0x80) == 0 }
+        var wasSpace = start == 0
+        for index in start..<bytes.count {
             let byte = bytes[index]
             guard byte <= ASCII.space else {
                 wasSpace = false

@@ -19,6 +19,13 @@ extension CivilTime {
         return String(decoding: out, as: UTF8.self)
     }
 
+    /// Whether a text is ``date(_:)``.
+    static func isDate(_ text: String, of seconds: Int64) -> Bool {
+        let time = CivilTime(seconds: Int(seconds))
+        guard let day = CivilTime(text.utf8.span, form: "00001122") else { return false }
+        return day.year == time.year && day.month == time.month && day.day == time.day
+    }
+
     /// `YYYYMMDD'T'HHMMSS'Z'`
     static func basic(_ seconds: Int64) -> String {
         var out: [UInt8] = []

@@ -139,7 +139,7 @@ public struct SigV4Verifier: Sendable {
         if let validRegions, !validRegions.contains(where: { $0.hasSameBytes(as: signed.region) }) {
             return .wrongRegion(signed.region)
         }
-        guard signed.scopeDate.hasSameBytes(as: CivilTime.date(signed.signedAt.seconds)) else {
+        guard CivilTime.isDate(signed.scopeDate, of: signed.signedAt.seconds) else {
             return .scopeDateMismatch(scope: signed.scopeDate, signedAt: signed.signedAt)
         }
         return nil

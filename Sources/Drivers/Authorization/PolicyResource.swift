@@ -76,18 +76,23 @@ public struct Resolved<Address: Sendable>: Sendable {
 
 extension Resolved where Address == QueueKey {
     /// Resolves a queue that exists.
-    public init(_ queue: Queue) { self.init(queue.key, tags: queue.tags, policy: queue.attributes.policy) }
+    public init(_ queue: Queue) {
+        self.init(queue.key, arn: queue.arnText, tags: queue.tags, policy: queue.attributes.policy)
+    }
 
     /// Resolves a queue that may not exist.
     public init(_ key: QueueKey, in driver: QueueDriver) {
-        let queue = driver.queue(key)
-        self.init(queue?.key ?? key, tags: queue?.tags ?? [], policy: queue?.attributes.policy)
+        if let queue = driver.queue(key) {
+            self.init(queue)
+        } else {
+            self.init(key, arn: key.description, tags: [], policy: nil)
+        }
     }
 
-    private init(_ key: QueueKey, tags: [Tag], policy: String?) {
+    private init(_ key: QueueKey, arn: String, tags: [Tag], policy: String?) {
         address = key
         resource = PolicyResource(
-            arn: key.description,
+            arn: arn,
             account: key.account,
             region: key.region,
             tags: tags,

@@ -5,7 +5,9 @@ import StorePorts
 /// A queue as the catalog knows it.
 public struct Queue: Sendable, Equatable {
     /// Region, owner and name.
-    public var key: QueueKey
+    public let key: QueueKey
+    /// The text of the ARN, which each call for the queue needs.
+    package let arnText: String
     /// The store's key for the queue's messages; never reused after the queue is deleted.
     public var number: UInt64
     /// When the queue was created.
@@ -17,7 +19,21 @@ public struct Queue: Sendable, Equatable {
     /// The tags, sorted by key.
     public var tags: [Tag]
     /// The queue's numbers in the cells from which it has moved, the latest last.
-    var formerNumbers: [UInt64] = []
+    var formerNumbers: [UInt64]
+
+    init(
+        key: QueueKey,
+        number: UInt64,
+        createdAt: Timestamp,
+        modifiedAt: Timestamp,
+        attributes: QueueAttributes,
+        tags: [Tag],
+        formerNumbers: [UInt64] = []
+    ) {
+        (self.key, arnText, self.number) = (key, key.description, number)
+        (self.createdAt, self.modifiedAt) = (createdAt, modifiedAt)
+        (self.attributes, self.tags, self.formerNumbers) = (attributes, tags, formerNumbers)
+    }
 
     /// The queue's ARN.
     public var arn: ARN { key.arn }

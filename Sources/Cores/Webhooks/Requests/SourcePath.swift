@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The path of a source's URL: `/sources/ACCOUNT/REGION/NAME`. It names no cell, so it survives a move of the account.
 package struct SourcePath: Equatable, CustomStringConvertible {
@@ -26,7 +27,7 @@ package struct SourcePath: Equatable, CustomStringConvertible {
     }
 
     /// Whether a request target is meant for a source, even if it is malformed.
-    package static func covers(_ target: String) -> Bool { target.utf8.starts(with: prefix.utf8) }
+    package static func covers(_ target: String) -> Bool { target.hasBytePrefix(prefix) }
 
     package var description: String { "\(Self.prefix)\(account)/\(region)/\(name)" }
 }

@@ -33,7 +33,12 @@ struct CommonHead {
         let colon = Self.end(of: line, from: 0, while: HeaderRules.isTokenByte)
         guard colon > 0, line.extracting(droppingFirst: colon).starts(with: ": ") else { return false }
         let start = colon + 2
-        let end = Self.end(of: line, from: start) { $0 >= Self.space && $0 < 0x7F }
+        // The top bit of a byte is set if it is not ASCII, by the subtraction if it is below a space, and by the addition if it is DEL.
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        let rest = line.skipWords(in: start..<line.count) {
+            ($0 | ($0 &- ones &* 0x20) | ($0 &+ ones)) & (ones &* 0x80) == 0
+        }
+        let end = Self.end(of: line, from: rest) { $0 >= Self.space && $0 < 0x7F }
         guard end > start, line[start] != Self.space, line[end - 1] != Self.space,
             line.extracting(droppingFirst: end).starts(with: "\r\n")
         else { return false }

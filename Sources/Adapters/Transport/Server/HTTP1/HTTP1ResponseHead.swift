@@ -28,19 +28,17 @@ enum HTTP1ResponseHead {
         }
         bytes.append(static: "date: ")
         bytes.append(contentsOf: date)
-        bytes.append(static: "\r\n")
         let hasLength = response.status >= 200 && response.status != 204 && response.status != 304
         if hasLength {
-            bytes.append(static: "content-length: ")
+            bytes.append(static: "\r\ncontent-length: ")
             bytes.appendDecimal(response.body.count)
-            bytes.append(static: "\r\n")
         }
         if exchange.closesAfter {
-            bytes.append(static: "connection: close\r\n")
+            bytes.append(static: "\r\nconnection: close")
         } else if exchange.isVersion10 {
-            bytes.append(static: "connection: keep-alive\r\n")
+            bytes.append(static: "\r\nconnection: keep-alive")
         }
-        bytes.append(static: "\r\n")
+        bytes.append(static: "\r\n\r\n")
         return hasLength && !exchange.isHead && !response.body.isEmpty
     }
 
