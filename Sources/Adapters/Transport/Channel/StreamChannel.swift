@@ -7,7 +7,7 @@ import SansIO
 final class StreamChannel: PeerChannel {
     let identity: CertificateIdentity
     /// The same stream, if its connection is on an I/O loop.
-    let proxy: StreamProxy?
+    let proxy: (any PreparedStream)?
     private let limits: PeerChannelLimits
     private let stream: any HTTPBodyStream
     private let later: (@escaping () -> Void) -> Void
@@ -28,7 +28,7 @@ final class StreamChannel: PeerChannel {
         later: @escaping (@escaping () -> Void) -> Void
     ) {
         self.stream = stream
-        proxy = stream as? StreamProxy
+        proxy = stream as? any PreparedStream
         self.identity = identity
         self.limits = limits
         self.later = later

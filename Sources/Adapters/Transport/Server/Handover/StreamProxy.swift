@@ -1,7 +1,7 @@
 import SansIO
 
 /// Presents a ``LoopStream`` to the shard as if it were the shard's own.
-final class StreamProxy: HTTPServerStream {
+final class StreamProxy: HTTPServerStream, PreparedStream {
     var onPart: (([UInt8]) -> Void)?
     var onEnd: (() -> Void)?
     var onClose: ((HTTPStreamEnd) -> Void)?
@@ -53,7 +53,6 @@ final class StreamProxy: HTTPServerStream {
         post(command)
     }
 
-    /// Runs `handOver` with the preparation of the next message in the present part.
     func withNextPreparation(_ handOver: () -> Void) {
         preparation = preparations.popFirst() ?? nil
         handOver()
@@ -92,7 +91,7 @@ package struct ChannelLoop {
 
     /// Nil if the channel's connection is on no I/O loop.
     package init?(_ channel: any PeerChannel) {
-        guard let proxy = (channel as? StreamChannel)?.proxy else { return nil }
+        guard let proxy = (channel as? StreamChannel)?.proxy as? StreamProxy else { return nil }
         self.proxy = proxy
     }
 
