@@ -60,6 +60,18 @@ import Testing
         #expect((0..<20).allSatisfy { cluster.state(of: 0, at: $0) == .alive })
     }
 
+    @Test func aDeadNodeRejoinsAfterARestartWhileItsSeedIsDown() throws {
+        let cluster = TestCluster(3, seed: 7)
+        cluster.start()
+        try #require(cluster.run(atMost: .seconds(10)) { cluster.isConverged } != nil)
+        for index in [0, 2] { cluster.nodes[index].isRunning = false }
+        cluster.run(.seconds(60))
+        try #require(cluster.state(of: 2, at: 1) == .dead)
+        cluster.restart(2)
+        let hasRejoined = { cluster.state(of: 2, at: 1) == .alive && cluster.state(of: 1, at: 2) == .alive }
+        #expect(cluster.run(atMost: .seconds(120), until: hasRejoined) != nil)
+    }
+
     @Test func theSameIdentityAtANewAddressIsAccepted() throws {
         let cluster = TestCluster(10, seed: 8)
         cluster.start()

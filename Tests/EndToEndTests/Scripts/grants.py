@@ -131,8 +131,10 @@ if harness.LONG:
 part("events flow while the issuing cell is down, also after a restart")
 hub.kill()
 east.kill()
+if harness.LONG:
+    until("west gives east up", lambda: re.search(r"east-1 +dead", west.attempt("busbar cluster members")[1]), 90)
 east.run("systemctl start busbar@east")
-until("east serves", lambda: east.attempt("busbar cluster members")[0] == 0)
+until("east rejoins", lambda: re.search(r"/west/node/\S+ +alive", east.attempt("busbar cluster members")[1]), 120)
 expect_at_west(4, east)
 refused(east, "tenant add 222233334444", "the issuing cell")
 refused(east, f"account move {B} --to west", "the issuing cell")

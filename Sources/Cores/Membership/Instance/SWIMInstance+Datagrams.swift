@@ -147,6 +147,7 @@ extension SWIMInstance {
             }
             receivedItems(message, &reader, from: source, sender: slot, &generator)
             receivedAck(message, nonce, incarnation, slot)
+            syncIfRestarted(slot, incarnation: incarnation)
         case .pingRequest:
             guard let body = PingBody(&reader) else { return false }
             receivedItems(message, &reader, from: source, sender: slot, &generator)

@@ -158,6 +158,15 @@ extension SWIMInstance {
         beginSync(with: slot)
     }
 
+    /// Syncs with a dead member that answers pings under a new incarnation, but sends no claim. It has restarted and knows no other
+    /// node, so it could not join while its seeds are down.
+    mutating func syncIfRestarted(_ slot: Int, incarnation: UInt64) {
+        guard records[slot].state == .dead, incarnation > records[slot].claim.incarnation, !isLeaving, maySync else {
+            return
+        }
+        beginSync(with: slot)
+    }
+
     private mutating func beginSync(with slot: Int) {
         let description = records[slot].claim.description
         beginSync(with: PeerAddress(endpoint: description.peer, uri: records[slot].identity.uri))
