@@ -52,7 +52,7 @@ private let members = (1...3).map { "west/west-\($0)=111122223333" }
 extension LightNodeTests {
     /// The script mostly waits, but its certificates must be renewed within twenty seconds.
     @Suite struct NodeCertificateTests {
-        @Test(.needsMounts, .needsNetworkNamespaces) func theyRenewUnderLoadAndAfterTheirExpiry() async throws {
+        @Test(.long, .needsMounts, .needsNetworkNamespaces) func theyRenewUnderLoadAndAfterTheirExpiry() async throws {
             expectSuccess(try await runWithOwnNodes("node_renewal.py", within: 400))
         }
     }

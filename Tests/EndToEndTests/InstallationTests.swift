@@ -24,7 +24,8 @@ extension ClientTests {
             expectSuccess(try await runWithOwnNodes("edge_range.py", ["changed"], within: 400))
         }
 
-        @Test(.needsMounts, .needsNetworkNamespaces) func cellsSpeakOnlyForTheAccountsThatTheyHost() async throws {
+        @Test(.long, .needsMounts, .needsNetworkNamespaces) func cellsSpeakOnlyForTheAccountsThatTheyHost() async throws
+        {
             expectSuccess(try await runWithOwnNodes("grants.py", within: 600))
         }
 

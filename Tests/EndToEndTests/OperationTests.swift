@@ -6,7 +6,7 @@ import Testing
 extension LightNodeTests {
     @Suite struct OperationTests {
         /// The two cells mostly wait, so they run side by side.
-        @Test func theRunbooksWorkAsWrittenWithAndWithoutGossip() async throws {
+        @Test(.long) func theRunbooksWorkAsWrittenWithAndWithoutGossip() async throws {
             async let plain = runWithCluster("cell_runbooks.py", members, within: 480)
             expectSuccess(try await runWithCluster("cell_runbooks.py", members, with: ["--gossip"], within: 480))
             expectSuccess(try await plain)

@@ -21,7 +21,7 @@ extension ClientTests {
             expectSuccess(result)
         }
 
-        @Test func theCurrentCommand() async throws {
+        @Test(.long) func theCurrentCommand() async throws {
             let aws = try Tools.aws().path
             expectSuccess(try await withNode { node in try node.run("aws_command.py", [aws]) })
         }

@@ -28,8 +28,9 @@ import Testing
         }
     }
 
-    @Test func disksThatLoseSynchronisedWritesAreCaught() {
-        let seeds = TestScale.seeds(4, long: 20)
+    @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
+    func disksThatLoseSynchronisedWritesAreCaught() {
+        let seeds: [UInt64] = Array(1...20)
         let caught = seeds.filter { !run($0, disksLie: true).violations.isEmpty }
         #expect(caught.count >= seeds.count / 2, "\(caught)")
     }

@@ -57,16 +57,6 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: try Subprocess.run(["swift", "format", "--version"]).status == 0, "swift format is missing"))
-    func formattingIsClean() throws {
-        let arguments = [
-            "swift", "format", "lint", "--strict", "--parallel", "-r", "Sources", "Tests", "Package.swift",
-        ]
-        let result = try Subprocess.run(arguments, in: Repository.root.path)
-        let output = result.output
-        #expect(result.status == 0 && output.isEmpty, "\(output)")
-    }
-
     @Test(arguments: ["deploy/run", "deploy/test", ".ci/run"])
     func scriptIsExecutable(path: String) {
         #expect(FileManager.default.isExecutableFile(atPath: Repository.root.appending(path: path).path), "\(path)")

@@ -111,6 +111,7 @@ class Run:
     def check_scripts(self) -> None:
         with self.attempt("script checks"):
             checks = {"runner tests": [sys.executable, "-B", "-m", "unittest", "discover", "-b", "-s", "Tests/Runner"]}
+            checks["swift format"] = [str(STEPS), "check_formatting"]
             if self.step("install_python_tools", "lint"):
                 checks |= {name: [f"{TOOLS}/lint/bin/{name}", *words] for name, words in lint.commands(ROOT).items()}
             if self.step("install_web_linters"):

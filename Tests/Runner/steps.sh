@@ -99,4 +99,8 @@ build_release() {
     rm -rf "$tree/.build"
 }
 
+check_formatting() {
+    (cd "$root" && swift format lint --strict --parallel -r Sources Tests Package.swift)
+}
+
 "$@"

@@ -124,15 +124,13 @@ expect_at_west = connect(shop, east, C, add(west, C), west)
 equal(sum(tenant["isHosted"] for tenant in json.loads(west.run("busbar tenant list --json"))["tenants"]), 2001)
 expect_at_west(3, east)
 
-if harness.LONG:
-    part("the certificate from before the move is revoked, after an overlap of 90 seconds")
-    until("east refuses it", lambda: is_revoked(former, west.etc / "busbar/west.node.key", east), 150)
+part("the certificate from before the move is revoked, after an overlap of 90 seconds")
+until("east refuses it", lambda: is_revoked(former, west.etc / "busbar/west.node.key", east), 150)
 
 part("events flow while the issuing cell is down, also after a restart")
 hub.kill()
 east.kill()
-if harness.LONG:
-    until("west gives east up", lambda: re.search(r"east-1 +dead", west.attempt("busbar cluster members")[1]), 90)
+until("west gives east up", lambda: re.search(r"east-1 +dead", west.attempt("busbar cluster members")[1]), 90)
 east.run("systemctl start busbar@east")
 until("east rejoins", lambda: re.search(r"/west/node/\S+ +alive", east.attempt("busbar cluster members")[1]), 120)
 expect_at_west(4, east)
