@@ -159,11 +159,12 @@ extension SWIMInstance {
     }
 
     /// Syncs with a dead member that answers pings under a new incarnation, but sends no claim. It has restarted and knows no other
-    /// node, so it could not join while its seeds are down.
+    /// node, so it could not join while its seeds are down. ``maySync`` would never allow it while this node tries such seeds too.
     mutating func syncIfRestarted(_ slot: Int, incarnation: UInt64) {
-        guard records[slot].state == .dead, incarnation > records[slot].claim.incarnation, !isLeaving, maySync else {
-            return
-        }
+        guard records[slot].state == .dead, incarnation > records[slot].claim.incarnation, !isLeaving,
+            !syncing.exchanges.contains(where: { $0.peer.uri == records[slot].identity.uri }),
+            records[slot].returns.take(capacity: 4, perMinute: 60, now: clock.now)
+        else { return }
         beginSync(with: slot)
     }
 
