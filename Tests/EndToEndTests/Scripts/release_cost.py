@@ -12,9 +12,9 @@ MEASURES = ("instructions", "allocations", "copied bytes", "system calls")
 # For an event on the release build, with a twentieth to spare, and a fifth for system calls, which vary more.
 # Lower a budget when a change saves more than that.
 BUDGETS = {
-    "batches": ("total", (210_000, 48, 23_000, 1.1)),
-    "single-entry": ("total", (835_000, 265, 105_000, 9.5)),
-    "production": ("busbar-shard", (268_000, 67, 34_000, 0.4)),
+    "batches": ("total", (169_000, 40, 18_500, 1.1)),
+    "single-entry": ("total", (617_000, 232, 69_000, 9.5)),
+    "production": ("busbar-shard", (103_000, 31, 13_200, 0.35)),
 }
 
 case = sys.argv[1]
