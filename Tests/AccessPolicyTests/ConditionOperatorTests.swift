@@ -79,7 +79,8 @@ import Testing
         Row("ForAnyValue:StringNotEquals", #""a""#, ["a", "b"], true),
         Row("ForAllValues:NumericLessThanIfExists", "5", ["1", "4"], true),
         Row("ForAnyValue:ArnLike", #""arn:aws:sqs:*:1:*""#, ["x", "arn:aws:sqs:eu:1:q"], true),
-        Row("StringEquals", #"["a","b"]"#, ["a", "b"], false), Row("StringNotEquals", #"["a","b"]"#, ["a", "b"], true),
+        Row("StringEquals", #"["a","b"]"#, ["a", "b"], false), Row("StringNotEquals", #""a""#, ["a", "b"], false),
+        Row("StringNotEquals", #""a""#, ["b", "c"], true),
         // The values of a key are a set.
         Row("StringEquals", #""a""#, ["a", "a"], true),
     ]

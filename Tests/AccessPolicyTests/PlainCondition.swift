@@ -10,10 +10,11 @@ struct PlainCondition {
 
     func holds(in effect: PolicyStatement.Effect) -> Bool {
         let isClosed = (effect == .deny) != condition.comparison.isNegated
-        return isClosed && condition.values.contains(where: Self.unreadable.contains) ? effect == .deny : holds
+        return isClosed && condition.values.contains(where: Self.unreadable.contains)
+            ? effect == .deny : holds(isClosed)
     }
 
-    private var holds: Bool {
+    private func holds(_ restricts: Bool) -> Bool {
         let values = expander.values(condition.key)
         let comparison = condition.comparison
         if comparison.comparison == .null { return condition.values.contains(values.isEmpty ? "true" : "false") }
@@ -26,7 +27,9 @@ struct PlainCondition {
         case .forAnyValue: return values.isEmpty ? comparison.ifExists : values.contains(where: holdsFor)
         case .none:
             if values.isEmpty { return comparison.ifExists || comparison.isNegated }
-            return values.count == 1 ? holdsFor(values[0]) : comparison.isNegated
+            if values.count == 1 { return holdsFor(values[0]) }
+            guard restricts else { return comparison.isNegated }
+            return comparison.isNegated ? values.allSatisfy(holdsFor) : values.contains(where: holdsFor)
         }
     }
 

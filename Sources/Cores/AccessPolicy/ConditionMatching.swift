@@ -28,8 +28,8 @@ extension PolicyTables {
             switch tally.total {
             case 0: return condition.ifExists || condition.isNegated
             case 1: return holding == 1
-            // Several values never equal a single one.
-            default: return condition.isNegated
+            // Several values never equal a single one, but no further value may hide one that restricts access.
+            default: return isDeny != condition.isNegated && tally.matching > 0 ? isDeny : condition.isNegated
             }
         }
     }

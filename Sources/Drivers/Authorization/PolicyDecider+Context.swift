@@ -13,33 +13,33 @@ extension PolicyDecider {
 
     /// A request as the policy engine takes it. The principal brings the keys that describe it.
     func authorizationRequest(_ request: AccessRequest, by principal: Principal) -> AuthorizationRequest {
-        var context = ContextBuilder()
-        addOrigin(of: request, to: &context.values)
-        addSource(of: request, to: &context.values)
+        var context = RequestContext()
+        addOrigin(of: request, to: &context)
+        addSource(of: request, to: &context)
         switch request.subject {
-        case .principal, .session: context.values.add(.viaAWSService, false)
+        case .principal, .session: context.add(.viaAWSService, false)
         // The usual Deny by address tests this key to spare what services do.
         case .role, .remote, .service: break
         }
-        context.values.addTime(clock.now)
+        context.addTime(clock.now)
         if request.action.hasBytePrefix("kms:") {
-            context.values.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
+            context.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
         }
         for tag in request.resourceTags { context.add(conditionKey("aws:ResourceTag/\(tag.key)"), tag.value) }
         for (name, values) in request.resourceKeys { context.add(conditionKey(name), values) }
         for (name, values) in request.keys { context.add(conditionKey(name), values) }
-        if request.action.hasBytePrefix("iam:") { addReplacedTagKeys(request.resourceTags, to: &context.values) }
-        for (name, _) in request.assumedKeys { context.values.remove(conditionKey(name)) }
+        if request.action.hasBytePrefix("iam:") { addReplacedTagKeys(request.resourceTags, to: &context) }
+        for (name, _) in request.assumedKeys { context.remove(conditionKey(name)) }
         for (name, values) in request.assumedKeys { context.add(conditionKey(name), values) }
 
         var question = AuthorizationRequest(
             principal: principal,
             action: request.action == PolicyAction.assumeRole.name ? .assumeRole : PolicyAction(request.action),
             resource: request.resource,
-            context: context.values
+            context: context
         )
         question.resourceAliases = request.resourceAliases
-        question.contextAliases = aliases(of: request, context)
+        question.contextAliases = aliases(of: request)
         question.unknownKeys = request.unknownKeys(in: directory)
         return question
     }
@@ -79,15 +79,10 @@ extension PolicyDecider {
     }
 
     /// The values that can only restrict access.
-    private func aliases(of request: AccessRequest, _ context: ContextBuilder) -> RequestContext? {
-        guard !request.contextAliases.isEmpty || !context.ambiguous.isEmpty else { return nil }
+    private func aliases(of request: AccessRequest) -> RequestContext? {
+        guard !request.contextAliases.isEmpty else { return nil }
         var aliases = RequestContext()
-        for (name, values) in request.contextAliases {
-            for value in values { aliases.add(conditionKey(name), value) }
-        }
-        for key in context.ambiguous {
-            for value in context.values.values(of: key) { aliases.add(key, value) }
-        }
+        for (name, values) in request.contextAliases { aliases.add(conditionKey(name), values) }
         return aliases
     }
 
@@ -103,22 +98,11 @@ extension PolicyDecider {
     }
 }
 
-/// Collects keys whose names a tenant chooses, such as those of tags.
-private struct ContextBuilder {
-    var values: RequestContext = RequestContext()
-    /// The keys that were given under several spellings. Several values never equal a single one, so without aliases a tag `ENV`
-    /// would hide the tag `env` from a Deny.
-    private(set) var ambiguous: [ConditionKey] = []
-
-    mutating func add(_ key: ConditionKey, _ value: String) { add(key, CollectionOfOne(value)) }
-
-    mutating func add(_ key: ConditionKey, _ added: some Sequence<String>) {
-        if !ambiguous.contains(key), !values.values(of: key).isEmpty { ambiguous.append(key) }
-        for value in added { values.add(key, value) }
-    }
-}
-
 extension RequestContext {
+    fileprivate mutating func add(_ key: ConditionKey, _ values: [String]) {
+        for value in values { add(key, value) }
+    }
+
     fileprivate mutating func add(_ key: ConditionKey, ifPresent value: String) {
         if !value.isEmpty { add(key, value) }
     }
