@@ -30,6 +30,13 @@ extension ApplicablePolicies {
         return isUsed
     }
 
+    /// Whether one of the policies has a condition or a variable.
+    package var usesAnyKey: Bool {
+        var isUsed = false
+        visit { isUsed = isUsed || !$0.tables.conditions.isEmpty || !$0.tables.templates.isEmpty }
+        return isUsed
+    }
+
     private func visit(_ body: (CompiledPolicy) -> Void) {
         if let resource { body(resource) }
         if let permissionsBoundary { body(permissionsBoundary) }

@@ -13,6 +13,24 @@ extension PolicyDecider {
 
     /// A request as the policy engine takes it. The principal brings the keys that describe it.
     func authorizationRequest(_ request: AccessRequest, by principal: Principal) -> AuthorizationRequest {
+        var question = requestWithoutContext(request, by: principal)
+        addContext(of: request, to: &question)
+        return question
+    }
+
+    /// Enough for the text of a refusal, and for policies that use no condition key.
+    func requestWithoutContext(_ request: AccessRequest, by principal: Principal) -> AuthorizationRequest {
+        var question = AuthorizationRequest(
+            principal: principal,
+            action: request.action == PolicyAction.assumeRole.name ? .assumeRole : PolicyAction(request.action),
+            resource: request.resource
+        )
+        question.resourceAliases = request.resourceAliases
+        question.unknownKeys = request.unknownKeys(in: directory)
+        return question
+    }
+
+    func addContext(of request: AccessRequest, to question: inout AuthorizationRequest) {
         var context = RequestContext()
         addOrigin(of: request, to: &context)
         addSource(of: request, to: &context)
@@ -31,17 +49,8 @@ extension PolicyDecider {
         if request.action.hasBytePrefix("iam:") { addReplacedTagKeys(request.resourceTags, to: &context) }
         for (name, _) in request.assumedKeys { context.remove(conditionKey(name)) }
         for (name, values) in request.assumedKeys { context.add(conditionKey(name), values) }
-
-        var question = AuthorizationRequest(
-            principal: principal,
-            action: request.action == PolicyAction.assumeRole.name ? .assumeRole : PolicyAction(request.action),
-            resource: request.resource,
-            context: context
-        )
-        question.resourceAliases = request.resourceAliases
+        question.context = context
         question.contextAliases = aliases(of: request)
-        question.unknownKeys = request.unknownKeys(in: directory)
-        return question
     }
 
     private func addOrigin(of request: AccessRequest, to context: inout RequestContext) {

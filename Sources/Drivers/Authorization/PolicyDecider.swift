@@ -66,7 +66,7 @@ public final class PolicyDecider: AccessDecider {
         {
             return .allowed
         }
-        switch question(request, work: work) {
+        switch question(request, omitsUnusedContext: true, work: work) {
         case .refused(let text): return .denied(text)
         case .ask(let question, let policies):
             let decision = PolicyEvaluator.decide(question, under: policies)
@@ -127,13 +127,19 @@ public final class PolicyDecider: AccessDecider {
         return arn.utf8.count == 30 || ARN(arn)?.resource == "root"
     }
 
-    /// Takes the steps for as many passes through the policies as the caller makes.
-    func question(_ request: AccessRequest, passes: Int = 1, work: WorkBudget) -> Question {
+    /// Takes the steps for as many passes through the policies as the caller makes. With `omitsUnusedContext`, the request
+    /// suits only the policies that are returned with it.
+    func question(
+        _ request: AccessRequest,
+        passes: Int = 1,
+        omitsUnusedContext: Bool = false,
+        work: WorkBudget
+    ) -> Question {
         guard !work.isExhausted else { return .refused(Self.excess(request)) }
         guard let identity = identities.identity(request.subject) else {
             return .refused("The caller's identity \(request.subject.name) is not one that policies know.")
         }
-        let question = authorizationRequest(request, by: identity.principal)
+        var question = requestWithoutContext(request, by: identity.principal)
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")
         }
@@ -161,6 +167,7 @@ public final class PolicyDecider: AccessDecider {
         case .unreadable?:
             return .refused(Self.refusal(question, missing: .resource) + " (the policy cannot be read)")
         }
+        if !omitsUnusedContext || policies.usesAnyKey { addContext(of: request, to: &question) }
         let asksKeyPolicy = request.policy != nil && !isAbove && request.action.hasBytePrefix("kms:")
         // The remark on unknown keys takes two further decisions.
         let passes = passes + (asksKeyPolicy ? 1 : 0) + (question.unknownKeys.rawValue == 0 ? 0 : 2)
