@@ -34,7 +34,7 @@ extension Resolver where Address == Queue? {
         guard let queue = driver.queue(key) else {
             return Resolved<QueueKey>(key, in: driver).map { _ in nil }
         }
-        return Resolved<QueueKey>(queue).map { _ in queue }
+        return Resolved(address: queue, resource: Resolved<QueueKey>(queue).resource)
     }
 }
 
@@ -50,7 +50,7 @@ extension Request where Address == Queue? {
 extension AWSOperation where Address == Queue? {
     /// SQS reports a missing queue before it asks the policies.
     func existing() -> Self {
-        validating { request throws(AWSError) in if request.address == nil { throw QueueService.noSuchQueue } }
+        validating { request throws(AWSError) in if case .none = request.address { throw QueueService.noSuchQueue } }
     }
 
     /// For an operation on a `QueueUrl`: it runs in the cell of the queue, which must exist there.
