@@ -135,7 +135,7 @@ public struct SigV4Verifier: Sendable {
         if let expectedService, !signed.service.hasSameBytes(as: expectedService) {
             return .wrongService(expected: expectedService)
         }
-        guard CredentialScope.isName(signed.region.utf8) else { return .wrongRegion(signed.region) }
+        guard CredentialScope.isName(signed.region) else { return .wrongRegion(signed.region) }
         if let validRegions, !validRegions.contains(where: { $0.hasSameBytes(as: signed.region) }) {
             return .wrongRegion(signed.region)
         }

@@ -7,29 +7,21 @@ struct SignedHeaderNames: Equatable, Sendable {
 
     /// Takes a client's list. Returns nil when a name is empty or cannot be a header name, or when there are too many.
     init?(_ list: [UInt8]) {
-        var bytes = list
-        guard Self.isList(bytes.span) else { return nil }
-        if bytes.contains(where: { $0 != lowercased($0) }) {
-            bytes = bytes.map(lowercased)
-        }
-        self.bytes = Self.isStrictlyAscending(bytes) ? bytes : Self.sorted(bytes)
-    }
-
-    private static func isList(_ list: Span<UInt8>) -> Bool {
-        var count = 1
-        var length = 0
-        for index in list.indices {
-            let byte = list[index]
-            if byte == ASCII.semicolon {
-                guard length > 0 else { return false }
-                count += 1
-                length = 0
-            } else {
-                guard byte > ASCII.space, byte < 0x7F, byte != ASCII.comma, byte != ASCII.colon else { return false }
-                length += 1
+        let span = list.span
+        var (count, start, isCanonical) = (0, 0, true)
+        var previous: Range<Int> = 0..<0
+        for index in 0...span.count {
+            let byte = index < span.count ? span[index] : ASCII.semicolon
+            guard byte == ASCII.semicolon else {
+                guard byte > ASCII.space, byte < 0x7F, byte != ASCII.comma, byte != ASCII.colon else { return nil }
+                if byte != lowercased(byte) { isCanonical = false }
+                continue
             }
+            guard index > start, count < Self.maximumCount else { return nil }
+            if !Self.precedes(span, previous, start..<index) { isCanonical = false }
+            (previous, start, count) = (start..<index, index + 1, count + 1)
         }
-        return length > 0 && count <= maximumCount
+        bytes = isCanonical ? list : Self.sorted(list.map(lowercased))
     }
 
     /// The names as strings.
@@ -52,10 +44,6 @@ struct SignedHeaderNames: Equatable, Sendable {
 
     /// The next name at or after `position`, which moves past it.
     func next(from position: inout Int) -> Range<Int>? {
-        Self.next(in: bytes, from: &position)
-    }
-
-    private static func next(in bytes: [UInt8], from position: inout Int) -> Range<Int>? {
         guard position < bytes.count else { return nil }
         let start = position
         var end = start
@@ -66,17 +54,7 @@ struct SignedHeaderNames: Equatable, Sendable {
         return start..<end
     }
 
-    private static func isStrictlyAscending(_ bytes: [UInt8]) -> Bool {
-        var position = 0
-        guard var previous = next(in: bytes, from: &position) else { return true }
-        while let range = next(in: bytes, from: &position) {
-            guard precedes(bytes, previous, range) else { return false }
-            previous = range
-        }
-        return true
-    }
-
-    private static func precedes(_ bytes: [UInt8], _ left: Range<Int>, _ right: Range<Int>) -> Bool {
+    private static func precedes(_ bytes: Span<UInt8>, _ left: Range<Int>, _ right: Range<Int>) -> Bool {
         var (leftIndex, rightIndex) = (left.lowerBound, right.lowerBound)
         while leftIndex < left.upperBound, rightIndex < right.upperBound {
             if bytes[leftIndex] != bytes[rightIndex] { return bytes[leftIndex] < bytes[rightIndex] }

@@ -90,20 +90,21 @@ struct CredentialScope {
             let region = bytes.text(from: &start, upTo: ASCII.slash),
             let service = bytes.text(from: &start, upTo: ASCII.slash),
             bytes.end(at: ASCII.slash, in: start..<bytes.count) == bytes.count, !accessKeyID.isEmpty,
-            Self.isServiceName(service)
+            // The response to a wrong letter case names the service.
+            Self.isName(service, ignoringCase: true)
         else { return nil }
         (self.accessKeyID, self.date, self.region, self.service) = (accessKeyID, date, region, service)
         terminator = String(decoding: bytes.extracting(droppingFirst: start))
     }
 
-    /// True for the text of a service name in any letter case. The answer to a wrong case names the service.
-    private static func isServiceName(_ text: String) -> Bool { isName(text.utf8.lazy.map(lowercased)) }
-
     /// True for the text of a region or service name. It ends up in ARNs, and in the string to sign between separators.
-    static func isName(_ bytes: some Collection<UInt8>) -> Bool {
+    static func isName(_ text: String, ignoringCase: Bool = false) -> Bool {
+        let bytes = text.utf8.span
         guard !bytes.isEmpty, bytes.count <= 64 else { return false }
-        return bytes.allSatisfy { byte in
-            (byte >= 0x61 && byte <= 0x7A) || (byte >= 0x30 && byte <= 0x39) || byte == 0x2D
+        for index in bytes.indices {
+            let byte = ignoringCase ? lowercased(bytes[index]) : bytes[index]
+            guard (byte >= 0x61 && byte <= 0x7A) || (byte >= 0x30 && byte <= 0x39) || byte == 0x2D else { return false }
         }
+        return true
     }
 }
