@@ -167,7 +167,7 @@ final class HTTP1Handler: ChannelInboundHandler {
     private func headReceived(_ received: consuming PartialRequest?) {
         waitFor(.body)
         wireBytes = 0
-        guard let received else {
+        guard let received = consume received else {
             shard.counters.protocolErrors.increment()
             refuse(400)
             return
@@ -178,7 +178,7 @@ final class HTTP1Handler: ChannelInboundHandler {
             refuseBody(received)
         } else {
             stage = .body
-            partial = received
+            partial = consume received
             sendContinueIfDue()
         }
     }
