@@ -11,7 +11,6 @@ struct DestinationCommand: ParsableCommand {
     )
 
     private static let topicHelp: ArgumentHelp = "The topic, with paths in braces: 'shop/{$.detail.shop}/command'."
-    private static let retainHelp: ArgumentHelp = "Whether the broker keeps the last message for later subscribers."
 
     struct Create: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
@@ -22,7 +21,7 @@ struct DestinationCommand: ParsableCommand {
         var name: String
         @Option(help: topicHelp)
         var topic: String
-        @Flag(help: retainHelp)
+        @Flag(help: "Let the broker keep the last message for later subscribers.")
         var retain: Bool = false
         @OptionGroup(title: "Broker") var broker: BrokerOptions
         @OptionGroup var client: SourceClientOptions
@@ -78,7 +77,7 @@ struct DestinationCommand: ParsableCommand {
         var name: String
         @Option(help: topicHelp)
         var topic: String?
-        @Flag(inversion: .prefixedNo, help: retainHelp)
+        @Flag(inversion: .prefixedNo, help: "Set or clear the retain flag of the messages.")
         var retain: Bool?
         @OptionGroup(title: "Broker") var broker: BrokerOptions
         @OptionGroup var client: SourceClientOptions
