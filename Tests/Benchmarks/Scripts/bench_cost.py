@@ -136,7 +136,9 @@ def measure(program: str, name: str, prefix: str | None, options: argparse.Names
     events, io_threads = WORKLOADS[name]
     events = options.events or events
     with tempfile.TemporaryDirectory(dir=options.directory) as folder, contextlib.closing(CountedServers(Path(folder).resolve())) as servers:
-        start_busbar(servers, program, CASES[name], True, {"ioThreads": io_threads} | options.settings)
+        # Debian 12's valgrind aborts on the DWARF 5 of a release build. The symbols stay.
+        subprocess.run(["strip", "--strip-debug", "-o", servers.folder / "busbar", program], check=True)
+        start_busbar(servers, str(servers.folder / "busbar"), CASES[name], True, {"ioThreads": io_threads} | options.settings)
         servers.instrument()
         warm_up = CASES[name].batch * 96
         servers.run_load(options.load, CASES[name], servers.dump, warmup=warm_up, events=warm_up + events)
