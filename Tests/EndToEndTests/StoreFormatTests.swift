@@ -40,6 +40,10 @@ extension DurabilityTests {
             expectSuccess(try await runWithOwnNodes("log_store.py"))
         }
 
+        @Test func aStoreWithMQTTAndAFleetOpensWhole() async throws {
+            expectSuccess(try await runWithOwnNodes("mqtt_store.py"))
+        }
+
         @Test func aStoreOfFormat2OpensWhole() async throws {
             expectSuccess(try await runWithOwnNodes("identity_store.py"))
         }
