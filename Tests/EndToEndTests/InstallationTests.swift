@@ -24,6 +24,10 @@ extension ClientTests {
             expectSuccess(try await runWithOwnNodes("edge_range.py", ["changed"], within: 400))
         }
 
+        @Test(.long, .needsMounts, .needsNetworkNamespaces) func aGatewayJoinsAnInstallation() async throws {
+            expectSuccess(try await runWithOwnNodes("installed_gateway.py", within: 400))
+        }
+
         @Test(.long, .needsMounts, .needsNetworkNamespaces) func cellsSpeakOnlyForTheAccountsThatTheyHost() async throws
         {
             expectSuccess(try await runWithOwnNodes("grants.py", within: 600))
