@@ -31,6 +31,19 @@ import Testing
         #expect(put(["good", "other"], in: scene) == "")
     }
 
+    @Test(arguments: [
+        "'Resource':'arn:aws:events:*:*:event-bus/${events:source}'",
+        "'Resource':'arn:aws:events:*:*:event-bus/${events:source, \\u0027none\\u0027}'",
+        "'Resource':'*','Condition':{'ForAnyValue:StringEquals':{'events:detail-type':'${events:source}'}}",
+    ])
+    func aSecondValueOfAVariableDoesNotSwitchADenyOff(fields: String) {
+        let scene = DenyScene()
+        scene.deny("'Action':'events:PutEvents',\(fields)")
+        for names in [["default"], ["default", "good"]] {
+            #expect(put(names, in: scene).contains("explicit deny"), "\(names)")
+        }
+    }
+
     @Test func aSecondTagDoesNotHideAKeyFromADeny() {
         let scene = DenyScene()
         scene.deny("'Action':'events:TagResource','Resource':'*','Condition':{'StringEquals':{'aws:TagKeys':'bad'}}")

@@ -10,8 +10,8 @@ struct PlainCondition {
 
     func holds(in effect: PolicyStatement.Effect) -> Bool {
         let isClosed = (effect == .deny) != condition.comparison.isNegated
-        return isClosed && condition.values.contains(where: Self.unreadable.contains)
-            ? effect == .deny : holds(isClosed)
+        let isDecided = condition.values.contains { Self.unreadable.contains($0) || expander.isAmbiguous($0) }
+        return isClosed && isDecided ? effect == .deny : holds(isClosed)
     }
 
     private func holds(_ restricts: Bool) -> Bool {

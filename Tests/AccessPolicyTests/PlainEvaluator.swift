@@ -92,7 +92,9 @@ struct PlainEvaluator {
             PlainGlob.matches(PlainGlob.tokens($0.lowercased()), request.action.lowercased())
         }
         let resource = statement.resources.values.contains { text in
-            guard let tokens = expander.tokens(text, wildcards: true, fromPart: 5) else { return false }
+            guard let tokens = expander.tokens(text, wildcards: true, fromPart: 5) else {
+                return (statement.effect == .deny) != statement.resources.isNegated && expander.isAmbiguous(text)
+            }
             return PlainGlob.matches(tokens, request.resource)
         }
         return level(statement, request.principal) > 0 && action != statement.actions.isNegated
@@ -152,6 +154,11 @@ struct PlainExpander {
         }
     }
 
+    /// Whether a variable has several values.
+    func isAmbiguous(_ text: String) -> Bool {
+        document.version == .v2012 && text.matches(of: /\$\{([^,}]*)/).contains { values(String($0.1)).count > 1 }
+    }
+
     /// Nil when a variable cannot be resolved. Variables before part number `fromPart` of an ARN are text.
     func tokens(_ text: String, wildcards: Bool, fromPart: Int = 0) -> [PlainGlob.Token]? {
         func plain(_ text: some StringProtocol) -> [PlainGlob.Token] {
@@ -177,7 +184,7 @@ struct PlainExpander {
             let sides = body.split(separator: ",", maxSplits: 1).map { $0.filter { $0 != " " } }
             let values = values(sides[0])
             let fallback = sides.count > 1 ? sides[1].dropFirst().dropLast() : nil
-            guard let value = values.count == 1 ? values[0] : fallback.map(String.init) else { return nil }
+            guard values.count <= 1, let value = values.first ?? fallback.map(String.init) else { return nil }
             tokens += value.unicodeScalars.map { .scalar($0) }
         }
         return tokens + plain(rest)

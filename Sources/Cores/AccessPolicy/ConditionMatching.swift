@@ -13,7 +13,9 @@ extension PolicyTables {
         let condition = conditions[index]
         if isClosed(condition, request) { return isDeny }
         let tally = tally(condition, request)
-        if !request.unknownKeys.isEmpty, isUndecidable(condition, hasValue: tally.total > 0, isDeny: isDeny, request) {
+        if !request.unknownKeys.isEmpty || !templates.isEmpty,
+            isUndecidable(condition, hasValue: tally.total > 0, isDeny: isDeny, request)
+        {
             return isDeny
         }
         if condition.comparison == .null {

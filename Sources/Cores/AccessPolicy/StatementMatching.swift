@@ -112,7 +112,7 @@ extension PolicyTables {
     func resourceMatches(_ statement: CompiledStatement, _ request: AuthorizationRequest) -> Bool {
         if anyPattern(statement.resources, request.resource.utf8.span, request) { return !statement.notResources }
         guard statement.isDeny != statement.notResources else { return statement.notResources }
-        if !request.unknownKeys.isEmpty, hasUnknownVariable(statement.resources, request) { return statement.isDeny }
+        if !templates.isEmpty, hasUnknownVariable(statement.resources, request) { return statement.isDeny }
         for alias in request.resourceAliases {
             for index in statement.resources.range where patternMatches(index, alias.utf8.span, request) {
                 if !isPartitionGuardrail(index, matching: alias, request) { return statement.isDeny }

@@ -49,7 +49,7 @@ struct TextTemplate: Sendable {
         }
     }
 
-    /// The tokens for one request; nil when a variable without a fallback does not have exactly one value.
+    /// The tokens for one request; nil when a variable has several values, or none and no fallback.
     func tokens(for request: AuthorizationRequest) -> [GlobToken]? {
         var tokens: [GlobToken] = []
         for part in parts {

@@ -68,8 +68,10 @@ extension PolicyTables {
 }
 
 extension AuthorizationRequest {
+    /// Whether the value of a variable is unknown. With several values it is, or a second one would switch a Deny off.
     func isUnknown(_ key: ConditionKey) -> Bool {
         if key.known == .userID { return unknownKeys.contains(.uniqueID) }
-        return unknownKeys.covers(key.known, name: key.custom[...]) && values(of: key).isEmpty
+        let count = values(of: key).count
+        return count > 1 || count == 0 && unknownKeys.covers(key.known, name: key.custom[...])
     }
 }
