@@ -13,7 +13,7 @@ MEASURES = ("instructions", "allocations", "copied bytes", "system calls")
 # Lower a budget when a change saves more than that.
 BUDGETS = {
     "batches": ("total", (169_000, 40, 18_500, 1.1)),
-    "single-entry": ("total", (617_000, 232, 69_000, 9.5)),
+    "single-entry": ("total", (599_000, 224, 64_000, 9.5)),
     "production": ("busbar-shard", (103_000, 31, 13_200, 0.35)),
 }
 
