@@ -1,1 +1,1 @@
-../../../AccessPolicyTests/PlainCondition.swift
+../../../Cores/AccessPolicyTests/PlainCondition.swift

@@ -1,1 +1,1 @@
-../../../AccessPolicyTests/PlainEvaluator.swift
+../../../Cores/AccessPolicyTests/PlainEvaluator.swift
