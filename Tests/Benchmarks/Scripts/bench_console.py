@@ -46,7 +46,7 @@ def main() -> None:
         parser.add_argument(f"--{name}", type=int, default=default, help=f"({default})")
     options = parser.parse_args()
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     _, harness, scene, driver = map(importlib.import_module, ("by_hand", "harness", "console_scene", "browser"))
     node = scene.start_node(limits={"rulesPerBus": options.rules + 1}, store={})
     tenant = scene.Tenant(node, harness.A)

@@ -51,7 +51,7 @@ def measure_uplinks(options: argparse.Namespace) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     # These modules of the end-to-end tests read the environment when they are imported.
     os.environ["BUSBAR_BINARY"] = options.cell_program or options.busbar
-    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     members, cluster, harness = map(importlib.import_module, ["cell_members", "cluster", "harness"])
     cell, count = members.Cell(), options.uplinks
     other = cluster.Node("north", "north", ["777788889999"], gossip={"preset": "lan", "seeds": [cell.members[0].peer_address]})

@@ -69,7 +69,7 @@ def main() -> None:
         parser.error("--rounds must be at least 1")
     # The scene is that of the end-to-end tests, which reads the environment when it is imported.
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     scene = importlib.import_module("failover_scene").Scene()
     for fault in options.faults:
         report(fault, [run_round(scene, fault) for _ in range(options.rounds)], options.json)

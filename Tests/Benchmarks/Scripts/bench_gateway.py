@@ -66,7 +66,7 @@ def main() -> None:
     parser.add_argument("--connections", type=int, default=32, help="HTTP/1.1 connections (32)")
     options = parser.parse_args()
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     scene, cluster, harness = map(importlib.import_module, ("gateway_scene", "cluster", "harness"))
     scene.issue("east/east=*")
     door = scene.start_gateway()

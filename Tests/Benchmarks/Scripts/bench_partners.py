@@ -37,7 +37,7 @@ def main() -> None:
     parser.add_argument("--calls", type=int, default=3000, help="of each measurement (3000)")
     options = parser.parse_args()
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     _, cluster, harness = map(importlib.import_module, ("by_hand", "cluster", "harness"))
     extra = {"partners": [{"domain": "p", "account": PARTNER}], "store": {}}
     west, east = cluster.Node("west", "w", [PARTNER, NEAR], extra=extra), cluster.Node("east", "e", [FAR], extra=extra)

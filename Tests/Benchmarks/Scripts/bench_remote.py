@@ -38,7 +38,7 @@ def main() -> None:
     parser.add_argument("--connections", type=int, default=8, help="HTTP/1.1 connections (8)")
     options = parser.parse_args()
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     scene, cluster, harness = map(importlib.import_module, ("gateway_scene", "cluster", "harness"))
     a, b, pattern = harness.A, harness.B, '{"source":["bench"]}'
     scene.issue(f"west/west={a}", f"east/east={b}")

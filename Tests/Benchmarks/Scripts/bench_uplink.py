@@ -86,7 +86,8 @@ class BusbarEdge:
 def start_edges(options: argparse.Namespace) -> list[Site]:
     # These modules of the end-to-end tests read the environment when they are imported.
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/edges"))
     enrollment, members, harness = map(importlib.import_module, ["edge_enrollment", "cell_members", "harness"])
     cell = members.Cell(ports={kind: enrollment.PORTS.pop() for kind in ("api", "admin", "peers")})
     settings = enrollment.make_authority()

@@ -33,7 +33,7 @@ def main() -> None:
     parser.add_argument("--megabytes", type=int, default=50)
     options = parser.parse_args()
     os.environ["BUSBAR_BINARY"] = options.busbar
-    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEndTests/Scripts"))
+    sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "EndToEnd/lib"))
     scene, deployed = importlib.import_module("upload_scene"), importlib.import_module("deployed_scene")
     cell, entrances = scene.start()
     code = scene.large_zip(options.megabytes << 20, "")

@@ -148,7 +148,7 @@ def start_busbar(servers: Servers, program: str, case: Case, is_encrypted: bool,
         shared |= root_key(folder)
     if case.fsync_milliseconds:
         (folder / "delay").write_text(str(case.fsync_milliseconds))
-        library = build_library(ROOT / "Tests/EndToEndTests/Scripts/bad_disk.c", folder)
+        library = build_library(ROOT / "Tests/EndToEnd/lib/bad_disk.c", folder)
         servers.environment |= {"LD_PRELOAD": library, "DISK_DELAY": str(folder / "delay")}
     if case.nodes > 1:
         make_certificates(folder, *(f"bench/{name}={','.join(accounts)}" if name in members else f"door/{name}=+gateway" for name in ports))

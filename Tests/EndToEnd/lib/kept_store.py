@@ -1,0 +1,40 @@
+"""Keeps the data directory of a node, and what the API said about it, for the versions that follow."""
+
+import json
+import os
+import tarfile
+
+STORES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../stores/fixtures")
+
+
+def write(name, directory, noted):
+    """Writes `stores/NAME.tar.xz` with the folder `data` of the directory, and `stores/NAME.json` with what was noted."""
+
+    def entry(info):
+        # RocksDB never reads its text log again.
+        info.uid, info.gid, info.uname, info.gname = 0, 0, "", ""
+        return None if "/rocksdb/LOG" in info.name else info
+
+    with tarfile.open(f"{STORES}/{name}.tar.xz", "x:xz", preset=9) as archive:
+        archive.add(os.path.join(directory, "data"), arcname="data", filter=entry)
+    with open(f"{STORES}/{name}.json", "w", encoding="utf-8") as file:
+        json.dump(noted, file, ensure_ascii=False, indent=1, sort_keys=True)
+        file.write("\n")
+
+
+def noted(name):
+    """What was noted when the store was made."""
+    with open(f"{STORES}/{name}.json", encoding="utf-8") as file:
+        return json.load(file)
+
+
+def written_at(name: str) -> float:
+    """When the store was last modified, in seconds since the epoch."""
+    with tarfile.open(f"{STORES}/{name}.tar.xz") as archive:
+        return max(member.mtime for member in archive)
+
+
+def unpack(name, directory):
+    """Puts the folder `data` into a directory."""
+    with tarfile.open(f"{STORES}/{name}.tar.xz") as archive:
+        archive.extractall(directory)
