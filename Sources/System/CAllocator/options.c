@@ -1,5 +1,9 @@
 #include "CAllocator.h"
 
+#if !__has_include(<jemalloc/jemalloc.h>)
+#error "jemalloc is missing: run deploy/setup"
+#endif
+
 #include <jemalloc/jemalloc.h>
 
 /* jemalloc reads this variable when the program starts. The environment variable MALLOC_CONF overrides single options.

@@ -1,1 +1,5 @@
+#if !__has_include(<expat.h>)
+#error "Expat is missing: run deploy/setup"
+#endif
+
 #include <expat.h>

@@ -1,6 +1,10 @@
 #ifndef BUSBAR_CNGHTTP2_SHIM_H
 #define BUSBAR_CNGHTTP2_SHIM_H
 
+#if !__has_include(<nghttp2/nghttp2.h>)
+#error "nghttp2 is missing: run deploy/setup"
+#endif
+
 #include <dlfcn.h>
 #include <stdint.h>
 #include <sys/types.h>

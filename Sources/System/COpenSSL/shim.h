@@ -1,6 +1,10 @@
 #ifndef BUSBAR_COPENSSL_SHIM_H
 #define BUSBAR_COPENSSL_SHIM_H
 
+#if !__has_include(<openssl/ssl.h>)
+#error "OpenSSL is missing: run deploy/setup"
+#endif
+
 #include <stdint.h>
 #include <string.h>
 #include <time.h>

@@ -1,12 +1,16 @@
 #ifndef BUSBAR_CRAFT_SHIM_H
 #define BUSBAR_CRAFT_SHIM_H
 
+#if !__has_include(<raft.h>)
+#error "libraft is missing: run deploy/setup"
+#endif
+
 #include <raft.h>
 
 // Version 0.22.1 is the first with raft_step(), and later ones may treat memory differently. Earlier ones, such as Debian 12's
 // own 0.15, lose committed entries.
 #if RAFT_VERSION_NUMBER != 2201
-#error "Busbar needs libraft 0.22.1. deploy/run and deploy/test install it."
+#error "Busbar needs libraft 0.22.1: run deploy/setup"
 #endif
 
 #endif

@@ -1,4 +1,5 @@
 #include "CStore.h"
+#include "rocksdb_required.h"
 
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>

@@ -1,21 +1,16 @@
 #include "CStore.h"
+#include "rocksdb_required.h"
 
 #include <rocksdb/db.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
-#include <rocksdb/version.h>
 
 #include <cstring>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
-
-// Versions before 8.7.3 drop read errors in iterators and flushes, so that corruption looks like missing rows. 9.10 is the tested one.
-#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR != 910
-#error "Busbar needs RocksDB 9.10. Run deploy/setup, which installs it."
-#endif
 
 // RocksDB's C interface cannot read single table files. The first member of each of its structs is the object of the C++ interface, or
 // points to it.

@@ -1,1 +1,5 @@
+#if !__has_include(<zip.h>)
+#error "libzip is missing: run deploy/setup"
+#endif
+
 #include <zip.h>
