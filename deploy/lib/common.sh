@@ -15,6 +15,31 @@ die() {
     exit 1
 }
 
+# with_progress LABEL COMMAND...: prints a line every 30 seconds while the command runs, since compilers can be silent for minutes.
+with_progress() {
+    local ticker status
+    exec {ticker}> >(report_progress "$1" >&2)
+    "${@:2}" {ticker}>&-
+    status=$?
+    exec {ticker}>&-
+    return $status
+}
+
+# Ends with its input, so it cannot outlive the script.
+report_progress() {
+    local start=$SECONDS
+    while read -r -t "${progress_seconds:-30}" || [ $? -gt 128 ]; do
+        echo "    $1: still running after $((SECONDS - start)) s"
+    done
+}
+
+# exclusively NAME COMMAND...: lets one process at a time install .build-tools/NAME.
+exclusively() {
+    local lock
+    mkdir -p "$tools"
+    (flock "$lock" && "${@:2}") {lock}>"$tools/$1.lock"
+}
+
 as_root() {
     if [ "$(id -u)" = 0 ]; then
         "$@"
@@ -23,6 +48,10 @@ as_root() {
     else
         die "this needs root: $*. Run as root, or install sudo."
     fi
+}
+
+apt_get() {
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -oDPkg::Lock::Timeout=600 "$@"
 }
 
 # install_packages NAME...: the Debian packages that are missing among these.
@@ -37,8 +66,10 @@ install_packages() {
         return
     fi
     say "System packages: installing ${missing[*]}"
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get update -q
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}"
+    if apt_get install -y --no-install-recommends "${missing[@]}"; then return; fi
+    say "System packages: updating the package lists, and trying again"
+    apt_get update
+    apt_get install -y --no-install-recommends "${missing[@]}"
 }
 
 # The version of libraft that Busbar is made for. Earlier ones lose committed entries, and later ones may treat memory in
@@ -110,24 +141,54 @@ sources_of_lines() {
         }'
 }
 
-# with_backports SUITE COMMAND...: runs apt-get as root with the suite and its backports only. The system's sources stay as
-# they are.
-with_backports() {
-    local suite=$1 place status=0
-    shift
+# Where Debian moves a suite at the end of its support, and the keys that it is signed with.
+debian_archive=${BUSBAR_DEBIAN_ARCHIVE:-}
+debian_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+
+# archive_sources SUITES: an archived suite is not signed anew, so its expiry date is ignored. Its signature is checked.
+archive_sources() {
+    printf 'Types: deb\nURIs: %s\nSuites: %s\nComponents: main\nSigned-By: %s\nCheck-Valid-Until: no\n' \
+        "$debian_archive" "$1" "$debian_keyring"
+}
+
+# with_sources STANZAS ARGUMENT...: runs apt-get as root with these sources only. The system's sources stay as they are.
+with_sources() {
+    local place lists
+    local status=0
     place=$(mktemp -d)
     mkdir -p "$place/lists/partial"
+    echo "$1" >"$place/main.sources"
+    shift
+    # apt does not download the lists again that are still current.
+    eval "$(apt-config shell lists Dir::State::Lists/d)"
+    cp -p "$lists"*_dists_* "$place/lists" 2>/dev/null || true
     # apt fetches as a user of its own.
     chmod -R a+rX "$place"
-    debian_sources "$suite" >"$place/main.sources" ||
-        die "no apt source has $suite main, so libraft-dev $raft_version cannot be installed; install it by hand"
     local options=(
-        -q -oDir::Etc::SourceList="$place/main.sources" -oDir::Etc::SourceParts=- -oDir::State::Lists="$place/lists"
-        -oDir::Cache::pkgcache= -oDir::Cache::srcpkgcache=
+        -oDir::Etc::SourceList="$place/main.sources" -oDir::Etc::SourceParts=- -oDir::State::Lists="$place/lists"
+        -oDir::Cache::pkgcache= -oDir::Cache::srcpkgcache= -oAcquire::Languages=none
     )
-    as_root apt-get "${options[@]}" update && as_root env DEBIAN_FRONTEND=noninteractive apt-get "${options[@]}" "$@" || status=$?
+    apt_get "${options[@]}" update && apt_get "${options[@]}" "$@" || status=$?
     as_root rm -rf "$place"
     return $status
+}
+
+# install_backport SUITE PACKAGE [APT_DIRECTORY]: from the system's mirror, or else from Debian's archive. The backports move there
+# years before the suite itself, which has their dependencies.
+install_backport() {
+    local own
+    local install=(install -y --no-install-recommends -t "$1-backports" "$2")
+    if own=$(debian_sources "$1" "${3:-}"); then
+        if with_sources "$own" "${install[@]}"; then return; fi
+        say "The system's mirror did not provide $2; trying $1-backports of $debian_archive"
+        if with_sources "${own/ $1-backports/}"$'\n\n'"$(archive_sources "$1-backports")" "${install[@]}"; then return; fi
+    fi
+    say "Trying $1 and $1-backports of $debian_archive"
+    with_sources "$(archive_sources "$1 $1-backports")" "${install[@]}"
+}
+
+debian_suite() {
+    (. /etc/os-release && echo "${VERSION_CODENAME:-}")
 }
 
 # libraft's development files. Debian 13 has them; Debian 12 has an earlier version, and this one in its backports.
@@ -137,10 +198,11 @@ install_raft() {
         say "libraft: version $raft_version"
         return
     fi
-    suite=$(. /etc/os-release && echo "${VERSION_CODENAME:-}")
+    suite=$(debian_suite)
     if [ "$suite" = bookworm ]; then
         say "libraft: installing version $raft_version from Debian's backports"
-        with_backports "$suite" install -y --no-install-recommends -t "$suite-backports" libraft-dev
+        install_backport "$suite" "libraft-dev=$raft_version-*" ||
+            die "libraft-dev $raft_version cannot be installed. Set BUSBAR_DEBIAN_ARCHIVE to a mirror with $suite-backports."
     else
         install_packages libraft-dev
     fi
@@ -148,40 +210,70 @@ install_raft() {
         "Install libraft-dev $raft_version (Debian 13, or the backports of Debian 12)."
 }
 
+# conda_pin NAME=VERSION: the path and hash of the package for this processor. Fails if none is pinned.
+conda_pin() {
+    awk -v package="$1" -v processor="$(uname -m)" '$1 == package && $2 == processor { print $3, $4; found = 1 } END { exit !found }' \
+        "$root/deploy/lib/conda-packages.txt"
+}
+
+# unpack_conda NAME=VERSION DIRECTORY PATTERN...: replaces the directory with the matching files of a pinned package.
+unpack_conda() (
+    read -r path hash < <(conda_pin "$1") || die "$1 is not pinned for $(uname -m)"
+    url=${BUSBAR_CONDA_CHANNEL:?}/$path
+    install_packages ca-certificates curl unzip zstd
+    mkdir -p "$(dirname "$2")"
+    staging=$(mktemp -d "$2.XXXXXX") || exit
+    trap 'rm -rf "$staging"' EXIT
+    say "Downloading $url"
+    curl --fail --location --silent --show-error --retry 3 --connect-timeout 60 --speed-time 120 -o "$staging/package" "$url" ||
+        die "$1 cannot be downloaded. BUSBAR_CONDA_CHANNEL can name a mirror of conda-forge."
+    [ "$(sha256sum <"$staging/package")" = "$hash  -" ] || die "$url does not have the pinned SHA-256 $hash"
+    mkdir "$staging/files"
+    unzip -p "$staging/package" 'pkg-*.tar.zst' | tar -x --zstd --no-same-owner -C "$staging/files" --wildcards "${@:3}" || exit
+    rm -rf "$2"
+    mv -T "$staging/files" "$2"
+)
+
 # The RocksDB that Busbar is built with. Debian 12's version drops read errors, so that corruption looks like missing data.
 rocksdb_version=9.10.0
 
 # RocksDB's development files: the system's if they have this version, as on Debian 13, and otherwise conda-forge's build in a folder
 # where Package.swift finds it.
 install_rocksdb() {
-    local place=$tools/rocksdb offered
-    install_packages libgflags2.2 libsnappy1v5 liblz4-1 ca-certificates
-    if [ -f "$place/lib/librocksdb.so.${rocksdb_version%.*}" ]; then
-        say "RocksDB: version $rocksdb_version in ${place#"$root"/}"
-        return
+    local place=$tools/rocksdb
+    local library=$place/lib/librocksdb.so
+    local series=${rocksdb_version%.*}
+    if [ ! -f "$library.$series" ] && [ ! -f "$library.$rocksdb_version" ]; then
+        if system_offers_rocksdb; then
+            rm -rf "$place"
+            install_packages librocksdb-dev
+            return
+        fi
+        conda_pin "rocksdb=$rocksdb_version" >/dev/null ||
+            die "no build of RocksDB $rocksdb_version is pinned for $(uname -m). Build on Debian 13, put include/ and lib/ of this" \
+                "version into $place, or add a build that you have verified to deploy/lib/conda-packages.txt."
+        unpack_conda "rocksdb=$rocksdb_version" "$place" include/rocksdb 'lib/librocksdb.so*'
     fi
-    rm -rf "$place" "$place.new"
-    offered=$(LC_ALL=C apt-cache policy librocksdb-dev | sed -n 's/^ *Candidate: //p')
-    if [[ $offered == "${rocksdb_version%.*}".* ]]; then
-        install_packages librocksdb-dev
-        return
-    fi
-    say "RocksDB: unpacking version $rocksdb_version of conda-forge into ${place#"$root"/}"
-    python3 -m venv "$place.new/python"
-    "$place.new/python/bin/pip" install --quiet --disable-pip-version-check py-rattler==0.22.0
-    "$place.new/python/bin/python3" "$root/deploy/lib/fetch_rocksdb.py" "$rocksdb_version" "$place.new" ||
-        die "RocksDB cannot be fetched. Put include/ and lib/ of version $rocksdb_version into $place, or build on Debian 13."
-    rm -rf "$place.new/python"
-    ln -sf "librocksdb.so.$rocksdb_version" "$place.new/lib/librocksdb.so.${rocksdb_version%.*}"
-    mv "$place.new" "$place"
+    [ -f "$library.$series" ] || ln -sf "librocksdb.so.$rocksdb_version" "$library.$series"
+    say "RocksDB: version $rocksdb_version in ${place#"$root"/}"
+}
+
+offered_version() {
+    LC_ALL=C apt-cache policy "$1" | sed -n 's/^ *Candidate: //p'
+}
+
+system_offers_rocksdb() {
+    [ "$(debian_suite)" != bookworm ] || return 1
+    [ -n "$(offered_version librocksdb-dev)" ] || apt_get update
+    [[ $(offered_version librocksdb-dev) == "${rocksdb_version%.*}".* ]]
 }
 
 # What building, running and testing needs. Swift itself is not a Debian package.
 install_system() {
     install_packages libnghttp2-dev libssl-dev libjemalloc-dev zlib1g-dev libzstd-dev libexpat1-dev libzip-dev pkg-config openssl curl \
-        python3 python3-venv tzdata
+        python3 python3-venv tzdata libgflags2.2 libsnappy1v5 liblz4-1 ca-certificates unzip zstd
     install_raft
-    install_rocksdb
+    exclusively rocksdb install_rocksdb
     if ! command -v swift >/dev/null; then
         die "Swift is not on the PATH. Install Swift 6.2 or later from https://www.swift.org/install/linux/ and try again."
     fi
@@ -201,25 +293,44 @@ model = botocore.loaders.Loader().load_service_model("sqs", "service-2")
 assert model["metadata"]["protocol"] == "json"' 2>/dev/null
 }
 
+# All virtual environments share one pip, because a copy of its own costs each of them several seconds.
+install_pip() {
+    if [ -x "$tools/pip/bin/python3" ] && [ -e "$tools/pip/complete" ]; then return; fi
+    python3 -m venv --clear "$tools/pip" && touch "$tools/pip/complete"
+}
+
+shared_pip() {
+    exclusively pip install_pip && "$tools/pip/bin/python3" -m pip --disable-pip-version-check "$@"
+}
+
 # install_python_tools NAME: the virtual environment .build-tools/NAME with exactly the packages of requirements/NAME.txt.
 install_python_tools() {
+    exclusively "$1" update_python_tools "$1"
+}
+
+update_python_tools() {
     local place=$tools/$1 pins=$root/deploy/lib/requirements/$1.txt
     if [ -x "$place/bin/python3" ] && cmp -s "$pins" "$place/requirements.txt"; then return; fi
     # Tests import only a small part of these large packages, so compiling all of them takes longer than it saves.
     local bytecode=--compile
     case $1 in moto | webhooks | lint | reference) bytecode=--no-compile ;; esac
     say "Python tools: installing ${pins#"$root"/} into ${place#"$root"/}"
-    python3 -m venv --clear "$place" &&
-        "$place/bin/pip" install --quiet --disable-pip-version-check --no-deps "$bytecode" --requirement "$pins" &&
+    python3 -m venv --clear --without-pip "$place" &&
+        shared_pip --python "$place/bin/python3" install --quiet --no-deps "$bytecode" --requirement "$pins" &&
         cp "$pins" "$place/requirements.txt"
 }
 
-# install_from_conda PROGRAM PACKAGE...: for programs that Debian lacks. Without a client for conda-forge it installs nothing, and their
-# tests are reported as skipped.
+# install_from_conda PROGRAM PACKAGE...: for programs that Debian lacks. A package that is not pinned needs a client for conda-forge.
+# Without one, nothing is installed, and the program's tests are reported as skipped.
 install_from_conda() {
     local client
     if [ -x "$tools/$1/bin/$1" ]; then return; fi
+    if conda_pin "$2" >/dev/null; then
+        unpack_conda "$2" "$tools/$1" "bin/$1"
+        return
+    fi
     client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
+    say "Installing ${*:2} from conda-forge"
     "$client" create --yes --quiet --prefix "$tools/$1" --override-channels --channel conda-forge "${@:2}"
 }
 
