@@ -19,7 +19,7 @@ def visit():
             address = next(found for found in (re.search(r"https://localhost:\d+", line) for line in node.stdout) if found)
             context = ssl.create_default_context(cafile=os.path.join(CERTS, "ca.pem"))
             context.verify_flags |= ssl.VERIFY_X509_STRICT
-            with urllib.request.urlopen(address.group() + "/readyz", context=context, timeout=20) as answer:
+            with urllib.request.urlopen(address.group() + "/readyz", context=context, timeout=60) as answer:
                 assert answer.status == 200
         finally:
             node.terminate()

@@ -137,16 +137,18 @@ def long_polling(url):
     waiter.start()
     harness.until("the receive waits", lambda: harness.metrics()["busbar_queue_waiters"] == 1)
     sender.send_message(QueueUrl=url, MessageBody="at last")
-    waiter.join(10)
+    waiter.join(120)
     check(not waiter.is_alive(), "the receive did not end when a message came")
-    check(time.monotonic() - started < 10, "the receive waited on")
+    check(time.monotonic() - started < 20, "the receive waited until its time was over")
+    harness.timing(time.monotonic() - started < 10, "the receive waited on")
     message = answers[0]["Messages"][0]
     equal(message["Body"], "at last")
     sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
     part("and empty-handed after its time")
     started = time.monotonic()
     expect_nothing(sqs, url, wait=1)
-    check(0.9 <= time.monotonic() - started < 5, time.monotonic() - started)
+    check(0.9 <= time.monotonic() - started, time.monotonic() - started)
+    harness.timing(time.monotonic() - started < 5, time.monotonic() - started)
     harness.until("no receive waits", lambda: harness.metrics()["busbar_queue_waiters"] == 0)
 
 

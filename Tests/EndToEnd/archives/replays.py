@@ -41,7 +41,7 @@ def main():
     cluster.route(events, A, "default", "again", queue_arn(A, "again"))
     equal(start("first")["State"], "STARTING")
     until("the replay is complete", lambda: state("first") == "COMPLETED")
-    bodies = [json.loads(body) for body in drain(sqs, url)]
+    bodies = [json.loads(body) for body in drain(sqs, url, at_least=COUNT)]
     equal(sorted(body["detail"]["number"] for body in bodies), list(range(COUNT)))
     equal({body["replay-name"] for body in bodies}, {"first"})
     check(not {body["id"] for body in bodies} & set(ids), "a replayed event has its former id")
@@ -83,7 +83,7 @@ def main():
     node.start()
     events, sqs = node.client("events", A), node.client("sqs", A)
     until("the replay is complete", lambda: state("slow") == "COMPLETED")
-    bodies = [json.loads(body) for body in drain(sqs, url)]
+    bodies = [json.loads(body) for body in drain(sqs, url, at_least=COUNT)]
     equal(sorted({body["detail"]["number"] for body in bodies}), list(range(COUNT)))
     equal(len({body["id"] for body in bodies}), COUNT, "events that come twice have one id")
 

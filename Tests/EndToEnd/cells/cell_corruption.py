@@ -58,7 +58,7 @@ def expect_all_messages(member):
 
 def scrub(member):
     request = urllib.request.Request(f"{member.admin_url}/store/scrub", b"{}", {"Content-Type": "application/json"})
-    until(f"{member.name} scrubs", lambda: attempt(lambda: urllib.request.urlopen(request, timeout=10).read()), 60)
+    until(f"{member.name} scrubs", lambda: attempt(lambda: urllib.request.urlopen(request, timeout=60).read()), 60)
 
 
 def await_intact(member):

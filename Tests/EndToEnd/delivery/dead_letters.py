@@ -99,7 +99,7 @@ def main():
     check("5 letters would go" in run("dlq", "redrive", "dead", "--rule", "refused", "--dry-run"))
     harness.expect_nothing(sqs, guarded)
     run("dlq", "redrive", "dead", "--rule", "refused")
-    bodies = sorted(drain(sqs, guarded))
+    bodies = sorted(drain(sqs, guarded, at_least=5))
     equal([json.loads(body)["n"] for body in bodies], list(range(5)))
     check(letter["payload"] in bodies, letter["payload"], bodies)
 
@@ -118,7 +118,7 @@ def main():
     left = count(sqs, dead)
     check(0 < left < COUNT, left)
     check("letters sent" in run("dlq", "redrive", "dead"))
-    bodies = [json.loads(body) for body in drain(sqs, later)]
+    bodies = [json.loads(body) for body in drain(sqs, later, at_least=COUNT)]
     equal(sorted({body["detail"]["number"] for body in bodies}), list(range(COUNT)))
     check(len(bodies) <= COUNT + 100, f"{len(bodies)} deliveries of {COUNT} events")
     equal(count(sqs, dead), 0)

@@ -219,7 +219,7 @@ back = urllib.request.Request(
     harness.ENDPOINT + "/cloudevents/default", json.dumps(event).encode(),
     {"content-type": "application/cloudevents+json", "authorization": f"Bearer {token}"},
 )
-with urllib.request.urlopen(back, timeout=10) as answer:
+with urllib.request.urlopen(back, timeout=60) as answer:
     equal(json.load(answer)["FailedEntryCount"], 0)
 until("the event that came back", lambda: len(seen("cloud")) == 2)
 equal(json.loads(seen("cloud")[1][3])["data"], {"number": 2})
@@ -288,5 +288,8 @@ until("64 calls that hang", lambda: len(seen("hang")) - before >= 64)
 started = time.monotonic()
 put(events, entry(8, source="ok"))
 until("the call of the other path", lambda: seen("ok/8"))
-check(time.monotonic() - started < 3, "it waited for the others", time.monotonic() - started)
+# A call that had to wait gets its connection when the first of the others times out, after five seconds.
+is_before_timeout = seen("ok/8")[0][1] < seen("hang")[before][1] + 4.9
+check(is_before_timeout or time.monotonic() - started < 3, "it waited until another call timed out")
+harness.timing(time.monotonic() - started < 3, "it waited for the others", time.monotonic() - started)
 over.set()

@@ -54,7 +54,7 @@ def calls():
 
 def ask_moto(path, body):
     request = urllib.request.Request(MOTO + path, data=body.encode(), headers={"content-type": "text/plain"})
-    urllib.request.urlopen(request, timeout=10).close()
+    urllib.request.urlopen(request, timeout=60).close()
 
 
 def aws(service, key=None):

@@ -67,7 +67,7 @@ def after():
     for key, value in noted["picture"].items():
         equal(found[key], value, key)
     part("reading the queues")
-    bodies = [json.loads(body) for body in harness.drain(sqs_b, f"{harness.ENDPOINT}/{B}/whole", wait=1)]
+    bodies = [json.loads(body) for body in harness.drain(sqs_b, f"{harness.ENDPOINT}/{B}/whole", wait=1, at_least=len(noted["ids"]))]
     got = [body["id"] for body in bodies]
     equal(sorted(set(got)), sorted(noted["ids"]), "event ids")
     if sys.argv[2:] == ["graceful"]:

@@ -1,6 +1,7 @@
 """Waits for a message of an empty queue while the node is stopped; any end of the wait is good."""
 
 import threading
+import time
 
 import harness
 
@@ -17,8 +18,10 @@ def receive():
 
 
 thread = threading.Thread(target=receive)
+began = time.monotonic()
 thread.start()
 harness.until("the receive waits", lambda: harness.metrics()["busbar_queue_waiters"] == 1)
 print("waiting", flush=True)
-thread.join(25)
+thread.join(100)
 harness.check(not thread.is_alive(), "the receive did not end with the node")
+harness.check(time.monotonic() - began < 20, "the node waited until the time of the receive was over")

@@ -37,7 +37,7 @@ iam.create_user(UserName="node")
 policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["kms:Encrypt", "kms:Decrypt"], "Resource": "*"}]}
 iam.put_user_policy(UserName="node", PolicyName="root", PolicyDocument=json.dumps(policy))
 access = iam.create_access_key(UserName="node")["AccessKey"]
-urllib.request.urlopen(urllib.request.Request(url + "/moto-api/reset-auth", b"0", {"content-type": "text/plain"}), timeout=10).close()
+urllib.request.urlopen(urllib.request.Request(url + "/moto-api/reset-auth", b"0", {"content-type": "text/plain"}), timeout=60).close()
 
 part("a new store is encrypted from its start")
 node = cluster.Node("west", "west-1", [ACCOUNT])

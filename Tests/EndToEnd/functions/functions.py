@@ -36,7 +36,7 @@ def handler(event, context):
     if count == 1 and detail.get("first") == "end":
         os._exit(3)
     if count == 1 and detail.get("first") == "hang":
-        threading.Event().wait(20)
+        threading.Event().wait(600)
     if detail.get("always"):
         raise ValueError(detail["always"])
     return {"file": name, "count": count}
@@ -86,7 +86,7 @@ def runs(process):
 
 def ends_well(worker):
     worker.send_signal(signal.SIGTERM)
-    equal(worker.wait(timeout=15), 0, "status of a worker that was asked to stop")
+    equal(worker.wait(timeout=60), 0, "status of a worker that was asked to stop")
 
 
 def shell():
@@ -117,7 +117,7 @@ def shell():
 def python():
     part("a handler fails, the program ends or takes too long, and a worker is killed")
     command = ["python3", examples / "bootstrap.py"]
-    worker = run("python", *command, handler="app.handler", timeout=2)
+    worker = run("python", *command, handler="app.handler", timeout=5)
     send("python", file="raised", first="raise")
     send("python", file="ended", first="end")
     until("both come again", lambda: len(lines("raised")) == 2 and len(lines("ended")) == 2 and waiting() == 0, 30)
@@ -130,7 +130,7 @@ def python():
     send("python", file="hung", first="hang")
     until("the handler hangs", lambda: lines("hung"))
     worker.kill()
-    worker.wait(timeout=10)
+    worker.wait(timeout=60)
     until("the program ends with its command", lambda: not runs(lines("hung")[0]), 10)
     worker = run("python", *command, handler="app.handler", concurrency=2)
     until("the other worker gets the event", lambda: len(lines("hung")) == 2 and waiting() == 0, 30)
@@ -144,10 +144,10 @@ def python():
 
 def programs():
     part("the terminal closes")
-    worker = run("closed", "sh", "-c", "echo $$ >>closed; exec sleep 60")
+    worker = run("closed", "sh", "-c", "echo $$ >>closed; exec sleep 600")
     until("the program starts", lambda: lines("closed"))
     worker.send_signal(signal.SIGHUP)
-    equal(worker.wait(timeout=15), 0, "status of a worker whose terminal closes")
+    equal(worker.wait(timeout=60), 0, "status of a worker whose terminal closes")
     check(not runs(lines("closed")[0]), "the program runs on")
     worker = run("mute", "sh", "-c", "echo $$ >>mute", stderr=subprocess.PIPE)
     worker.stderr.close()
@@ -160,7 +160,7 @@ def programs():
     program.chmod(0o755)
     worker = run("replaced", "./replaced", stderr=subprocess.PIPE)
     check(any(b"cannot start ./replaced" in line for line in worker.stderr))
-    (work / "former").write_text("#!/bin/sh\necho new >>new\nexec sleep 60\n")
+    (work / "former").write_text("#!/bin/sh\necho new >>new\nexec sleep 600\n")
     (work / "former").rename(program)
     until("the new program starts", lambda: lines("new"))
     ends_well(worker)
@@ -200,7 +200,7 @@ def mistakes():
         (["--name", "f", "--profile", "none", "--", "true"], "The config profile (none) could not be found"),
         (["--name", "f", "--profile", "a", "--", "./no-such-program"], "cannot start ./no-such-program"),
     ]:
-        result = subprocess.run([busbar, "function", "run", *arguments], capture_output=True, text=True, timeout=20)
+        result = subprocess.run([busbar, "function", "run", *arguments], capture_output=True, text=True, timeout=60)
         check(result.returncode != 0 and text in result.stderr, result.returncode, result.stderr)
 
 
@@ -216,4 +216,4 @@ finally:
     for left in workers:
         if left.poll() is None:
             left.send_signal(signal.SIGTERM)
-            left.wait(timeout=15)
+            left.wait(timeout=60)

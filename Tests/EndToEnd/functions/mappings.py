@@ -50,10 +50,10 @@ worker.terminate()
 
 part("refusals")
 libraries = subprocess.check_output([sys.argv[1], "-c", "import site; print(site.getsitepackages()[0])"], text=True).strip()
-tenant.deploy("batch", HANDLER, LIBRARIES=libraries, SEEN=str(work / "seen"))
+tenant.deploy("batch", HANDLER, timeout=10, LIBRARIES=libraries, SEEN=str(work / "seen"))
 tenant.deploy("weak", code, CONSUME[::2])
 queue = scene.inbox("orders", {"account": [A]})
-tenant.sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "3"})
+tenant.sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "11"})
 tenant.sqs.create_queue(QueueName="short", Attributes={"VisibilityTimeout": "1"})
 route = {"FunctionName": "batch", "EventSourceArn": queue_arn(A, "orders")}
 for text, fields in [

@@ -1,7 +1,7 @@
 """Buckets for the section `offsite`: a directory, a small S3 with faults, and the real MinIO and SeaweedFS.
 
 Each has `url`, `section()` for the configuration, `objects()`, `read()`, `write()`, `remove()`, `stop()` and `start()`. Names are
-relative to `url`. As a program, `buckets.py fake|minio|seaweedfs [PROGRAM]` prints its section as JSON and serves until SIGTERM.
+relative to `url`. As a program, `buckets.py fake|minio|seaweedfs [PROGRAM]` prints its section as JSON and serves until its input ends.
 """
 
 import atexit
@@ -315,4 +315,4 @@ if __name__ == "__main__":
     # A child of the test program inherits the blocked signals of its threads.
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
     print(json.dumps(KINDS[sys.argv[1]](*sys.argv[2:]).section()), flush=True)
-    threading.Event().wait()
+    sys.stdin.read()

@@ -1,4 +1,4 @@
-"""Lets the scripts of cells run by hand as well: `BUSBAR_BINARY=.build/release/busbar python3 cell.py --rounds 60`.
+"""Lets the scripts of cells run by hand as well: `PYTHONPATH=lib python3 cells/cell.py --rounds 60`.
 
 Import this before `harness`. Where the tests run a script, they have set all of this, and nothing happens here.
 """

@@ -179,7 +179,7 @@ class Node:
         """Asks the process to end. A node answers requests shortly before it traps SIGTERM, which would kill it until then."""
         harness.until(f"{self.name} traps SIGTERM", lambda: self.process.poll() is not None or self.handles(signal.SIGTERM), 60)
         self.process.terminate()
-        harness.equal(self.process.wait(30 * harness.SLOWDOWN), 0, f"status of {self.name}")
+        harness.equal(self.process.wait(120 * harness.SLOWDOWN), 0, f"status of {self.name}")
 
     def signal(self, number):
         self.process.send_signal(number)
@@ -210,7 +210,7 @@ class Node:
         return harness.metrics(self.admin_url)
 
     def get(self, path):
-        with urllib.request.urlopen(self.admin_url + path, timeout=10 * harness.SLOWDOWN) as answer:
+        with urllib.request.urlopen(self.admin_url + path, timeout=30 * harness.SLOWDOWN) as answer:
             return json.load(answer)
 
     def states(self):

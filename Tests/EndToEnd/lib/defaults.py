@@ -39,6 +39,12 @@ def present_token_to(node):
     os.environ["BUSBAR_ADMIN_TOKEN_FILE"] = str(_secret_file("admin.token"))
 
 
+def forget():
+    """Begins anew, for another test in the same process."""
+    _guarded.clear()
+    _secret_file.cache_clear()
+
+
 class _Bearer(urllib.request.BaseHandler):
     def http_request(self, request):
         origin = f"http://{urllib.parse.urlsplit(request.full_url).netloc}"

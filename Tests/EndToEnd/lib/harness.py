@@ -2,11 +2,13 @@
 
 import contextlib
 import functools
+import itertools
 import json
 import os
 import signal
 import sys
 import threading
+import time
 import urllib.request
 from collections.abc import Iterator
 
@@ -23,6 +25,10 @@ WORK = os.environ["BUSBAR_WORK"]
 LONG = os.environ.get("BUSBAR_LONG") == "1"
 # The factor by which deadlines are extended for nodes with a sanitizer.
 SLOWDOWN = int(os.environ.get("BUSBAR_SLOWDOWN", "1"))
+# Whether the machine is idle, so that upper bounds on time apply: `deploy/bench timing`.
+TIMED = os.environ.get("BUSBAR_TIMING") == "1"
+# Otherwise, no wait for a condition gives up sooner than this.
+HANG_SECONDS = 0 if TIMED else 120 * SLOWDOWN
 
 # Programs that the scripts start act on these signals, also if the tests were started in the background or with nohup.
 for number in (signal.SIGHUP, signal.SIGINT):
@@ -32,7 +38,7 @@ for number in (signal.SIGHUP, signal.SIGINT):
 # Each session would parse the models of AWS's services again, which takes longer than most calls.
 botocore.session.create_loader = functools.cache(botocore.session.create_loader)
 
-_once = Config(retries={"total_max_attempts": 1}, connect_timeout=5, read_timeout=40 * SLOWDOWN)
+_once = Config(retries={"total_max_attempts": 1}, connect_timeout=60, read_timeout=120 * SLOWDOWN)
 
 
 def client(service, profile, endpoint=None, **options):
@@ -98,14 +104,17 @@ def put(events, *entries):
 
 def receive(sqs, url, wait=10, **options):
     """One message, which is deleted; fails when none comes."""
-    for _ in range(SLOWDOWN):
+    deadline = time.monotonic() + (HANG_SECONDS if wait else 0)
+    for polls in itertools.count(1):
         answer = sqs.receive_message(
             QueueUrl=url, WaitTimeSeconds=wait, MessageAttributeNames=["All"], MessageSystemAttributeNames=["All"], **options
         )
         if "Messages" in answer:
             break
-    check("Messages" in answer, f"no message in {url} within {wait * SLOWDOWN} s")
+        check(polls < SLOWDOWN or time.monotonic() < deadline, f"no message in {url} within {wait * polls} s")
     message = answer["Messages"][0]
+    # A busy machine delays a delivery. It does not excuse a message that stayed hidden until its visibility timeout.
+    check(polls <= SLOWDOWN or message["Attributes"]["ApproximateReceiveCount"] == "1", f"hidden for more than {wait} s:", message)
     sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
     return message
 
@@ -115,12 +124,15 @@ def expect_nothing(sqs, url, wait=1):
     check("Messages" not in answer, f"unexpected in {url}: {answer.get('Messages')}")
 
 
-def drain(sqs, url, wait=2, progress=None):
-    """Receives and deletes until the queue stays empty for `wait` seconds; returns the bodies."""
+def drain(sqs, url, wait=2, at_least=0):
+    """Receives and deletes until `at_least` messages have come and the queue stays empty for `wait` seconds; returns the bodies."""
     bodies = []
+    deadline = time.monotonic() + HANG_SECONDS
     while True:
         messages = sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=wait).get("Messages")
         if not messages:
+            if len(bodies) < at_least and time.monotonic() < deadline:
+                continue
             return bodies
         bodies += [m["Body"] for m in messages]
         gone = [{"Id": str(i), "ReceiptHandle": m["ReceiptHandle"]} for i, m in enumerate(messages)]
@@ -171,6 +183,11 @@ def check(condition, *details):
         raise AssertionError(" ".join(str(d) for d in details) or "check failed")
 
 
+def timing(condition, *details):
+    """Checks what holds only on an idle machine. The test needs the marker `timed`."""
+    check(condition or not TIMED, *details)
+
+
 def equal(found, expected, what=""):
     check(found == expected, f"{what}: found {found!r}, expected {expected!r}")
 
@@ -190,7 +207,7 @@ def fails(code, text, call, **arguments):
 def page(path, endpoint=None):
     """Status and text of a page such as /readyz."""
     try:
-        with urllib.request.urlopen((endpoint or ENDPOINT) + path, timeout=10 * SLOWDOWN) as answer:
+        with urllib.request.urlopen((endpoint or ENDPOINT) + path, timeout=60 * SLOWDOWN) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as failure:
         return failure.code, failure.read().decode()
@@ -203,16 +220,18 @@ def metrics(endpoint=None):
 
 
 def until(what, condition, seconds=20):
-    """Asks again and again until `condition` gives something true, and returns it."""
+    """Asks again and again until `condition` gives something true, and returns it. `seconds` is what an idle machine may take."""
     pause = threading.Event()
-    seconds *= SLOWDOWN
-    tries = int(seconds / 0.05)
-    for _ in range(tries):
+    began = time.monotonic()
+    for tries in itertools.count(1):
+        asked = time.monotonic()
         value = condition()
         if value:
             return value
-        pause.wait(0.05)
-    raise AssertionError(f"{what}: not within {seconds} s")
+        now = time.monotonic()
+        check(tries * 0.05 < seconds * SLOWDOWN or now - began < HANG_SECONDS, f"{what}: not within {now - began:.0f} s")
+        # A costly question, such as a command, must leave the CPU to what it waits for.
+        pause.wait(0.05 if TIMED else min(max(0.05, now - asked), 0.25))
 
 
 @contextlib.contextmanager

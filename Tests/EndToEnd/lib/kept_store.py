@@ -8,7 +8,7 @@ STORES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../stores/fix
 
 
 def write(name, directory, noted):
-    """Writes `stores/NAME.tar.xz` with the folder `data` of the directory, and `stores/NAME.json` with what was noted."""
+    """Writes `stores/fixtures/NAME.tar.xz` with the folder `data` of the directory, and `stores/fixtures/NAME.json` with what was noted."""
 
     def entry(info):
         # RocksDB never reads its text log again.

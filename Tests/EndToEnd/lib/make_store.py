@@ -2,8 +2,8 @@
 
     python3 make_store.py PROGRAM
 
-PROGRAM is the `busbar` program that writes the format. The script writes `stores/format-N.tar.xz`, which contains the data
-directories of two cells, and `stores/format-N.json`, which lists their contents. It does not replace a store that exists.
+PROGRAM is the `busbar` program that writes the format. The script writes `stores/fixtures/format-N.tar.xz`, which contains the data
+directories of two cells, and `stores/fixtures/format-N.json`, which lists their contents. It does not replace a store that exists.
 `open_store.py` opens the store and compares the contents.
 """
 

@@ -33,7 +33,7 @@ class Consumer:
             "AWS_REGION": harness.REGION, "AWS_DEFAULT_REGION": harness.REGION,
         }
 
-    def deploy(self, name, code, actions=CONSUME, **variables):
+    def deploy(self, name, code, actions=CONSUME, timeout=2, **variables):
         """Creates a function with a timeout of 2 s, and a role of the same name."""
         trust = allow(Action="sts:AssumeRole", Principal={"Service": "lambda.amazonaws.com"})
         role = self.iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
@@ -42,7 +42,7 @@ class Consumer:
         with zipfile.ZipFile(archive, "w") as files:
             files.writestr("app.py", code)
         self.functions.create_function(
-            FunctionName=name, Runtime="python3.11", Handler="app.handler", Role=role, Timeout=2, Code={"ZipFile": archive.getvalue()},
+            FunctionName=name, Runtime="python3.11", Handler="app.handler", Role=role, Timeout=timeout, Code={"ZipFile": archive.getvalue()},
             Environment={"Variables": variables},
         )
         return role

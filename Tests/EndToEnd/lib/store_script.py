@@ -1,8 +1,8 @@
 """What all scripts share that make the kept store of a single node, and compare it.
 
-    python3 SCRIPT make PROGRAM
+    PYTHONPATH=../lib python3 SCRIPT make PROGRAM
 
-makes the store with the `busbar` program PROGRAM: `stores/NAME.tar.xz`, the data directory of a node, and `stores/NAME.json`, the
+makes the store with the `busbar` program PROGRAM: `stores/fixtures/NAME.tar.xz`, the data directory of a node, and `stores/fixtures/NAME.json`, the
 expected answers. It does not replace a store that exists. Without arguments, the script opens the store and compares the answers.
 
 Import this module before all others of this directory, because they read the environment.

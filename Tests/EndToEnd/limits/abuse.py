@@ -95,7 +95,8 @@ def attack_again_and_again(frames, limit):
     connections = 0
     end = time.monotonic() + SECONDS
     try:
-        while time.monotonic() < end:
+        # On a busy machine, the attack goes on until the other client has had its turns.
+        while time.monotonic() < end + (harness.HANG_SECONDS if len(served) < 5 and not failures else 0):
             attack(frames)
             connections += 1
     finally:

@@ -48,7 +48,7 @@ environment.update(TMPDIR=str(WORK), HOME=str(WORK))
 environment.update(AWS_PROFILE="a", AWS_ENDPOINT_URL="http://127.0.0.1:1", BUSBAR_ADMIN="http://127.0.0.1:1")
 with (WORK / "printed").open("w") as printed:
     shell = subprocess.Popen(
-        ["timeout", "200", "bash", "-e", script], cwd=checkout, env=environment,
+        ["timeout", "540", "bash", "-e", script], cwd=checkout, env=environment,
         stdin=subprocess.DEVNULL, stdout=printed, stderr=printed, start_new_session=True,
     )
     try:

@@ -174,6 +174,7 @@ class Trial:
             raise AssertionError(f"{len(lost)} of {len(expected)} times are lost, for example {lost[:5]}") from None
         until("deliveries end", self.is_quiet)
         self.read()
+        self.judge_noted()
         surplus = set(self.copies) - self.times(self.began, time.time())
         check(not surplus, f"{len(surplus)} times that no schedule has, for example {sorted(surplus)[:5]}")
         repeats = self.judge_repeats().values()
@@ -187,6 +188,15 @@ class Trial:
         }
         print("figures " + json.dumps(figures))
 
+    def judge_noted(self):
+        """An orderly stop notes every finished delivery, however busy the machine is. None of them comes again."""
+        before = {key: len(self.copies[key]) for key in self.once.items()}
+        self.node.stop()
+        self.start()
+        until("deliveries end", self.is_quiet)
+        self.read()
+        equal([key for key, count in before.items() if len(self.copies[key]) != count], [], "repeated although noted")
+
     def judge_repeats(self):
         """Checks that only deliveries without a note were repeated; returns by kill how long before it each of them came."""
         repeats = collections.defaultdict(list)
@@ -198,7 +208,7 @@ class Trial:
                 # A direct message is in the queue if and only if its delivery has ended.
                 check(is_separate(name), f"{name} at {moment} was repeated, but one write delivers and notes it: {copies}")
                 check(kill, f"{name} at {moment} was repeated without a kill: {copies}, kills {self.kills}")
-                check(kill - first.sent < NOTED_WITHIN, f"{name} at {moment} was repeated although noted: {copies}, {kill}")
+                harness.timing(kill - first.sent < NOTED_WITHIN, f"{name} at {moment} was repeated although noted: {copies}, {kill}")
                 repeats[kill].append(kill - first.sent)
         return repeats
 

@@ -189,7 +189,7 @@ node.kill()
 node.start()
 url = json.loads(tenant.source("show", "github", "--json"))["Url"]
 equal([post(url, body, github(secret, body, number))["outcome"] for number in (1, 3)], ["duplicate"] * 2)
-equal(len(harness.drain(tenant.sqs, inbox, 1)), 1)
+equal(len(harness.drain(tenant.sqs, inbox, 1, at_least=1)), 1)
 
 part("the audit log has changes and refusals, and no file has a secret")
 node.stop()

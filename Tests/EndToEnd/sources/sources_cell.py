@@ -79,5 +79,5 @@ with ThreadPoolExecutor(8) as senders:
         one.result()
 equal({deliver(standby, number) for number in range(count)}, {"duplicate"})
 tenant = Tenant(standby.api_url, B, key)
-equal(sorted(json.loads(body)["detail"]["number"] for body in harness.drain(tenant.sqs, inbox)), list(range(count)))
+equal(sorted(json.loads(body)["detail"]["number"] for body in harness.drain(tenant.sqs, inbox, at_least=count)), list(range(count)))
 equal(json.loads(tenant.source("show", store["Name"], "--json"))["Problems"], [], "the next leader has the grant")

@@ -1,9 +1,9 @@
 """Opens the data of a cell's last member that an earlier version wrote, and compares what the API answers.
 
-    BUSBAR_BINARY=PROGRAM python3 cell_store.py make
+    BUSBAR_BINARY=PROGRAM PYTHONPATH=../lib python3 cell_store.py make
 
-makes the data with the `busbar` program PROGRAM: `stores/referring-1.tar.xz`, the data directory of the member, with the cell's log,
-and `stores/referring-1.json`, the expected answers. It does not replace data that exist. `cell-1` is older, and has no message;
+makes the data with the `busbar` program PROGRAM: `stores/fixtures/referring-1.tar.xz`, the data directory of the member, with the cell's log,
+and `stores/fixtures/referring-1.json`, the expected answers. It does not replace data that exist. `cell-1` is older, and has no message;
 `packed-1` has no event.
 
 The other members are removed before the last one is killed, so it can be opened as a lone node, without the addresses in its log.

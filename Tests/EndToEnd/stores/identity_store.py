@@ -37,7 +37,7 @@ def format_of(node):
 def deliver(node, secret):
     headers = {"Authorization": f"Bearer {secret}", "Content-Type": "application/json"}
     request = urllib.request.Request(f"{endpoint(node)}/sources/{A}/{REGION}/hook", b'{"id": "1"}', headers)
-    with urllib.request.urlopen(request, timeout=20) as response:
+    with urllib.request.urlopen(request, timeout=60) as response:
         return json.load(response)["outcome"]
 
 

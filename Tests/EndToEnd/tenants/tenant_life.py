@@ -219,7 +219,7 @@ client = Client("sqs")
 client.node = east
 client.connect()
 expected = {(kind, number) for kind, numbers in sent.items() for number in numbers}
-for _ in range(20):
+for _ in range(120):
     while consume(client, wait=1):
         pass
     if expected <= set(received):
@@ -228,7 +228,7 @@ equal(expected ^ set(received), set(), "lost or invented")
 twice = {key for key, count in received.items() if count > 1}
 check(twice <= undeleted, f"{twice - undeleted} came twice, though they were deleted")
 url = client.api.get_queue_url(QueueName="kept")["QueueUrl"]
-kept = sorted(name({"Body": body}) for body in harness.drain(client.api, url, wait=1))
+kept = sorted(name({"Body": body}) for body in harness.drain(client.api, url, wait=1, at_least=len(expected) - len(sent["message"])))
 equal(kept, sorted(key for key in expected if key[0] != "message"), "the queue that nobody read")
 url = client.api.get_queue_url(QueueName="timed")["QueueUrl"]
 happened = []

@@ -93,7 +93,7 @@ for count, (source, destination) in enumerate([(former, current), (current, form
     equal(resources(destination), expected)
     equal(clients(destination)[0].describe_archive(ArchiveName="a")["EventCount"], count, "archived events")
 queues = clients(current)[1]
-equal(len(harness.drain(queues, queues.get_queue_url(QueueName="q")["QueueUrl"])), 3, "messages")
+equal(len(harness.drain(queues, queues.get_queue_url(QueueName="q")["QueueUrl"], at_least=3)), 3, "messages")
 
 
 def expect_refusal(word):

@@ -1,0 +1,40 @@
+"""The console, through its API and in Chromium."""
+
+
+import pytest
+
+ANY_ACCOUNT = ["west/west-1=*"]
+
+
+def test_tenants_are_isolated_and_sessions_are_limited(workspace):
+    workspace.script("console_api.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_manages_sources_and_shows_functions(workspace):
+    workspace.script("console_sources.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_manages_schedules_archives_and_pipes(workspace):
+    workspace.script("console_timed.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_routes_an_event_to_a_webhook(workspace):
+    workspace.script("console_webhooks.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_finds_and_fixes_a_lost_event(workspace):
+    workspace.script("console_browser.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_applies_remedies_makes_rules_and_shares_a_bus(workspace):
+    workspace.script("console_remedies.py", nodes=ANY_ACCOUNT)

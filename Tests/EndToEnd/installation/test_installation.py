@@ -1,0 +1,44 @@
+"""Hosts that are set up as the manual says."""
+
+
+import pytest
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(800)
+def test_they_renew_under_load_and_after_their_expiry(workspace):
+    workspace.script("node_renewal.py")
+
+
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_the_installation_page_leads_to_a_cell_that_can_be_restored(workspace):
+    workspace.script("installation.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(800)
+def test_a_gateway_joins_an_installation(workspace):
+    workspace.script("installed_gateway.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_cells_speak_only_for_the_accounts_that_they_host(workspace):
+    workspace.script("grants.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_every_certificate_of_an_installation_renews_under_load(workspace):
+    workspace.script("installation.py", "24")
+
+
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(800)
+def test_tokens_alone_grow_a_cell_and_add_another(workspace):
+    workspace.script("joining.py")

@@ -1,0 +1,95 @@
+"""The programs and privileges that some tests need. A test that lacks one is skipped with the reason."""
+
+import functools
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+LIBRARIES = Path(__file__).resolve().parent
+ROOT = LIBRARIES.parents[2]
+TOOLS = ROOT / ".build-tools"
+PYTHON = os.environ.get("BUSBAR_PYTHON") or sys.executable
+AWS = os.environ.get("BUSBAR_AWS") or str(Path(sys.executable).with_name("aws"))
+SYSTEM_PYTHON = "/usr/bin/python3"
+
+
+def _program(installed, variable="", name=""):
+    candidates = [os.environ.get(variable), TOOLS / installed, shutil.which(name)]
+    return next((str(path) for path in candidates if path and os.access(path, os.X_OK)), None)
+
+
+def _succeeds(*words):
+    return subprocess.run(["env", *words], capture_output=True, check=False).returncode == 0
+
+
+def _old_aws():
+    """The words that run Debian 12's `aws` command."""
+    folder = TOOLS / "debian-aws/usr"
+    words = ["/usr/bin/env", f"PYTHONPATH={LIBRARIES}:{folder}/lib/python3/dist-packages", SYSTEM_PYTHON, f"{folder}/bin/aws"]
+    return _succeeds(*words, "--version") and words
+
+
+def _old_boto3():
+    """The words that run a Python whose boto3 speaks the query protocol to queues."""
+    path = ":".join(filter(None, [str(LIBRARIES), os.environ.get("BUSBAR_OLD_BOTO3")]))
+    words = ["/usr/bin/env", f"PYTHONPATH={path}", SYSTEM_PYTHON]
+    model = "botocore.loaders.Loader().load_service_model('sqs', 'service-2')"
+    return _succeeds(*words, "-c", f"import boto3, botocore.loaders; assert {model}['metadata']['protocol'] == 'query'") and words
+
+
+def _terraform():
+    """The program, and a filesystem mirror with its AWS provider."""
+    if "BUSBAR_CLOCK_AHEAD_DAYS" in os.environ:
+        pytest.skip("terraform bypasses the C library's clock, and so BUSBAR_CLOCK_AHEAD_DAYS")
+    folders = [
+        os.environ.get("BUSBAR_TERRAFORM_MIRROR"),
+        "/opt/tf-plugins",
+        "/usr/share/terraform/plugins",
+        "/usr/local/share/terraform/plugins",
+        os.path.expanduser("~/.terraform.d/plugins"),
+    ]
+    mirror = next((folder for folder in folders if folder and Path(folder, "registry.terraform.io/hashicorp/aws").exists()), None)
+    program = shutil.which("terraform")
+    return program and mirror and [program, mirror]
+
+
+_PROBES = {
+    "mounts": (lambda: _succeeds("unshare", "--mount", "mount", "-t", "tmpfs", "probe", "/tmp"), "needs the privilege to mount filesystems"),
+    "networks": (
+        lambda: _succeeds("unshare", "--net", "ip", "link", "add", "probe", "type", "bridge"),
+        "needs the ip command and the privilege to create network namespaces",
+    ),
+    "old aws": (_old_aws, "the aws command of Debian 12 is not here: deploy/test fetches it"),
+    "old boto3": (_old_boto3, "needs the boto3 of Debian 12"),
+    "terraform": (_terraform, "terraform, or a local mirror of its AWS provider, is not on this machine"),
+    "systemd-analyze": (lambda: shutil.which("systemd-analyze"), "needs systemd-analyze"),
+    "moto": (lambda: _program("moto/bin/moto_server", "BUSBAR_MOTO", "moto_server"), "no moto_server: deploy/test installs one"),
+    "lambda": (lambda: _program("lambda/bin/python3", "BUSBAR_LAMBDA_PYTHON"), "no Python with awslambdaric: deploy/test installs one"),
+    "celery": (lambda: _program("celery/bin/python3", "BUSBAR_CELERY_PYTHON"), "no Python with Celery"),
+    "cloudevents": (lambda: _program("cloudevents/bin/python3"), "no CloudEvents SDK: deploy/test installs one"),
+    "webhooks": (lambda: _program("webhooks/bin/python3"), "no webhook libraries and Powertools: deploy/test installs them"),
+    "minio": (lambda: _program("minio/bin/minio", "BUSBAR_MINIO"), "no MinIO: set BUSBAR_MINIO, or install micromamba"),
+    "seaweedfs": (lambda: _program("weed/bin/weed", "BUSBAR_SEAWEEDFS"), "no SeaweedFS: set BUSBAR_SEAWEEDFS, or install micromamba"),
+    "vault": (lambda: _program("vault/bin/vault", "BUSBAR_VAULT"), "no Vault: set BUSBAR_VAULT, or install micromamba"),
+    "helm": (lambda: _program("helm/bin/helm"), "no Helm: install micromamba"),
+    "kubernetes": (lambda: _program("kube-apiserver/bin/kube-apiserver"), "no Kubernetes: install micromamba"),
+    "tinyproxy": (lambda: _program("tinyproxy/usr/bin/tinyproxy"), "no tinyproxy: deploy/test unpacks one"),
+    "promtool": (lambda: _program("prometheus/usr/bin/promtool", "BUSBAR_PROMTOOL", "promtool"), "no promtool: deploy/test installs one"),
+}
+
+
+@functools.cache
+def need(name):
+    """Returns the path of a program, or the words that run it. Skips the test if the prerequisite is missing."""
+    probe, reason = _PROBES[name]
+    return probe() or pytest.skip(reason)
+
+
+def earlier_releases():
+    """The programs of the last release and, if it was built, of the first one."""
+    assert os.environ.get("BUSBAR_FORMER_BINARY"), "BUSBAR_FORMER_BINARY is not set"
+    return [os.environ[name] for name in ("BUSBAR_FORMER_BINARY", "BUSBAR_FIRST_BINARY") if os.environ.get(name)]

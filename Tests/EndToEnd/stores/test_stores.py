@@ -1,0 +1,62 @@
+"""Stores that earlier releases wrote."""
+
+
+import pytest
+from workspace import members
+
+
+@pytest.mark.parametrize("name", ["format-1"])
+def test_a_store_of_an_earlier_release_opens_whole(workspace, name):
+    workspace.script("open_store.py", name)
+
+
+def test_the_version_command_tells_what_an_upgrade_does(workspace):
+    workspace.script("store_version.py", nodes=["shop/shop-1=111122223333"])
+
+
+def test_a_store_with_schedules_of_an_earlier_release_opens_whole(workspace):
+    workspace.script("schedule_store.py")
+
+
+def test_a_store_with_archives_of_an_earlier_release_opens_whole(workspace):
+    workspace.script("archive_store.py")
+
+
+def test_a_store_with_metrics_of_an_earlier_release_opens_whole(workspace):
+    workspace.script("metric_store.py")
+
+
+def test_a_store_with_groups_of_an_earlier_release_opens_whole(workspace):
+    workspace.script("group_store.py")
+
+
+def test_a_store_with_dead_letters_of_an_earlier_release_opens_whole(workspace):
+    workspace.script("letter_store.py")
+
+
+def test_a_store_with_consumers_opens_whole(workspace):
+    workspace.script("consumer_store.py")
+
+
+def test_a_store_of_format4_opens_whole(workspace):
+    workspace.script("log_store.py")
+
+
+def test_a_store_with_mqtt_and_a_fleet_opens_whole(workspace):
+    workspace.script("mqtt_store.py")
+
+
+def test_a_store_of_format2_opens_whole(workspace):
+    workspace.script("identity_store.py")
+
+
+def test_a_store_of_format3_opens_whole(workspace):
+    workspace.script("encrypted_store.py")
+
+
+def test_a_store_with_resident_messages_opens_whole(workspace):
+    workspace.script("resident_store.py")
+
+
+def test_the_log_of_a_cell_of_an_earlier_release_opens_whole(workspace):
+    workspace.script("cell_store.py", nodes=members())
