@@ -5,7 +5,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib/common.sh"
 
 is_debian_12() {
-    grep -qx VERSION_CODENAME=bookworm /etc/os-release
+    [ "$(debian_suite)" = bookworm ]
 }
 
 # unpack_packages NAME PACKAGE...: unpacks Debian packages into .build-tools/NAME without installing them.
@@ -49,7 +49,7 @@ install_kubernetes() {
     install_from_conda kube-apiserver kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16
 }
 
-# Debian 12's ESLint predates the console's syntax. Without a client for conda-forge, Biome's check is reported as skipped.
+# Debian 12's ESLint predates the console's syntax.
 install_web_linters() {
     command -v node >/dev/null || install_packages nodejs
     [ -d "$tools/typescript" ] || unpack_packages typescript node-typescript
@@ -86,14 +86,30 @@ install_old_aws_clients() {
     /usr/bin/python3 -m compileall -qq "$tools/debian-aws/usr/lib/python3" || true
 }
 
-# build_release COMMIT PROGRAM: builds the program of an earlier commit with that commit's own scripts, unless PROGRAM exists.
+# A kept program no longer starts once a library that it needs is replaced.
+starts() {
+    "$1" --version >/dev/null 2>&1
+}
+
+# build_release COMMIT PROGRAM: provides the program of an earlier commit, unless PROGRAM exists. It is the one that deploy/release
+# has kept, or else it is built with that commit's own scripts.
 build_release() {
-    local commit=$1 program=$2 tree=$2.source
-    if [ -x "$program" ]; then return; fi
-    git -C "$root" cat-file -e "$commit^{commit}" ||
-        die "this clone lacks the release $commit: run git fetch --unshallow, or set BUSBAR_FORMER_BINARY"
-    mkdir -p "$tree"
+    local commit
+    local program=$2
+    local tree=$2.source
+    if starts "$program"; then return; fi
+    commit=$(git -C "$root" rev-parse --quiet --verify "$1^{commit}") ||
+        die "this clone lacks the release $1: run git fetch --unshallow, or set BUSBAR_FORMER_BINARY"
+    if starts "$tools/releases/$commit/busbar"; then
+        say "Using the program that was released from $1"
+        mkdir -p "$(dirname "$program")"
+        ln -sfr "$tools/releases/$commit/busbar" "$program"
+        return
+    fi
+    mkdir -p "$tree/.build-tools"
     git -C "$root" archive "$commit" | tar -x -C "$tree"
+    # A copy saves the download, and stays with this program when RocksDB is upgraded.
+    if [ -d "$tools/rocksdb" ] && [ ! -e "$tree/.build-tools/rocksdb" ]; then cp -aH "$tools/rocksdb" "$tree/.build-tools"; fi
     bash -euo pipefail -c '. "$0/deploy/lib/common.sh"; install_system; build debug --product busbar' "$tree"
     mv "$tree/.build/debug/busbar" "$program"
     rm -rf "$tree/.build"
@@ -103,4 +119,4 @@ check_formatting() {
     (cd "$root" && swift format lint --strict --parallel -r Sources Tests Package.swift)
 }
 
-"$@"
+with_progress "${*:1:2}" "$@"

@@ -42,12 +42,13 @@ def release(*options, fail="", error=None):
 
 
 shutil.copytree(ROOT / "deploy", TREE / "deploy", symlinks=True, ignore=shutil.ignore_patterns("compose"))
-(TREE / ".build-tools").symlink_to(ROOT / ".build-tools")
+(TREE / ".build-tools").mkdir()
+(TREE / ".build-tools/helm").symlink_to(ROOT / ".build-tools/helm")
 PIN = {"identity": "yams", "location": "https://github.com/jpsim/Yams.git", "state": {"version": "6.2.0"}}
 commit({
     "deploy/test": RECORD, "deploy/package": RECORD + PACKAGE, "docs/changelog.md": f"## Unreleased\n## {VERSION}\n",
     "Package.resolved": json.dumps({"pins": [PIN]}),
-    **{name: (ROOT / name).read_text() for name in ("LICENSE", "Sources/Node/NodeSettings/Release.swift")},
+    **{name: (ROOT / name).read_text() for name in (".gitignore", "LICENSE", "Sources/Node/NodeSettings/Release.swift")},
 })
 # Only root may check the packages.
 AS_USER = [] if os.geteuid() == 0 else ["--skip", "packages"]
@@ -63,8 +64,8 @@ part("a failed check ends the run, and leaves no files")
 equal(release(*AS_USER, "--skip", "chart", fail="--fuzz", error="the check fuzz failed"), ["test --long", "test --fuzz"])
 check(not OUTPUT.exists())
 
-part("a release has checksums, its components and a complete chart")
-steps = ["test --long", "test --fuzz", "test --sanitize", "test --soak", "package --program"]
+part("a resumed release has checksums, its components and a complete chart")
+steps = ["test --fuzz", "test --sanitize", "test --sanitize", "test --soak", "package --program"]
 equal(release(*AS_USER), steps + ([] if AS_USER else ["package --check"]))
 listed = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=OUTPUT, text=True)
 equal(set(re.findall(r"(.+): ", listed)), {file.name for file in OUTPUT.iterdir()} - {"SHA256SUMS"})
@@ -81,6 +82,6 @@ equal(release(error="exists"), [])
 part("skipped checks are recorded, and the chart has the same bytes")
 former = CHART.read_bytes()
 shutil.rmtree(OUTPUT)
-equal(release("--skip", "chart,tests,fuzz", "--skip", "soak,packages"), ["test --sanitize", "package --program"])
+equal(release("--skip", "chart,tests,fuzz", "--skip", "soak,packages"), ["package --program"])
 equal(re.findall(r"(\w+): SKIPPED", (OUTPUT / "checks.txt").read_text()), ["chart", "tests", "fuzz", "soak", "packages"])
 check(CHART.read_bytes() == former, "two charts of one commit differ")

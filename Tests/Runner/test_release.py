@@ -1,0 +1,166 @@
+"""deploy/release in a scratch repository, with stand-ins for the checks and the toolchain."""
+
+import fcntl
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+# A stand-in logs its step, and runs $ACTION if $AT names that step.
+STEP = '#!/bin/bash -e\nstep() { echo "$1" >>.build/calls; [ "$1" != "${AT:-}" ] || eval "$ACTION"; }\n'
+BUILD = """
+install_system() { :; }
+products() { echo .build; }
+build_program() { .build/bin/compile; }
+"""
+FILES = {
+    ".gitignore": ".build*/\nPackage.resolved\ndist/\n",
+    ".build/bin/compile": STEP + "step build; cp Sources/program .build/busbar",
+    ".build/bin/dpkg-query": "#!/bin/sh\ncat .build/packages",
+    ".build/bin/id": "#!/bin/sh\necho 0",
+    ".build/packages": "installed libssl3 1\n",
+    ".build-tools/helm/bin/helm": "#!/bin/sh\n",
+    ".build-tools/releases/former/busbar": "1",
+    ".build-tools/rocksdb/lib/library": "1",
+    "LICENSE": "",
+    "Package.resolved": '"revision" : "1"\n',
+    "Sources/Node/NodeSettings/Release.swift": 'static let version: String = "1.0.0"\n',
+    "Sources/program": "#!/bin/sh\necho 1.0.0\n",
+    "deploy/chart/Chart.yaml": "version: 1.0.0\nappVersion: 1.0.0\n",
+    "deploy/manifests": STEP + "step chart",
+    "deploy/package": STEP + '[ "$1" != --check ] || step packages',
+    "deploy/test": STEP + "case $1 in --long) step tests ;; --sanitize) step $2-sanitizer ;; *) step ${1#--} ;; esac",
+    "docs/changelog.md": "## 1.0.0\n",
+    **{f".build/bin/{name}": "#!/bin/sh\necho 1" for name in ("swift", "clang", "python3", "node", "helm", "promtool", "terraform")},
+}
+STEPS = ["chart", "build", "tests", "fuzz", "thread-sanitizer", "address-sanitizer", "soak", "packages"]
+
+
+class ReleaseTests(unittest.TestCase):
+    def setUp(self):
+        self.tree = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.environment = {"PATH": f"{self.tree}/.build/bin:/usr/bin:/bin"}
+        for name in ("deploy/release", "deploy/lib/records.sh", "Tests/Runner/steps.sh"):
+            self.write(name, (ROOT / name).read_text())
+        self.write("deploy/lib/common.sh", (ROOT / "deploy/lib/common.sh").read_text() + BUILD)
+        for name, text in FILES.items():
+            self.write(name, text)
+        self.call("git", "init")
+        self.commit()
+
+    def write(self, name, text):
+        path = self.tree / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        path.chmod(0o755)
+
+    def call(self, *words, succeeds=True, **variables):
+        command = ["env", "--default-signal", *words]
+        done = subprocess.run(command, cwd=self.tree, env=self.environment | variables, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode == 0, succeeds, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def commit(self):
+        self.call("git", "add", "--all")
+        self.call("git", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--message=test")
+
+    def release(self, *options, **keywords):
+        """Returns the steps that ran."""
+        self.write(".build/calls", "")
+        shutil.rmtree(self.tree / "dist", ignore_errors=True)
+        self.output = self.call("deploy/release", *options, **keywords)
+        return (self.tree / ".build/calls").read_text().split()
+
+    def pending(self, *options, **variables):
+        self.assertEqual(self.release("--status", *options, **variables), [])
+        return [name for name in STEPS if f"{name}: NOT RUN" in self.output]
+
+    def test_status_writes_nothing(self):
+        self.assertEqual(self.pending(), STEPS)
+        self.assertFalse((self.tree / ".build-tools/release-records").exists())
+
+    def test_a_run_resumes_at_the_failed_check(self):
+        self.assertEqual(self.release(AT="address-sanitizer", ACTION="false", succeeds=False), STEPS[:6])
+        self.assertIn("Not passed: address-sanitizer soak packages\n", self.output)
+        self.assertFalse((self.tree / "dist").exists())
+        (self.tree / ".build/busbar").unlink()
+        self.assertEqual(self.release(), STEPS[5:])
+        self.assertRegex((self.tree / "dist/release/checks.txt").read_text(), r"fuzz: passed on \S+ at commit \w{8}\n")
+
+    def test_an_interrupted_check_has_not_passed(self):
+        for name in ("INT", "TERM", "HUP"):
+            self.assertEqual(self.release(AT="chart", ACTION=f"kill -{name} $PPID", succeeds=False), ["chart"])
+            self.assertIn(f"Not passed: {' '.join(STEPS)}\n", self.output)
+
+    def test_a_failed_build_does_not_keep_an_older_program(self):
+        self.write(".build/busbar", "older")
+        self.assertEqual(self.release(AT="build", ACTION="false", succeeds=False), STEPS[:2])
+        self.assertEqual(self.pending(), STEPS[1:])
+
+    def test_a_commit_repeats_the_steps_that_can_read_its_files(self):
+        self.release()
+        self.write("docs/changelog.md", "## 1.0.0\nMore.\n")
+        self.commit()
+        self.assertEqual(self.release(), ["tests", "packages"])
+        for name, reused in {"docs/guide.md": ["chart", "build", "fuzz"], "Tests/test": ["build"], "unknown": []}.items():
+            self.write(name, "new")
+            self.commit()
+            self.assertEqual(self.pending(), [step for step in STEPS if step not in reused], name)
+
+    def test_a_changed_dependency_invalidates_passes(self):
+        self.release(AT="soak", ACTION="echo installed chromium 1 >>.build/packages")
+        self.assertEqual(self.pending(), [])
+        for name, expected in {
+            ".build/bin/swift": STEPS,
+            ".build/packages": STEPS,
+            ".build-tools/rocksdb/lib/library": STEPS,
+            ".build-tools/release-records/program/busbar": ["build", "tests", "soak", "packages"],
+            ".build-tools/releases/former/busbar": ["tests", "soak"],
+            "Package.resolved": STEPS,
+            "Sources/program": STEPS,
+        }.items():
+            former = (self.tree / name).read_text()
+            self.write(name, former.replace("1", "2"))
+            self.assertEqual(self.pending(), expected, name)
+            self.write(name, former)
+
+    def test_options_and_variables_are_inputs(self):
+        self.release("--allow-skip", "Vault")
+        self.assertEqual(self.pending(), ["tests"])
+        self.assertEqual(self.pending(BUSBAR_ROUNDS="1"), STEPS)
+        self.write(".build/other", FILES["Sources/program"] + "# other")
+        self.assertEqual(self.release("--allow-skip", "Vault", "--program", ".build/other"), ["tests", "soak", "packages"])
+
+    def test_a_pass_is_not_recorded_after_a_change_during_the_check(self):
+        for action, succeeds in {"echo installed libssl3 2 >.build/packages": True, "echo more >LICENSE": False}.items():
+            self.release("--skip", ",".join(STEPS[2:]), AT="chart", ACTION=action, succeeds=succeeds)
+            self.assertFalse((self.tree / ".build-tools/release-records/chart").exists())
+
+    def test_a_skipped_check_has_not_passed(self):
+        self.assertEqual(self.release("--skip", "sanitizers,soak", "--skip", "packages"), STEPS[:4])
+        self.assertIn("thread-sanitizer: SKIPPED", self.output)
+        self.assertEqual(self.pending(), STEPS[4:])
+
+    def test_one_release_runs_at_a_time(self):
+        self.write(".build-tools/release-records/lock", "")
+        with (self.tree / ".build-tools/release-records/lock").open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assertEqual(self.release(succeeds=False), [])
+        self.assertIn("another release", self.output)
+
+    def test_upgrade_tests_get_the_released_program(self):
+        self.release("--skip", "chart,tests,fuzz,sanitizers,soak,packages")
+        self.call("Tests/Runner/steps.sh", "build_release", "HEAD", self.tree / ".build/last/busbar")
+        self.assertEqual(self.call(".build/last/busbar"), "1.0.0\n")
+        self.assertEqual(os.listdir(self.tree / ".build/last"), ["busbar"])
+
+    def test_a_former_release_is_built_once(self):
+        build = f'build() {{ echo building; install -D "$root/Sources/program" "$root/.build/debug/busbar"; }}\n{BUILD}'
+        self.write("deploy/lib/common.sh", (ROOT / "deploy/lib/common.sh").read_text() + build)
+        self.commit()
+        command = ["Tests/Runner/steps.sh", "build_release", "HEAD", self.tree / ".build/last/busbar"]
+        self.assertIn("building", self.call(*command))
+        self.assertNotIn("building", self.call(*command))
