@@ -6,7 +6,6 @@ from workspace import members
 
 
 @pytest.mark.timed
-@pytest.mark.core
 @pytest.mark.sanitized
 @pytest.mark.deadline(1_800)
 def test_nothing_is_lost_while_members_fail(workspace):
@@ -64,6 +63,7 @@ def test_an_event_is_explained_after_a_takeover(workspace):
     workspace.script("cell_explain.py", nodes=members())
 
 
+@pytest.mark.core
 @pytest.mark.deadline(960)
 def test_cells_edges_and_workers_follow_the_leader(workspace):
     workspace.script("cell_following.py", nodes=members())

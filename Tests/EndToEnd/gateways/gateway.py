@@ -93,6 +93,7 @@ far = scene.hosting_node("far", [], peers=False, uplink={"seeds": [east.peer_add
 keys[FAR] = scene.add_tenant(far, FAR)
 far.start()
 until("the gateway knows the far edge", lambda: FAR in json.dumps(door.get("/cluster")))
+until("it knows the others", lambda: all(account in json.dumps(door.get("/cluster")) for account in (*keys, B, CLOSED)))
 
 for account, key in keys.items():
     part(f"long polls, tails, large messages, presigned URLs and CloudEvents of {account}")

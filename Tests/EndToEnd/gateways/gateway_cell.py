@@ -22,6 +22,8 @@ for member in cell.members:
     gossip = {"host": member.host, "port": member.ports["peers"], "keyRing": str(ring), "seeds": [east.peer_address]}
     member.extra = {"gossip": gossip, **scene.documented_section()}
 cell.start()
+scene.await_route(east, scene.legacy_key(A))
+scene.await_route(cell.await_active(), key)
 
 
 def survive(fault):

@@ -70,7 +70,7 @@ key = scene.legacy_key(A)
 sqs = scene.client(east, "sqs", key)
 queue = harness.make_queue(sqs, A, "q")
 cluster.route(scene.client(east, "events", key), A, "default", "r", queue_arn(A, "q"))
-scene.client(door, "events", key, None).list_rules()
+scene.await_route(door, key)
 proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy)
 threading.Thread(target=proxy.serve_forever, daemon=True).start()
 url = f"http://127.0.0.1:{proxy.server_port}"

@@ -210,7 +210,7 @@ class Node:
         return harness.metrics(self.admin_url)
 
     def get(self, path):
-        with urllib.request.urlopen(self.admin_url + path, timeout=30 * harness.SLOWDOWN) as answer:
+        with urllib.request.urlopen(self.admin_url + path, timeout=10 * harness.PATIENCE) as answer:
             return json.load(answer)
 
     def states(self):

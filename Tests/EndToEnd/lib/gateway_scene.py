@@ -66,6 +66,20 @@ def client(node, service, key, config=harness._once):
     )
 
 
+def await_route(node, key):
+    """A gateway refuses a key until gossip has told it of the hosting cell."""
+    events = client(node, "events", key, None)
+
+    def is_known():
+        try:
+            return events.list_rules()
+        except harness.ClientError as failure:
+            harness.equal(failure.response["Error"]["Code"], "UnrecognizedClientException")
+            return None
+
+    harness.until(f"{node.name} knows the key", is_known)
+
+
 def traffic(node, key):
     """A producer and a consumer with the default retries."""
     return Traffic(client(node, "events", key, None), client(node, "sqs", key, None))

@@ -29,6 +29,8 @@ SLOWDOWN = int(os.environ.get("BUSBAR_SLOWDOWN", "1"))
 TIMED = os.environ.get("BUSBAR_TIMING") == "1"
 # Otherwise, no wait for a condition gives up sooner than this.
 HANG_SECONDS = 0 if TIMED else 120 * SLOWDOWN
+# The factor for the timeouts of single requests.
+PATIENCE = SLOWDOWN * (1 if TIMED else 4)
 
 # Programs that the scripts start act on these signals, also if the tests were started in the background or with nohup.
 for number in (signal.SIGHUP, signal.SIGINT):
@@ -38,7 +40,7 @@ for number in (signal.SIGHUP, signal.SIGINT):
 # Each session would parse the models of AWS's services again, which takes longer than most calls.
 botocore.session.create_loader = functools.cache(botocore.session.create_loader)
 
-_once = Config(retries={"total_max_attempts": 1}, connect_timeout=60, read_timeout=120 * SLOWDOWN)
+_once = Config(retries={"total_max_attempts": 1}, connect_timeout=5 * PATIENCE, read_timeout=40 * PATIENCE)
 
 
 def client(service, profile, endpoint=None, **options):
@@ -207,7 +209,7 @@ def fails(code, text, call, **arguments):
 def page(path, endpoint=None):
     """Status and text of a page such as /readyz."""
     try:
-        with urllib.request.urlopen((endpoint or ENDPOINT) + path, timeout=60 * SLOWDOWN) as answer:
+        with urllib.request.urlopen((endpoint or ENDPOINT) + path, timeout=10 * PATIENCE) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as failure:
         return failure.code, failure.read().decode()

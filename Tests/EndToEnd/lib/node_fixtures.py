@@ -63,7 +63,8 @@ def workspace(request, record_property):
         with _deadline(request, space):
             yield space
         for child in space.scenarios:
-            print(child.transcript)
+            if child.status == 0:
+                print(child.transcript)
     record_property("cpu_seconds", round(_cpu_seconds() - before, 1))
 
 

@@ -122,13 +122,17 @@ def work():
 def balance(*options):
     others = [member.file for member in machines[0][1:]]
     command = ["cluster", "balance", "--seconds", "1", "--min-load", "1", "--json", *options, "--config", *others]
-    return json.loads(machines[0][0].run(*command))["moves"]
+    plan = json.loads(machines[0][0].run(*command))
+    print(plan)
+    return plan["moves"]
 
 
 with concurrent.futures.ThreadPoolExecutor() as pool:
     load = pool.submit(work)
     try:
-        equal([(move["account"], move["from"][-2:]) for move in balance("--apply", "--keep", A)], [(B, "/b")])
+        # On a busy machine, the measured second may see too few calls.
+        moves = until("the load is measured", lambda: balance("--apply", "--keep", A), 1)
+        equal([(move["account"], move["from"][-2:]) for move in moves], [(B, "/b")])
         equal(balance(), [])
     finally:
         stop.set()

@@ -38,6 +38,8 @@ def main():
     # A build during the run must not change the program.
     program = shutil.copy(program, f"{work}/busbar")
     os.environ.update(BUSBAR_WORK=work, BUSBAR_CERTS=f"{work}/certs", BUSBAR_BINARY=program, AWS_EC2_METADATA_DISABLED="true")
+    # Requests to a machine that a fault has cut off must give up soon. The waits of the soak test have their own patience.
+    os.environ["BUSBAR_TIMING"] = "1"
     # The other modules read these variables when they are imported.
     is_clean = importlib.import_module("soak_run").run(options)
     if is_clean:
