@@ -50,7 +50,7 @@ struct ArchiveStorageTests {
 
     /// The events are archived once and for all, although the journal has no note of their deliveries yet.
     @Test func aCrashBringsNoArchivedEventBack() throws {
-        var test = try StoreUnderTest { $0.lazySynchronisationMilliseconds = 60_000 }
+        var test = try StoreUnderTest { $0.lazySynchronisationMilliseconds = 3_600_000 }
         let sequences = try test.append((0..<30).map { .sample($0, targets: [1, 2]) })
         let refs = sequences.prefix(20).map { DeliveryRef(event: $0, target: 1) }
         let events = (0..<20).map { ArchivedEvent.sample($0, minute: 1) }
@@ -101,16 +101,18 @@ struct ArchiveStorageTests {
             try test.reopen()
         }
         try Self.damage(test, count: 8)
-        let janitor = try #require(test.embedded?.janitor)
         let everything = SpacePlan.Part(family: .archive, first: RowKey(0), last: RowKey(.max, .max, .max, .max))
-        let compact = {
-            janitor.ask { (engine: RocksEngine) throws(StoreError) in try engine.database.space.compact(everything) }
+        func compact() throws {
+            let work = { @Sendable (engine: RocksEngine) throws(StoreError) in
+                try engine.database.space.compact(everything)
+            }
+            try test.shard.wait { test.embedded?.submit(.whenWritten, work, completion: $0) }
         }
-        #expect(compact() != nil)
+        try compact()
         let change = [ConfigurationChange(key: "k", value: [1])]
         try test.configure(change)
         #expect(test.embedded?.integrity.isCorrupt == true)
-        #expect(compact() != nil)
+        try compact()
         for _ in 0..<10 { try test.configure(change) }
         let page = try test.archived(.all(7))
         #expect((100..<120).contains(page.events.count) && !page.damage.isEmpty)
@@ -121,7 +123,7 @@ struct ArchiveStorageTests {
         try test.archive(Self.write(1, [.sample(1, minute: 1)]))
         let sequence = try test.append([.sample(1, targets: [4])])[0]
         injector.set { $0.freeBytes = 1000 }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while !test.store.statistics.isFull { try #require(monotonicNanoseconds() < deadline) }
         var write = Self.write(2, [.sample(2, minute: 2)])
         write.settling = [DeliveryRef(event: sequence, target: 4)]

@@ -45,7 +45,7 @@ struct BackgroundSynchronisationTests {
         }
 
         private func wait(until condition: (State) -> Bool) -> Bool {
-            let deadline = monotonicNanoseconds() + 120_000_000_000
+            let deadline = hangDeadline()
             state.lock()
             defer { state.unlock() }
             while !condition(state.guarded.pointee), monotonicNanoseconds() < deadline { state.wait(until: deadline) }
@@ -80,7 +80,7 @@ struct BackgroundSynchronisationTests {
     }
 
     private func spin(until isDone: () -> Bool) throws {
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while !isDone() {
             try #require(monotonicNanoseconds() < deadline)
             sched_yield()

@@ -122,7 +122,7 @@ struct BackupModelTests {
         let place = TestDirectory()
         var outcome: Result<BackupManifest, StoreError>?
         test.embedded?.backUp(to: place.path + "/b", as: .sample) { outcome = $0 }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while !journal.shared.withLock({ $0.isCopied }), monotonicNanoseconds() < deadline { sched_yield() }
         test.store.resolve(events.map { DeliveryRef(event: $0, target: 1) })
         let oldest = { journal.shared.withLock { $0.live.first?.number ?? 0 } }

@@ -15,7 +15,7 @@ struct CellRoomTests {
         #expect((test.store.statistics.freeBytes ?? 0) > 1_000)
         queue.roomBytes = 1_000
         // The store looks from time to time.
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while test.store.statistics.freeBytes != 1_000 { try #require(monotonicNanoseconds() < deadline) }
         try test.send(QueueSend(queue: 1, messages: [.sample(1)], durable: true))
     }
@@ -28,7 +28,7 @@ struct CellRoomTests {
         try test.send(send)
         queue.isFull = true
         // The store looks from time to time.
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while monotonicNanoseconds() < deadline {
             if try errorCode({ _ = try test.append([.sample(1, targets: [1])]) }) != nil { break }
         }

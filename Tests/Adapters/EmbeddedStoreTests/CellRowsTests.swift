@@ -94,7 +94,7 @@ struct CellRowsTests {
     private func sendAfterRefusal(_ number: UInt64, to test: StoreUnderTest) throws -> StoreError.Code? {
         log.refuse(StoreError(.full, "the log is full"))
         #expect(try errorCode { try send(number, to: test) } == .full)
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while monotonicNanoseconds() < deadline {
             let code = try errorCode { try send(number, to: test) }
             if code != .full { return code }

@@ -223,7 +223,7 @@ struct CellStandbyTests {
         #expect(standby.directory.rocksBytes > 8 << 20)
         try active.purge(1)
         try standby.follow()
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while standby.directory.rocksBytes > 4 << 20, monotonicNanoseconds() < deadline { sched_yield() }
         #expect(standby.directory.rocksBytes <= 4 << 20)
     }

@@ -61,7 +61,7 @@ struct CellStoreTests {
         let send = QueueSend(queue: 1, messages: [.sample(1)], durable: true)
         #expect(try errorCode { try test.send(send) } == .full)
         // RocksDB is opened again, as after any write that failed.
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while try errorCode({ try test.send(send) }) != nil, monotonicNanoseconds() < deadline { sched_yield() }
         #expect(try test.messages(1).count == 1)
         #expect(try test.crash().recover().records.map(\.acceptedAt) == [.at(2), .at(4)])
@@ -229,7 +229,7 @@ struct CellStoreTests {
         }
         #expect(try errorCode { try test.send(QueueSend(queue: 1, messages: messages, durable: true)) } == .tooLarge)
         let send = QueueSend(queue: 1, messages: Array(messages[..<2]), durable: true)
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while try errorCode({ try test.send(send) }) != nil, monotonicNanoseconds() < deadline { sched_yield() }
         #expect(try test.messages(1).count == 2)
         #expect(log.entries.allSatisfy { $0.count < 4 << 20 })

@@ -80,7 +80,7 @@ final class RecordedLog: Sendable {
 
     /// Waits until there are so many submissions.
     func wait(submissions count: Int) {
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         state.lock()
         defer { state.unlock() }
         while state.guarded.pointee.submissions < count, monotonicNanoseconds() < deadline {

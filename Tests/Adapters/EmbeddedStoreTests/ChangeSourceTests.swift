@@ -260,9 +260,9 @@ struct ChangeSourceTests {
     }
 }
 
-/// Whether a condition comes to hold within a minute.
+/// Whether a condition comes to hold before the hang deadline.
 func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
-    let deadline = monotonicNanoseconds() + 60_000_000_000
+    let deadline = hangDeadline()
     while monotonicNanoseconds() < deadline {
         if try condition() { return true }
         sched_yield()

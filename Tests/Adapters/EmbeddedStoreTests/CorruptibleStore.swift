@@ -150,7 +150,7 @@ extension StoreUnderTest {
     }
 
     func wait(until condition: () throws -> Bool) throws {
-        let deadline = monotonicNanoseconds() + 120_000_000_000
+        let deadline = hangDeadline()
         while try !condition() {
             try #require(monotonicNanoseconds() < deadline)
             _ = try nextDue(1)

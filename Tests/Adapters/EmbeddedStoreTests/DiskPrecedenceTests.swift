@@ -113,10 +113,12 @@ import Testing
             }
         }
         var done = 0
-        for _ in 0..<20 { store.append([.sample(1, targets: [1])], settling: []) { _ in done += 1 } }
-        // On a very busy machine, the flood may seem to rest in between.
+        store.append([.sample(1, targets: [1])], settling: []) { _ in done += 1 }
+        // Account 1 is busy in a period that does not end, however slowly this test runs.
+        _ = store.quiet.note(1, now: .max / 2)
+        for _ in 1..<20 { store.append([.sample(1, targets: [1])], settling: []) { _ in done += 1 } }
         let flood = store.precedence.count
-        #expect(isShared ? (1..<10).contains(flood) : flood == 0)
+        #expect(flood == (isShared ? 1 : 0))
         store.append([.sample(1, targets: [2])], settling: []) { _ in done += 1 }
         let message = QueueMessage(key: MessageKey(major: 1, minor: 0), sentAt: .at(1), visibleAt: .at(1), content: [1])
         store.send(QueueSend(queue: 3, messages: [message], durable: true)) { _ in done += 1 }

@@ -42,7 +42,7 @@ import Testing
         let hasWaited = ended.wait(timeout: .now() + .milliseconds(300)) == .timedOut
         database.space.fileSearch.unlock()
         try #require(hasWaited)
-        try #require(ended.wait(timeout: .now() + .seconds(120)) == .success)
+        try #require(ended.wait(timeout: .now() + .seconds(300)) == .success)
         try #require(result.withLock { $0 }).get()
     }
 }

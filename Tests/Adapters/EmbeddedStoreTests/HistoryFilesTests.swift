@@ -110,8 +110,8 @@ import Testing
         add(0..<4_096, to: files)
         #expect(finds(0, in: files))
         disk.set { $0.freeBytes = 0 }
-        let end = Date(timeIntervalSinceNow: 60)
-        while finds(0, in: files), Date() < end {}
+        let end = hangDeadline()
+        while finds(0, in: files), monotonicNanoseconds() < end {}
         #expect(!finds(0, in: files))
         #expect(files.find([1], in: .events).isTrimmed)
         files.close()
@@ -138,8 +138,8 @@ import Testing
         #expect(finds(0, in: files, .troubles))
         files.close()
         files = try self.files(checkInterval: .milliseconds(1), troubleTime: .milliseconds(1))
-        let end = Date(timeIntervalSinceNow: 60)
-        while finds(0, in: files, .troubles), Date() < end {}
+        let end = hangDeadline()
+        while finds(0, in: files, .troubles), monotonicNanoseconds() < end {}
         #expect(!finds(0, in: files, .troubles))
         #expect(finds(4_095, in: files, .troubles), "the newest file stays")
         files.close()

@@ -114,7 +114,7 @@ struct JournalFaultTests {
         #expect(try errorCode { try test.send(send) } == .failed)
         #expect(try errorCode { try test.configure([change]) } == .failed)
         injector.set { $0 = FaultInjector.Faults() }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         var event: UInt64?
         while event == nil, monotonicNanoseconds() < deadline {
             event = try? test.append([.sample(1, targets: [1])]).first
@@ -138,7 +138,7 @@ struct JournalFaultTests {
         while injector.faults.withLock({ $0.failedWrites }) == 0 { sched_yield() }
         injector.set { $0 = FaultInjector.Faults() }
         let next = test.store.nextSequence()
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         let shared = try #require(test.embedded?.journal.shared)
         while shared.withLock({ $0.sequenceLimit }) < next + Journal.sequenceBlock / 2 {
             try #require(monotonicNanoseconds() < deadline)
@@ -188,7 +188,7 @@ struct JournalFaultTests {
         let test = try StoreUnderTest(files: injector.files) { $0.minimumFreeBytes = 1 << 20 }
         for number in 0..<30 { _ = try test.append([.sample(number, targets: [1], byteCount: 20_000)]) }
         injector.set { $0.freeBytes = 1000 }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while !test.store.statistics.isFull { try #require(monotonicNanoseconds() < deadline) }
         for number in 0..<5 {
             #expect(try errorCode { _ = try test.append([.sample(number, targets: [1])]) } == .full)

@@ -88,7 +88,7 @@ struct JournalPressureTests {
         let crashed = try test.crash()
         let recovered = try crashed.recover()
         #expect(recovered.records.map(\.sequence) == events)
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while crashed.embedded?.spilledCount == 0, monotonicNanoseconds() < deadline { _ = try crashed.backlogs() }
         #expect(try crashed.backlogs().isEmpty)
         #expect(try crashed.due(1, now: .max).isEmpty)
@@ -196,7 +196,7 @@ struct JournalPressureTests {
         for number in 1...400 {
             if let event = try? test.append([.sample(number, targets: [1], byteCount: 20_000)]) { events += event }
         }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while store.statistics.unreadableRecords == 0, monotonicNanoseconds() < deadline { _ = try test.backlogs() }
         #expect(store.statistics.unreadableRecords == 1)
         #expect(test.comesToTakeAppends())
@@ -224,7 +224,7 @@ struct JournalPressureTests {
     /// Waits until moving has failed `count` times more.
     private func awaitFailures(_ count: Int, of test: StoreUnderTest) throws {
         let store = try #require(test.embedded)
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         var seen: Set<UInt64> = [store.nextSpill]
         while seen.count <= count {
             try #require(monotonicNanoseconds() < deadline)
@@ -246,7 +246,7 @@ struct JournalPressureTests {
         try awaitFailures(4, of: test)
         #expect(store.damage.tries == 0)
         injector.set { $0 = FaultInjector.Faults() }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while store.damage.tries == 0, monotonicNanoseconds() < deadline { _ = try? test.backlogs() }
         #expect(store.spilledCount == 1)
         #expect(store.statistics.unreadableRecords == 0)
@@ -288,7 +288,7 @@ struct JournalPressureTests {
         let before = test.store.statistics.journalBytes
         test.store.resolve([DeliveryRef(event: holding[0], target: 1)])
         let last = try test.append([.sample(101, targets: [1])])
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while test.store.statistics.journalBytes == before, monotonicNanoseconds() < deadline {
             _ = try test.backlogs()
         }

@@ -141,7 +141,7 @@ struct JournalRecoveryTests {
         let test = try StoreUnderTest(change: { $0.journalLimitBytes = 8 << 18 })
         var slow: [UInt64] = []
         // The journal is full whenever the thread that spills is behind, but never for good.
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while slow.count < 300, monotonicNanoseconds() < deadline {
             do {
                 let sequence = try test.append([.sample(slow.count, targets: [1, 2], byteCount: 20_000)])[0]

@@ -102,7 +102,7 @@ private struct PowerLoad {
             test.store.append([.sample(number, targets: [1, 2], byteCount: bytes)], settling: []) { _ in left -= 1 }
         }
         // A journal that is full refuses them.
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while !disk.holds, left > 0, monotonicNanoseconds() < deadline {
             test.shard.runReady()
             sched_yield()

@@ -237,9 +237,9 @@ extension StoreUnderTest {
         return try #require(rows).reduce(0) { $0 + 8 + 8 * $1.more.count }
     }
 
-    /// Fails after a minute.
+    /// Fails at the hang deadline.
     func waitUntil(_ isDone: () throws -> Bool) throws {
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while try !isDone() {
             guard monotonicNanoseconds() < deadline else { throw StoreUnderTestHangs() }
         }

@@ -11,7 +11,7 @@ struct RocksFaultTests {
 
     /// Passes the time with operations that fail until one does not.
     private func waitUntilMended(_ test: StoreUnderTest) throws {
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while try errorCode({ try test.configure([ConfigurationChange(key: "mended", value: [1])]) }) != nil {
             try #require(monotonicNanoseconds() < deadline)
         }
@@ -109,7 +109,7 @@ struct RocksFaultTests {
             faults.engineError = nil
             faults.freeBytes = 1 << 20
         }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         var message = ""
         while !message.contains("free bytes to start") {
             try #require(monotonicNanoseconds() < deadline, "\(message)")
@@ -160,7 +160,7 @@ struct RocksFaultTests {
         #expect(try errorCode { try test.send(QueueSend(queue: 4, messages: [.sample(3)], durable: true)) } == .failed)
         try TestFile.write("\(rocks)/\(log)", synchronised)
         injector.set { $0.engineError = nil }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         func message() throws -> String {
             do {
                 _ = try test.counts(4, now: 1)
@@ -195,7 +195,7 @@ struct RocksFaultTests {
         #expect((1...seconds + 2).contains(moves))
         injector.set { $0.engineError = nil }
         try waitUntilMended(test)
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while try errorCode({ _ = try test.append([.sample(1, targets: [1], byteCount: 20_000)]) }) != nil {
             try #require(monotonicNanoseconds() < deadline)
         }
@@ -251,7 +251,7 @@ struct RocksFaultTests {
         var repeated = QueueSend(queue: 4, messages: [.sample(1)], settling: settling, durable: false)
         repeated.mayRepeat = true
         try test.send(repeated)
-        let deadline = monotonicNanoseconds() + 30_000_000_000
+        let deadline = hangDeadline()
         while test.store.statistics.journalBytesWritten == before {
             try #require(monotonicNanoseconds() < deadline)
             sched_yield()

@@ -122,11 +122,11 @@ struct SpaceTests {
         // Nothing but the full disk wakes the janitor early.
         let test = try Self.makeStore(directory, files: files, delay: 3_600_000, minimumFreeBytes: 8 << 20)
         try Self.addNeighbours(test)
-        var sent = try Self.sendUntilFull(test, from: 0)
+        var sent = try Self.sendUntilFull(test, after: 500)
         #expect(sent > 500)
         if purges { try test.purge(1) } else { #expect(try Self.consume(test, 1) == sent) }
         // As much as before fits only if what was deleted has left the disk.
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         let goal = sent + 500
         while sent < goal {
             if try errorCode({ try test.send(Self.batch(sent, count: 10)) }) == nil { sent += 10 }
@@ -137,16 +137,20 @@ struct SpaceTests {
         #expect(try Self.consume(test, 1) == 500)
     }
 
-    /// Sends until messages are refused for some time: compactions need more room for a moment.
+    /// Sends until messages are refused for some time. Compactions need more room while they run, so refusals of the first
+    /// `least` messages count only after the hang deadline.
     ///
     /// - Returns: the number of all messages that were sent.
-    private static func sendUntilFull(_ test: StoreUnderTest, from first: Int) throws -> Int {
-        var sent = first
+    private static func sendUntilFull(_ test: StoreUnderTest, after least: Int) throws -> Int {
+        let deadline = hangDeadline()
+        var sent = 0
         var refusedSince: UInt64?
         while refusedSince.map({ monotonicNanoseconds() < $0 + 300_000_000 }) ?? true {
             if let code = try errorCode({ try test.send(batch(sent, count: 10)) }) {
                 #expect(code == .full)
-                refusedSince = refusedSince ?? monotonicNanoseconds()
+                if sent > least || monotonicNanoseconds() > deadline {
+                    refusedSince = refusedSince ?? monotonicNanoseconds()
+                }
             } else {
                 sent += 10
                 refusedSince = nil
@@ -229,10 +233,10 @@ struct SpaceTests {
 }
 
 extension StoreUnderTest {
-    /// Whether the store gives space back until RocksDB's files are smaller than so many bytes, within two minutes in which
+    /// Whether the store gives space back until RocksDB's files are smaller than so many bytes, while
     /// nothing is written. The janitor itself must have given back at least `reclaimed` bytes.
     func shrinks(below byteCount: Int, counting reclaimed: Int = 0) throws -> Bool {
-        let deadline = monotonicNanoseconds() + 120_000_000_000
+        let deadline = hangDeadline()
         while directory.rocksBytes >= byteCount || store.statistics.reclaimedBytes < reclaimed {
             guard monotonicNanoseconds() < deadline else { return false }
             _ = try nextDue(1)

@@ -53,7 +53,7 @@ struct StoreFaultTests {
 
     /// The store asks for the free space now and then; operations pass the time until it has.
     private func waitUntilFull(_ test: StoreUnderTest, _ expected: Bool) throws {
-        let deadline = monotonicNanoseconds() + 20_000_000_000
+        let deadline = hangDeadline()
         while test.store.statistics.isFull != expected, monotonicNanoseconds() < deadline {
             _ = try errorCode { _ = try test.append([], settling: [DeliveryRef(event: 1, target: 99)]) }
         }
@@ -125,7 +125,7 @@ struct StoreFaultTests {
         #expect(try errorCode { try test.send(QueueSend(queue: 4, messages: [.sample(1)], durable: false)) } == .full)
         #expect(test.store.statistics.unresolvedDeliveries == 2)
         injector.set { $0.engineError = nil }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while try errorCode({ try test.park([.sample(events[2], 7, due: 3)]) }) != nil {
             try #require(monotonicNanoseconds() < deadline)
         }

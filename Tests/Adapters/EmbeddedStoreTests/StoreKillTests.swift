@@ -26,7 +26,7 @@ struct StoreKillTests {
             let variables = ["STORE_TEST_WRITER": directory.path, "STORE_TEST_LOG": path]
             let writer = try TestProgram(running: "StoreKillTests/aKilledWriterLosesNothingAcknowledged", variables)
             let goal = Int.random(in: 1...4000, using: &generator)
-            let deadline = monotonicNanoseconds() + 60_000_000_000
+            let deadline = hangDeadline()
             do {
                 defer { writer.kill() }
                 while try Self.entries(path).count < goal, monotonicNanoseconds() < deadline { sched_yield() }

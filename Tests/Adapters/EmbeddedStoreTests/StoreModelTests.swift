@@ -79,7 +79,7 @@ struct StoreModelTests {
         to embedded: StoreUnderTest,
         twin: StoreUnderTest
     ) throws -> RandomOperation.Answer {
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while true {
             let answer = try operation.apply(to: embedded)
             guard case .append(let records, _) = operation, answer == .failure(.full),

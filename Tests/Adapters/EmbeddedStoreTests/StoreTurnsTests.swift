@@ -134,7 +134,7 @@ import Testing
         // Account 1 is busy in a period that does not end, however slowly this test runs.
         _ = test.embedded?.quiet.note(1, now: .max / 2)
         test.store.append([.sample(1, targets: [2])], settling: []) { _ in }
-        let end = monotonicNanoseconds() + 60_000_000_000
+        let end = hangDeadline()
         while test.store.statistics.synchronisations == before, monotonicNanoseconds() < end { sched_yield() }
         #expect(test.store.statistics.synchronisations > before)
     }

@@ -95,18 +95,18 @@ final class StoreUnderTest {
         shard.run { isClosed }
     }
 
-    /// Whether the store is no longer full within half a minute in which nothing is appended.
+    /// Whether the store ceases to be full while nothing is appended.
     func becomesRoomy() -> Bool {
-        let deadline = monotonicNanoseconds() + 30_000_000_000
+        let deadline = hangDeadline()
         while store.statistics.isFull, monotonicNanoseconds() < deadline { _ = try? due(1, now: 0) }
         return !store.statistics.isFull
     }
 
-    /// Whether the store takes appends within a minute in which nothing is appended. A store that says that it is full has no
+    /// Whether the store comes to take appends while nothing is appended. A store that says that it is full has no
     /// turn of its own before it is asked something.
     func comesToTakeAppends() -> Bool {
         guard let embedded else { return true }
-        let deadline = monotonicNanoseconds() + 60_000_000_000
+        let deadline = hangDeadline()
         while !embedded.takesAppends, monotonicNanoseconds() < deadline { _ = try? backlogs() }
         return embedded.takesAppends
     }

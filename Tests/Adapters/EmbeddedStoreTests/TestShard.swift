@@ -4,10 +4,16 @@ import Testing
 
 @testable import EmbeddedStore
 
+/// The monotonic time at which a wait that begins now counts as hung. RocksDB's background threads have a low priority, so they get
+/// only a small share of a busy machine.
+func hangDeadline() -> UInt64 {
+    monotonicNanoseconds() + 300_000_000_000
+}
+
 /// A shard for tests: what is put in runs on the test's own thread while it waits for something.
 final class TestShard: Sendable {
     private let turns = Monitor<[@Sendable () -> Void]>([])
-    /// Set once nothing happened for a minute. What is asked for then fails at once, so a store that hangs costs one minute.
+    /// Set once a wait has hung. Later waits fail at once, so a store that hangs costs only one deadline.
     private let isStuck = Monitor(false)
 
     /// What a store is opened with.
@@ -18,9 +24,9 @@ final class TestShard: Sendable {
         }
     }
 
-    /// Runs turns until `isDone`. A minute in vain fails the test.
+    /// Runs turns until `isDone`. The test fails at the hang deadline.
     func run(until isDone: () -> Bool) {
-        let deadline = isStuck.withLock { $0 } ? 0 : monotonicNanoseconds() + 60_000_000_000
+        let deadline = isStuck.withLock { $0 } ? 0 : hangDeadline()
         while !isDone() {
             turns.lock()
             while turns.guarded.pointee.isEmpty, monotonicNanoseconds() < deadline { turns.wait(until: deadline) }
@@ -29,7 +35,7 @@ final class TestShard: Sendable {
             turns.unlock()
             if ready.isEmpty {
                 isStuck.withLock { $0 = true }
-                Issue.record("nothing completed within a minute")
+                Issue.record("nothing completed before the hang deadline")
                 return
             }
             for turn in ready { turn() }
@@ -84,7 +90,8 @@ final class TestDirectory {
     ///
     /// A crash is one moment, a copy is not: it is made again until no file came, went or changed meanwhile.
     func copy() throws -> TestDirectory {
-        for _ in 0..<100 {
+        let deadline = hangDeadline()
+        while monotonicNanoseconds() < deadline {
             let other = TestDirectory()
             let before = Self.state(path)
             try Self.copy(path, to: other.path)

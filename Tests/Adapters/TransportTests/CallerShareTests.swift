@@ -54,7 +54,7 @@ import Testing
             }
             // After as many failures to connect, the next attempt would wait for seconds.
             let good = HTTPCaller(account: 1, number: 2)
-            let status = try await client.send("GET", "\(server.url)/good", timeout: .seconds(60), caller: good).get()
+            let status = try await client.send("GET", "\(server.url)/good", caller: good).get()
                 .status
             #expect(status == 204)
             let failures = try await client.counters.connectionFailures

@@ -17,7 +17,9 @@ import Transport
         let promise = shard.makePromise(of: Value.self)
         let client = try await shard.submit {
             let tls = try TLSContext(role: .client, configuration: .web(authorityFile: authority))
-            let client = DetachedHTTPClient(shard: shard, on: other, tls: tls, seed: 1)
+            var settings = HTTPSClientSettings()
+            settings.connectTimeout = TestTime.ample
+            let client = DetachedHTTPClient(shard: shard, on: other, tls: tls, settings: settings, seed: 1)
             try body(client, promise)
             return NIOLoopBound(client, eventLoop: shard)
         }.get()

@@ -1,4 +1,5 @@
 import NIOCore
+import NIOEmbedded
 import NIOPosix
 import SansIO
 import Synchronization
@@ -8,7 +9,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct EventLoopClockTests {
     @Test func timersRunOnTheLoopInOrderAndNeverInsideTheCall() async throws {
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let loop = NIOAsyncTestingEventLoop()
         let order = Mutex<[String]>([])
         let promise = loop.makePromise(of: Void.self)
         try await loop.submit {
@@ -30,6 +31,9 @@ import Testing
             clock.cancel(immediate)
             order.withLock { $0.append("now") }
         }.get()
+        await loop.advanceTime(by: .milliseconds(29))
+        #expect(order.withLock { $0 } == ["now", "soon", "next"])
+        await loop.advanceTime(by: .milliseconds(1))
         try await promise.futureResult.get()
         #expect(order.withLock { $0 } == ["now", "soon", "next", "late"])
     }

@@ -155,8 +155,12 @@ import Testing
                 // Some forty pings in all: a peer takes many more from one connection for a flood.
                 $0.pingInterval = .milliseconds(50)
             },
-            script: { _, _, _ in }
+            script: { connection, stream, request in
+                if request.target == "/open" { connection.answer(stream, "") }
+            }
         ) { links, peer in
+            // The handshake must not count against the next request's timeout.
+            _ = try await links.exchange(path: "/open", with: peer.address).get()
             // Many intervals long, and it ends by its own time.
             #expect(await links.failure(with: peer.address, timeout: .seconds(2))?.code == .timedOut)
             let open = try await links.openConnections

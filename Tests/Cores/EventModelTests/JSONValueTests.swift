@@ -1,4 +1,5 @@
 import EventModel
+import Glibc
 import Testing
 
 @Suite struct JSONValueTests {
@@ -52,7 +53,9 @@ import Testing
     }
 
     /// Building a long array or object is linear.
-    @Test(.timeLimit(.minutes(1))) func longContainers() throws {
+    @Test(.timeLimit(.minutes(10))) func longContainers() throws {
+        let limit: Int = clock() + 60_000_000  // Microseconds of CPU time.
+        defer { #expect(clock() < limit) }
         let array = "[" + Array(repeating: "1", count: 50_000).joined(separator: ",") + "]"
         #expect(try JSONValue(parsing: array).array?.count == 50_000)
         let object = "{" + Array(repeating: "\"a\":1", count: 50_000).joined(separator: ",") + "}"

@@ -1,6 +1,7 @@
 import EventModel
 import EventPattern
 import SansIO
+import TestSupport
 import Testing
 
 @Suite struct PatternLimitTests {
@@ -20,7 +21,9 @@ import Testing
         #expect(error.message == "Event pattern is not valid. Reason: The pattern expands to more than 1000 branches")
     }
 
-    @Test(.timeLimit(.minutes(1))) func exponentialExpansionIsRefusedEarly() {
+    @Test(.timeLimit(.minutes(10))) func exponentialExpansionIsRefusedEarly() {
+        let limit: Duration = CPUTime.ofThread + .seconds(60)
+        defer { #expect(CPUTime.ofThread < limit) }
         let parts = (0..<64).map { Self.or(2, prefix: "p\($0)_") }
         #expect(throws: PatternError.self) { try Pattern.parse("{\(parts.joined(separator: ","))}") }
         let nested =
@@ -63,7 +66,9 @@ import Testing
         #expect(throws: JSONError.self) { try pattern.matches(nested(100_000)) }
     }
 
-    @Test(.timeLimit(.minutes(1))) func hugeInputs() throws {
+    @Test(.timeLimit(.minutes(10))) func hugeInputs() throws {
+        let limit: Duration = CPUTime.ofThread + .seconds(60)
+        defer { #expect(CPUTime.ofThread < limit) }
         let text = String(repeating: "x", count: 200_000)
         let pattern = try Pattern.parse("{\"a\":[\"\(text)\"],\"b\":[{\"prefix\":\"\(text)\"}]}")
         #expect(try pattern.matches(Array("{\"a\":\"\(text)\",\"b\":\"\(text)y\"}".utf8)))
@@ -77,7 +82,9 @@ import Testing
     }
 
     /// An array of objects in which no element satisfies both fields: linear work, not quadratic.
-    @Test(.timeLimit(.minutes(1))) func longArraysOfObjects() throws {
+    @Test(.timeLimit(.minutes(10))) func longArraysOfObjects() throws {
+        let limit: Duration = CPUTime.ofThread + .seconds(60)
+        defer { #expect(CPUTime.ofThread < limit) }
         let elements = (0..<10_000).map { $0 % 2 == 0 ? "{\"f\":1,\"g\":2}" : "{\"f\":2,\"g\":1}" }
         let event = Array("{\"e\":[\(elements.joined(separator: ","))]}".utf8)
         #expect(try !Pattern.parse("{\"e\":{\"f\":[1],\"g\":[1]}}").matches(event))
@@ -85,7 +92,9 @@ import Testing
     }
 
     /// Independent arrays multiply the combinations; the search must not.
-    @Test(.timeLimit(.minutes(1))) func independentArraysDoNotMultiply() throws {
+    @Test(.timeLimit(.minutes(10))) func independentArraysDoNotMultiply() throws {
+        let limit: Duration = CPUTime.ofThread + .seconds(60)
+        defer { #expect(CPUTime.ofThread < limit) }
         let array = "[" + (0..<100).map { "{\"x\":1,\"y\":\($0)}" }.joined(separator: ",") + "]"
         let members = "abcdefgh".map { "\"\($0)\":\(array)" }.joined(separator: ",")
         let fields = "abcdefgh".map { "\"\($0)\":{\"x\":[1]}" }.joined(separator: ",")
@@ -95,7 +104,9 @@ import Testing
     }
 
     /// Repeated keys let an event encode any search problem; the answer comes in bounded time.
-    @Test(.timeLimit(.minutes(1))) func repeatedArraysEndInTime() throws {
+    @Test(.timeLimit(.minutes(10))) func repeatedArraysEndInTime() throws {
+        let limit: Duration = CPUTime.ofThread + .seconds(60)
+        defer { #expect(CPUTime.ofThread < limit) }
         let clauses = (0..<40).map { "\"c\($0)\":[1]" }.joined(separator: ",")
         let pattern = try Pattern.parse("{\"e\":{\(clauses)}}")
         var members: [String] = []

@@ -157,7 +157,7 @@ import Testing
             let event = Array("{\"e\":[\(String(repeating: element, count: count))0]}".utf8)
             var scratch = MatchScratch()
             return (0..<3).map { _ in
-                ContinuousClock().measure { _ = matcher.matching(event, scratch: &scratch) }
+                CPUTime.measure { _ = matcher.matching(event, scratch: &scratch) }
             }.min() ?? .zero
         }
         let small = time(3_000)

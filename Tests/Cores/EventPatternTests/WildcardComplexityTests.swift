@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import EventPattern
@@ -78,7 +79,9 @@ import Testing
     }
 
     /// Operands made to have many sets of states are refused, not explored.
-    @Test(.timeLimit(.minutes(1))) func explosionIsRefused() {
+    @Test(.timeLimit(.minutes(10))) func explosionIsRefused() {
+        let limit: Duration = CPUTime.ofThread + .seconds(60)
+        defer { #expect(CPUTime.ofThread < limit) }
         let operands = (0..<60).map { index in
             #"{"wildcard":"*\#(String(repeating: "ab", count: 3))\#(index)*"}"#
         }

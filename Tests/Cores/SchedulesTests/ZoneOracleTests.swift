@@ -1,5 +1,6 @@
 import SansIO
 import Schedules
+import TestSupport
 import Testing
 
 /// `cron` in 20 time zones, compared with a walk over every minute on a plain calendar.
@@ -123,9 +124,8 @@ import Testing
         let zone = try #require(ZoneTransitions(zoneFile: try ScheduleInputs.zone("Europe/Berlin")))
         var random = SeededGenerator(seed: 7)
         let expressions = try (0..<200).map { _ in try ScheduleExpression(expression(&random), dialect: .rule) }
-        let clock = ContinuousClock()
         var calls = 0
-        let passed = clock.measure {
+        let passed = CPUTime.measure {
             for expression in expressions {
                 var time = Timestamp(milliseconds: 1_800_000_000_000)
                 for _ in 0..<50 {
@@ -137,7 +137,6 @@ import Testing
         }
         let each = passed / max(1, calls)
         print("the next time of a schedule takes \(each)")
-        // It takes much less; other tests run at the same time.
         #expect(each < .microseconds(200))
     }
 }

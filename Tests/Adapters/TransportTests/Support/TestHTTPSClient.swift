@@ -22,6 +22,7 @@ final class TestHTTPSClient: Sendable {
         var settings = HTTPSClientSettings()
         settings.sweepInterval = .milliseconds(5)
         settings.connectTimeout = TestTime.ample
+        settings.pingInterval = TestTime.ample
         settings.idleTimeout = TestTime.ample
         adjust(&settings)
         let chosen = settings

@@ -24,6 +24,7 @@ final class TestLinks: Sendable {
         var settings = PeerLinkSettings()
         settings.sweepInterval = .milliseconds(5)
         settings.reconnectBase = .milliseconds(1)
+        settings.lookupTimeout = TestTime.ample
         settings.connectTimeout = TestTime.ample
         settings.pingInterval = TestTime.ample
         settings.pingTimeout = TestTime.ample
