@@ -63,9 +63,9 @@ enum ModuleTable {
         "Offsite": process,
         "Enrollment": process,
         "AdminAPI": process.union(["WebConsole"]),
-        "NodeRuntime": process.union(["ServiceLifecycle", "UnixSignals"]),
-        "CellMember": process.union(["ServiceLifecycle", "UnixSignals"]),
-        "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),
+        "NodeRuntime": process.union(["UnixSignals"]),
+        "CellMember": process.union(["UnixSignals"]),
+        "busbar": process.union(["ArgumentParser", "UnixSignals", "Yams"]),
     ]
 
     private static let layers: [String: ModuleRule.Layer] = Repository.sources.reduce(into: [:]) { layers, file in

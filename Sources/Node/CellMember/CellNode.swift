@@ -3,7 +3,6 @@ import NIOCore
 import NodeRuntime
 import NodeSettings
 import NodeSupport
-import ServiceLifecycle
 import TLS
 import Transport
 import UnixSignals
@@ -41,7 +40,7 @@ package struct CellProcess {
 private struct CellService: Service {
     let node: CellNode
 
-    func run() async throws { try await node.run() }
+    func run(until shutdown: Shutdown) async throws { try await node.run(until: shutdown) }
 }
 
 /// Reloads on every SIGHUP.
@@ -49,8 +48,8 @@ private struct CellReloadService: Service {
     let node: CellNode
     let signals: UnixSignalsSequence
 
-    func run() async throws {
+    func run(until shutdown: Shutdown) async throws {
         if EarlySignals.askForReload { node.state.reload() }
-        for await _ in signals.cancelOnGracefulShutdown() { node.state.reload() }
+        await shutdown.cancelling { for await _ in signals { node.state.reload() } }
     }
 }

@@ -9,7 +9,6 @@ import NodeRuntime
 import NodeSettings
 import NodeSupport
 import Replication
-import ServiceLifecycle
 import StorePorts
 import TLS
 import Transport
@@ -93,7 +92,7 @@ final class CellNode: Sendable {
     }
 
     /// Takes part in the cell until the process ends.
-    func run() async throws {
+    func run(until shutdown: Shutdown) async throws {
         let (driver, entrance, setup) = (driver, entrance, setup)
         let ownCertificates = CertificateFitness(stores: [certificates] + listeners.certificates)
         // The first members wait for each other, so a member is ready before the cell is.
@@ -115,38 +114,37 @@ final class CellNode: Sendable {
         let rootKey = MemberRootKey(setup: setup, driver: driver)
         let watching = Task { await rootKey.watch(standby) }
         defer { watching.cancel() }
-        try await withGracefulShutdownHandler {
-            var node: RunningNode?
-            for await event in events {
-                switch event {
-                case .driver(.takeOver(let term, let applied)):
-                    // Beside this loop, so that the process can be stopped while it waits.
-                    Task { if await rootKey.awaitKey() { asked.yield(.unlocked(term: term, applied: applied)) } }
-                case .unlocked(let term, let applied):
-                    node = await takeOver(term, applied)
-                case .driver(.handOver(let member)):
-                    guard let node else { continue }
-                    await leave(node, to: member)
-                    let sockets = await listeners.closeForRestart(setup.configuration) {
-                        setup.shard.execute { entrance.value.endLongPolls() }
-                    }
-                    // A signal to end may have come meanwhile. The new image would not know of it.
-                    if await isStopping { return await end() }
-                    CellRestart.now(.handedOver, keeping: sockets, log: setup.log)
-                case .driver(.fetch(let active, let leastIndex)):
-                    setup.shard.execute {
-                        let fetching = entrance.value.fetching
-                        fetching.start(from: active.name, at: active.endpoint, notBefore: leastIndex)
-                    }
-                case .become(let change):
-                    if let node { return await end(node, for: change) }
-                case .stop: return await stop(node)
-                case .driver(.failed(let reason)): throw StartFailure(description: reason)
-                }
-            }
-        } onGracefulShutdown: { [asked] in
+        shutdown.onRequest { [asked] in
             setup.cellLoop.execute { driver.value.isStopping = true }
             asked.yield(.stop)
+        }
+        var node: RunningNode?
+        for await event in events {
+            switch event {
+            case .driver(.takeOver(let term, let applied)):
+                // Beside this loop, so that the process can be stopped while it waits.
+                Task { if await rootKey.awaitKey() { asked.yield(.unlocked(term: term, applied: applied)) } }
+            case .unlocked(let term, let applied):
+                node = await takeOver(term, applied)
+            case .driver(.handOver(let member)):
+                guard let node else { continue }
+                await leave(node, to: member)
+                let sockets = await listeners.closeForRestart(setup.configuration) {
+                    setup.shard.execute { entrance.value.endLongPolls() }
+                }
+                // A signal to end may have come meanwhile. The new image would not know of it.
+                if await isStopping { return await end() }
+                CellRestart.now(.handedOver, keeping: sockets, log: setup.log)
+            case .driver(.fetch(let active, let leastIndex)):
+                setup.shard.execute {
+                    let fetching = entrance.value.fetching
+                    fetching.start(from: active.name, at: active.endpoint, notBefore: leastIndex)
+                }
+            case .become(let change):
+                if let node { return await end(node, for: change) }
+            case .stop: return await stop(node)
+            case .driver(.failed(let reason)): throw StartFailure(description: reason)
+            }
         }
     }
 

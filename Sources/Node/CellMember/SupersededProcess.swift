@@ -8,7 +8,6 @@ import NodeSettings
 import NodeSupport
 import Replication
 import SansIO
-import ServiceLifecycle
 import TLS
 import Transport
 import UnixSignals
@@ -32,7 +31,7 @@ package struct SupersededProcess: Service {
         try await NodeProcess.run([process], log: log)
     }
 
-    package func run() async throws {
+    package func run(until shutdown: Shutdown) async throws {
         log.error(
             "the node is superseded",
             metadata: ["reason": "\(record.details)", "remedy": "\(Superseded.remedy)"]
@@ -56,8 +55,10 @@ package struct SupersededProcess: Service {
         ServiceManager.own.watch([eventLoop])
         let telling = Task { await tellMembers(on: eventLoop) }
         defer { telling.cancel() }
-        for await _ in hangUps.cancelOnGracefulShutdown() {
-            await ServiceManager.own.reloading { log.notice("a superseded node reloads nothing") }
+        await shutdown.cancelling {
+            for await _ in hangUps {
+                await ServiceManager.own.reloading { log.notice("a superseded node reloads nothing") }
+            }
         }
         ServiceManager.own.stopping()
         await listeners.closeInCell(within: .seconds(1))

@@ -4,7 +4,6 @@ import NodeSettings
 import NodeSupport
 import Replication
 import RootKeys
-import ServiceLifecycle
 import Transport
 import UnixSignals
 
@@ -40,7 +39,7 @@ package struct NodeProcess {
         let monitoring = Task { await keys.monitor() }
         defer { monitoring.cancel() }
         let (changes, asked) = AsyncStream.makeStream(of: CellChange.self)
-        var services: [any Service] = [NodeService(node: node, changes: changes, ready: ready)]
+        var services: [any Service] = [NodeService(node: node, changes: changes, asked: asked, ready: ready)]
         services += CertificateService.services(
             configuration,
             node.certificates,
@@ -66,33 +65,32 @@ package struct NodeProcess {
 
     /// Runs services until the process gets a signal to end.
     package static func run(_ services: [any Service], log: Logger) async throws {
-        let group = ServiceGroup(
-            configuration: .init(
-                services: services.map { .init(service: $0) },
-                gracefulShutdownSignals: [.sigterm, .sigint],
-                logger: log
-            )
-        )
-        try await group.run()
+        let signals: UnixSignalsSequence = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+        try await ServiceGroup.run(services) {
+            guard let signal: UnixSignal = await signals.first(where: { _ in true }) else { return }
+            log.debug("shutting down", metadata: ["signal": "\(signal)"])
+        }
     }
 }
 
-/// Announces a running node and keeps it running until the service group stops. The group traps signals before it starts its
-/// services, so signals are safe once the node was announced.
+/// Announces a running node and keeps it running until the service group stops. Signals are trapped before the services
+/// start, so they are safe once the node was announced.
 private struct NodeService: Service {
     let node: RunningNode
     /// What the node is to become.
     let changes: AsyncStream<CellChange>
+    let asked: AsyncStream<CellChange>.Continuation
     let ready: @Sendable (RunningNode) async -> Void
 
-    func run() async throws {
+    func run(until shutdown: Shutdown) async throws {
         ServiceManager.own.ready("serving", log: node.log)
         ServiceManager.own.watch([node.eventLoop] + (node.listeners.loops?.all ?? []))
         await ready(node)
-        for await change in changes.cancelOnGracefulShutdown() {
+        shutdown.onRequest { asked.finish() }
+        for await change in changes where !shutdown.isRequested {
             let sockets = await node.end(for: change)
             // A signal to end may have come meanwhile. The new image would not know of it.
-            if Task.isShuttingDownGracefully { return node.log.info("stopped") }
+            if shutdown.isRequested { return node.log.info("stopped") }
             CellRestart.now(.changed(change.description), keeping: sockets, log: node.log)
         }
         await node.stop()

@@ -1,7 +1,6 @@
 import AdminAPI
 import NIOCore
 import NodeSupport
-import ServiceLifecycle
 import UnixSignals
 
 /// Reloads on every SIGHUP and whenever the admin address is asked to, one reload after the other.
@@ -16,7 +15,7 @@ package struct ReloadService: Service {
     /// later than it came.
     package static let maximumWaiting = 16
 
-    package func run() async throws {
+    package func run(until shutdown: Shutdown) async throws {
         let (requests, asked) = AsyncStream.makeStream(
             of: (@Sendable (ReloadReport) -> Void).self,
             bufferingPolicy: .bufferingOldest(Self.maximumWaiting)
@@ -33,10 +32,9 @@ package struct ReloadService: Service {
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
                 if EarlySignals.askForReload { asked.yield { _ in } }
-                for await _ in signals.cancelOnGracefulShutdown() { asked.yield { _ in } }
+                await shutdown.cancelling { for await _ in signals { asked.yield { _ in } } }
                 asked.finish()
             }
-            // Made here, because the service group describes its services with all their values, which would show secrets.
             var reload = NodeReload(node, file: file, log: log)
             var last: ReloadReport?
             for await answer in requests {

@@ -2,7 +2,6 @@ import Enrollment
 import Logging
 import NIOCore
 import NodeSettings
-import ServiceLifecycle
 import TLS
 
 /// Runs the ``NodeRenewal`` of a node with `peers.enrolledBy`.
@@ -14,7 +13,7 @@ struct RenewalService: Service {
     let log: Logger
     let report: NodeRenewal.Report
 
-    func run() async throws {
+    func run(until shutdown: Shutdown) async throws {
         let renewal = try await eventLoop.submit {
             let started = try NodeRenewal.start(
                 configuration,
@@ -26,7 +25,7 @@ struct RenewalService: Service {
             )
             return NIOLoopBound(started, eventLoop: eventLoop)
         }.get()
-        try? await gracefulShutdown()
+        await shutdown.wait()
         eventLoop.execute { renewal.value?.stop() }
     }
 }

@@ -5,7 +5,6 @@ import NodeCluster
 import NodeSettings
 import NodeSupport
 import SansIO
-import ServiceLifecycle
 import TLS
 import Transport
 
@@ -102,8 +101,8 @@ package struct CertificateService: Service {
         return services
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
+    package func run(until shutdown: Shutdown) async throws {
+        await shutdown.cancelling {
             await store.watch(every: interval, report: report)
         }
     }
