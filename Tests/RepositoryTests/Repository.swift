@@ -57,8 +57,7 @@ func expectNone(_ violations: [Violation], sourceLocation: SourceLocation = #_so
 
 /// The working tree that these tests were built from.
 enum Repository {
-    static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+    static let root = ProjectRoot.url
 
     /// The Swift files below a folder, sorted by path, without hidden folders such as `.build`. A file that another
     /// process removes meanwhile is left out.

@@ -6,13 +6,14 @@ import Foundation
 import MemoryPorts
 import Router
 import SansIO
+import TestSupport
 import Testing
 
 /// Every way to cause an effect obeys the same Deny, for every condition key.
 @Suite struct EffectDenyTests {
     /// The rows of the manual's tables of keys: each key, and the text of its column "present for".
     private static let documented: [String: String] = {
-        let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().appending(path: "../../..").standardized
+        let root = ProjectRoot.url
         let page = try? String(contentsOf: root.appending(path: "docs/reference/condition-keys.md"), encoding: .utf8)
         var rows: [String: String] = [:]
         for line in (page ?? "").split(separator: "\n") where line.hasPrefix("| `") {

@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import MemoryPorts
 import Router
+import TestSupport
 import Testing
 
 @testable import AWSWire
@@ -9,8 +10,8 @@ import Testing
 @Suite struct IgnoredFieldTests {
     /// `request_fields.py` compares the same file with botocore's models and with the documentation.
     @Test func theServicesDeclareTheFieldsOfTheInventory() throws {
-        let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let text = try String(contentsOfFile: tests.path + "/EndToEndTests/Scripts/request_fields.txt", encoding: .utf8)
+        let tests = ProjectRoot.url.appending(path: "Tests")
+        let text = try String(contentsOfFile: tests.path + "/EndToEnd/api/request_fields.txt", encoding: .utf8)
         var inventory: [String: Set<String>] = [:]
         for line in text.split(separator: "\n") where !line.hasPrefix("#") {
             let words = line.split(separator: " ")

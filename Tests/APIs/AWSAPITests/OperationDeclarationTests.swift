@@ -4,6 +4,7 @@ import EventModel
 import Foundation
 import Router
 import SansIO
+import TestSupport
 import Testing
 
 @testable import AWSWire
@@ -49,8 +50,7 @@ import Testing
 
     /// `authorization_reference.py` compares the same tables with AWS's authorization reference.
     @Test func theManualListsTheDeclarations() throws {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let path = root.deletingLastPathComponent().path + "/docs/reference/operations.md"
+        let path = ProjectRoot.url.path + "/docs/reference/operations.md"
         let page = try String(contentsOfFile: path, encoding: .utf8)
         let start = try #require(page.firstRange(of: "## Operations with their own checks")).lowerBound
         if ProcessInfo.processInfo.environment["BUSBAR_WRITE_DOCS"] == "1" {

@@ -1,14 +1,13 @@
 import Foundation
 import SansIO
+import TestSupport
 import Testing
 import Transport
 
 /// Replays inputs that fuzzing found or that it starts from, and some at random.
 @Suite(.timeLimit(.minutes(10))) struct FuzzInputTests {
     private static var folder: URL {
-        URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-            .deletingLastPathComponent().deletingLastPathComponent()
-            .appendingPathComponent("Fuzz/Inputs")
+        ProjectRoot.url.appendingPathComponent("Tests/Fuzz/Inputs")
     }
 
     private func inputs(_ target: String) throws -> [[UInt8]] {

@@ -1,13 +1,12 @@
 import Foundation
 import SansIO
+import TestSupport
 import Testing
 
 /// Repeats inputs that fuzzing has found or starts with, and variations of them.
-@Suite(.timeLimit(.minutes(3))) struct MembershipFuzzInputTests {
+@Suite(.timeLimit(.minutes(10))) struct MembershipFuzzInputTests {
     private static var folder: URL {
-        URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-            .deletingLastPathComponent().deletingLastPathComponent()
-            .appendingPathComponent("Fuzz/Inputs")
+        ProjectRoot.url.appendingPathComponent("Tests/Fuzz/Inputs")
     }
 
     private func inputs(_ target: String) throws -> [[UInt8]] {

@@ -1,9 +1,9 @@
 import Foundation
+import TestSupport
 
 /// The files that the fuzzer begins with: expressions, and zone files of the database 2025b.
 enum ScheduleInputs {
-    private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appendingPathComponent("Fuzz/Inputs/ScheduleFuzzer")
+    private static let folder = ProjectRoot.url.appendingPathComponent("Tests/Fuzz/Inputs/ScheduleFuzzer")
 
     static func all() throws -> [[UInt8]] {
         let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)

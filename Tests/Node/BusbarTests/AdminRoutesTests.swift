@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import NodeSettings
 import SansIO
+import TestSupport
 import Testing
 
 @testable import AdminAPI
@@ -10,7 +11,7 @@ import Testing
 /// The declarations of the admin API, and the JSON of its messages.
 @Suite struct AdminRoutesTests {
     @Test func theManualListsEachRouteWithItsRole() throws {
-        let root = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
+        let root = ProjectRoot.url
         let page = try String(contentsOf: root.appendingPathComponent("docs/reference/admin-api.md"), encoding: .utf8)
         let section = page.components(separatedBy: "\n## ").first { $0.hasPrefix("Routes") } ?? ""
         let listed = section.split(separator: "\n").filter { $0.hasPrefix("| `") }.flatMap { row in

@@ -5,8 +5,7 @@ import Testing
 
 /// Replays the inputs that fuzzers start from or have found, and variations of them.
 @Suite struct ParserFuzzInputTests {
-    private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appendingPathComponent("Fuzz/Inputs")
+    private static let folder = ProjectRoot.url.appendingPathComponent("Tests/Fuzz/Inputs")
 
     @Test(arguments: FuzzChecks.named.keys.sorted()) func anyBytesAreTaken(fuzzer: String) throws {
         let check = try #require(FuzzChecks.named[fuzzer])

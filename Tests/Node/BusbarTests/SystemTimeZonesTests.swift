@@ -6,8 +6,7 @@ import Testing
 
 @Suite struct SystemTimeZonesTests {
     /// Zone files of the database 2025b, with `-` for each `/` of the name.
-    private static let samples = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appendingPathComponent("Fuzz/Inputs/ScheduleFuzzer")
+    private static let samples = ProjectRoot.url.appendingPathComponent("Tests/Fuzz/Inputs/ScheduleFuzzer")
 
     private final class Scene {
         let folder: URL

@@ -1,6 +1,7 @@
 import EventModel
 import Foundation
 import Rollouts
+import TestSupport
 import Testing
 
 @testable import busbar
@@ -11,7 +12,7 @@ enum TemplateSamples {
 
     /// An example of the reference page.
     static func documented(example: Int = 1) throws -> String {
-        let page = URL(filePath: #filePath).appending(path: "../../../docs/reference/fleet-templates.md").standardized
+        let page = ProjectRoot.url.appending(path: "docs/reference/fleet-templates.md")
         let text = try String(contentsOf: page, encoding: .utf8)
         return text.components(separatedBy: "```yaml\n")[example].components(separatedBy: "```")[0]
     }

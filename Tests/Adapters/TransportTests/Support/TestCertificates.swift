@@ -14,9 +14,7 @@ struct TestCertificates {
 
     /// The script, found from this file, which the build may see through a link.
     static var script: URL {
-        URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-            .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().appendingPathComponent("certs/make-dev-certs")
+        ProjectRoot.url.appendingPathComponent("certs/make-dev-certs")
     }
 
     init() throws {

@@ -7,9 +7,7 @@ final class TestNodeFiles: Sendable {
 
     private let directory: URL
 
-    static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
+    static let root = ProjectRoot.url
 
     private init() {
         do {
