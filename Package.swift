@@ -2,7 +2,7 @@
 import Foundation
 import PackageDescription
 
-let language: [SwiftSetting] = [
+let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
@@ -13,13 +13,6 @@ let language: [SwiftSetting] = [
         .when(configuration: .release)
     ),
 ]
-
-let wholeModule: [String] = ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"]
-
-/// Compiling whole modules takes up to a quarter less CPU time, but is not incremental. That suits the cold builds of CI.
-let strict: [SwiftSetting] =
-    Context.environment["CI"] == "true"
-    ? language + [.unsafeFlags(wholeModule, .when(configuration: .debug))] : language
 
 /// The folders of `Sources`. A repository test checks which layer may import which (architecture §3).
 enum Layer: String {
@@ -32,12 +25,19 @@ enum Layer: String {
     case node = "Node"
 }
 
-/// Tests run the cores and the in-memory ports for weeks of simulated time, so debug builds optimize them too, but keep their assertions.
-let optimised: [String] = ["-O", "-assert-config", "Debug"] + wholeModule
-/// `BUSBAR_UNOPTIMIZED=1` trades the speed of those tests for incremental builds.
-let fast =
+/// Tests spend so much time in these modules that debug builds optimize them too, with their assertions (decision 32).
+/// `BUSBAR_UNOPTIMIZED=1` trades the speed of the tests for that of the build.
+let optimizedModules: Set<String> =
     Context.environment["BUSBAR_UNOPTIMIZED"] == "1"
-    ? strict : language + [.unsafeFlags(optimised, .when(configuration: .debug))]
+    ? []
+    : [
+        "AccessPolicy", "Checksums", "EventModel", "EventPattern", "Membership", "MemoryPorts", "SansIO", "Schedules",
+        "SigV4", "StorePorts",
+    ]
+let optimized: SwiftSetting = .unsafeFlags(
+    ["-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"],
+    .when(configuration: .debug)
+)
 
 /// Where `deploy/setup` installs RocksDB if the system has another version. Without this folder, the system's is used.
 let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"
@@ -47,7 +47,7 @@ func library(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]
         name: name,
         dependencies: dependencies,
         path: "Sources/\(layer.rawValue)/\(name)",
-        swiftSettings: layer == .cores || name == "MemoryPorts" ? fast : strict
+        swiftSettings: optimizedModules.contains(name) ? strict + [optimized] : strict
     )
 }
 
@@ -64,8 +64,8 @@ func support(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     .testTarget(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: strict)
 }
 
-func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
-    .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
+func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .testTarget(name: name, dependencies: dependencies, swiftSettings: strict)
 }
 
 func tests(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]) -> Target {
@@ -88,7 +88,7 @@ func reachable(from names: [String], in targets: [Target]) -> Set<String> {
 
 func nio(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-nio") }
 func collections(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-collections") }
-func lifecycle(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-service-lifecycle") }
+let unixSignals: Target.Dependency = .product(name: "UnixSignals", package: "swift-service-lifecycle")
 let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 
@@ -211,11 +211,7 @@ let modules: [Target] = [
     library(.node, "Enrollment", ["NodeCluster", "Rollouts"]),
     library(.node, "FunctionHost", ["CProcess", "ClientCredentials", "ZipFiles"]),
     library(.node, "NodeCluster", ["Assembly", "Compression", "NodeSupport"]),
-    library(
-        .node,
-        "NodeRuntime",
-        ["AdminAPI", "ZipFiles", lifecycle("ServiceLifecycle"), lifecycle("UnixSignals")]
-    ),
+    library(.node, "NodeRuntime", ["AdminAPI", "ZipFiles", unixSignals]),
     library(
         .node,
         "NodeSettings",
@@ -235,19 +231,18 @@ let testTargets: [Target] = [
     support("ExampleService", ["ServiceHosting"]),
     support("RouterTestSupport", ["MemoryNode"]),
     support("TestSupport", []),
-    tests(.apis, "AWSAPITests", ["MemoryNode"]),
+    tests(.apis, "AWSAPITests", ["MemoryNode", "TestSupport"]),
     tests(.cores, "AccessPolicyTests", ["AccessPolicy"]),
     tests(.cores, "AccountingTests", ["Accounting", "MemoryPorts"]),
     tests(.services, "ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
     tests(.services, "BrokersTests", ["Brokers", "NodeSettings", "RouterTestSupport", "TestSupport"]),
-    tests(.node, "BusbarTests", ["TestSupport", "busbar", nio("NIOEmbedded")]),
+    tests(.node, "BusbarTests", ["ExampleService", "TestSupport", "busbar", nio("NIOEmbedded")]),
     tests(.drivers, "ClusterTests", ["Simulation"]),
     tests(.adapters, "CompressionTests", ["Compression"]),
     tests(.drivers, "ConsensusTests", ["Simulation", "TestSupport"]),
     tests(.drivers, "DeliveryTests", ["Delivery", "MemoryPorts"]),
     tests(.adapters, "EmbeddedStoreTests", ["EmbeddedStore", "MemoryPorts", "TestSupport"]),
     tests(.drivers, "EncryptionTests", ["Compression", "Encryption", "MemoryPorts", "TLS"]),
-    tests("EndToEndTests", ["ExampleService", "MemoryNode", "TestSupport", "busbar"], exclude: ["Scripts"]),
     tests(.cores, "EventModelTests", ["EventModel"]),
     tests(.cores, "EventPatternTests", ["EventPattern", "TestSupport"]),
     tests(.cores, "EventTransformTests", ["EventTransform"]),
@@ -277,7 +272,7 @@ let testTargets: [Target] = [
     tests(.drivers, "RouterTests", ["RouterTestSupport"]),
     tests(.cores, "SansIOTests", ["StorePorts"]),
     tests(.drivers, "SchedulerTests", ["MemoryPorts", "Scheduler", "TestSupport"]),
-    tests(.cores, "SchedulesTests", ["Schedules"]),
+    tests(.cores, "SchedulesTests", ["Schedules", "TestSupport"]),
     tests(
         .services,
         "ServiceRegistryTests",
