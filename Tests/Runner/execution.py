@@ -1,4 +1,4 @@
-"""Runs test processes under a watchdog. Nothing is ever run a second time."""
+"""Runs the processes of the Swift tests under a watchdog. Nothing is ever run a second time."""
 
 import contextlib
 import re
@@ -13,7 +13,7 @@ from pathlib import Path
 
 import processes
 from results import Result, declared_tests, read_results
-from selection import Lane, filter_for, name_of
+from selection import filter_for, name_of
 
 PROGRESS_LINE: re.Pattern[str] = re.compile(r"[◇✔➜] |↳ (Testing Library Version|Target Platform)|$")
 
@@ -29,8 +29,6 @@ class Executor:
     # Seconds without a test event after which a process counts as hung.
     timeout: float
     interrupted: threading.Event = field(default_factory=threading.Event)
-    # While this is set, background lanes yield the CPU.
-    foreground_runs: threading.Event = field(default_factory=threading.Event)
 
     def list_tests(self) -> list[str]:
         with tempfile.NamedTemporaryFile() as file:
@@ -38,35 +36,26 @@ class Executor:
             subprocess.run(command, env=self.environment, stdout=subprocess.DEVNULL, timeout=600, check=True)
             return declared_tests(Path(file.name))
 
-    def run_lanes(self, lanes: list[Lane]) -> list[Result]:
-        with contextlib.ExitStack() as pools:
-            foreground: list[Future[list[Result]]] = []
-            background: list[Future[list[Result]]] = []
-            self.foreground_runs.set()
+    def run_batches(self, batches: list[list[str]], workers: int) -> list[Result]:
+        with ThreadPoolExecutor(workers) as pool:
             try:
-                for lane in lanes:
-                    pool = pools.enter_context(ThreadPoolExecutor(lane.processes))
-                    futures = background if lane.is_background else foreground
-                    for batch in lane.batches:
-                        arguments = ["--no-parallel", "--quiet", "--filter", filter_for(batch)]
-                        futures.append(pool.submit(self.run, arguments, batch, lane.is_background))
-                results = [result for future in foreground for result in future.result()]
-                self.foreground_runs.clear()
-                return results + [result for future in background for result in future.result()]
+                futures: list[Future[list[Result]]] = [
+                    pool.submit(self.run, ["--no-parallel", "--quiet", "--filter", filter_for(batch)], batch) for batch in batches
+                ]
+                return [result for future in futures for result in future.result()]
             except BaseException:
                 self.interrupted.set()
                 raise
 
-    def run(self, arguments: list[str], expected: list[str] | None = None, is_background: bool = False) -> list[Result]:
+    def run(self, arguments: list[str], expected: list[str] | None = None) -> list[Result]:
         """Runs one process and prints its output. By default, it must report on the tests that it declares."""
         if self.interrupted.is_set():
             return []
         started = time.monotonic()
-        yields = is_background and self.foreground_runs.is_set()
         with tempfile.NamedTemporaryFile() as events, tempfile.TemporaryFile() as log:
             stream = Path(events.name)
             process = subprocess.Popen(
-                [*(processes.IDLE_POLICY if yields else []), *self.program, *arguments, *stream_options(stream)],
+                [*self.program, *arguments, *stream_options(stream)],
                 env=self.environment,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -74,8 +63,6 @@ class Executor:
                 start_new_session=True,
             )
             try:
-                if yields:
-                    self.yield_to_foreground(process)
                 problem = self.watch(process, stream)
             finally:
                 processes.signal_family(process.pid, signal.SIGKILL)
@@ -90,15 +77,6 @@ class Executor:
         lines.append(f"{'FAIL' if problem or failed else 'ok  '} {time.monotonic() - started:6.1f} s  {label}\n")
         print("\n".join(lines), end="")
         return results
-
-    def yield_to_foreground(self, process: subprocess.Popen[bytes]) -> None:
-        """Waits until a process or the foreground lanes end. Until then, the process may be starved, and is not taken for hung."""
-        processes.set_session_niceness(process.pid, 19)
-        while self.foreground_runs.is_set() and not self.interrupted.is_set():
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(0.5)
-                return
-        processes.set_session_niceness(process.pid, 0)
 
     def watch(self, process: subprocess.Popen[bytes], stream: Path) -> str | None:
         """Waits for a process, and returns what went wrong with it, if anything."""

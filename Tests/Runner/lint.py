@@ -18,7 +18,7 @@ def language(file: Path) -> str | None:
 
 
 def is_test(path: str) -> bool:
-    return re.match(r"Tests/(\w+Tests/|Runner/test_)", path) is not None
+    return re.match(r"Tests/((\w+/)?\w+Tests/|EndToEnd/|Runner/test_)", path) is not None
 
 
 def exempt_files(root: Path) -> set[str]:

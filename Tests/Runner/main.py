@@ -17,11 +17,17 @@ import sanitizers
 from execution import Executor
 from options import Options, parse
 from results import Report, Result
-from selection import END_TO_END, Lane, matching, plan, target_of
+from scenarios import Pytest
+from selection import END_TO_END, batches_of, matching, swift_targets, target_of
+from tiers import CORE_TARGETS, Tier, left_out_by_core
 
 ROOT: Path = Path(__file__).resolve().parents[2]
 TOOLS: Path = ROOT / ".build-tools"
 STEPS: Path = ROOT / "Tests/Runner/steps.sh"
+SCENARIOS: Path = ROOT / "Tests/EndToEnd"
+CORES: int = len(os.sched_getaffinity(0))
+# Scenarios wait much of their time, and each has several nodes in memory.
+SCENARIO_WORKERS: int = min(2 * CORES, 12)
 PROGRAM: list[str] = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
 # Upgrades start from these commits. The first release, 0.1.0, lacks much, so it shows what happens when a peer lacks a feature.
 LAST_RELEASE: str = "8b86641a"
@@ -110,6 +116,7 @@ class Run:
 
     def check_scripts(self) -> None:
         with self.attempt("script checks"):
+            self.step("install_packages", "git", "gpg", "gpg-agent")
             checks = {"runner tests": [sys.executable, "-B", "-m", "unittest", "discover", "-b", "-s", "Tests/Runner"]}
             checks["swift format"] = [str(STEPS), "check_formatting"]
             if self.step("install_python_tools", "lint"):
@@ -125,12 +132,12 @@ class Run:
                 if self.command(name, *words):
                     self.report.results.append(Result(name, "passed"))
 
-    def build_beside(self, work: Callable[[], None]) -> bool:
-        """Builds the tests, and does other work meanwhile. Returns whether the build succeeded."""
-        if self.options.skip_build:
+    def build_program_beside(self, work: Callable[[], None]) -> bool:
+        """Builds the program, and does other work meanwhile. Returns whether the build succeeded."""
+        if self.options.skip_build or self.environment.get("BUSBAR_BINARY"):
             work()
             return True
-        with subprocess.Popen([STEPS, "build", "debug", "--build-tests"]) as build:
+        with subprocess.Popen([STEPS, "build", "debug", "--product", "busbar"]) as build:
             try:
                 self.is_building = True
                 work()
@@ -140,75 +147,104 @@ class Run:
                 if build.poll() is None:
                     processes.signal_family(build.pid, signal.SIGKILL)
 
+    def pytest(self, environment: dict[str, str]) -> Pytest:
+        return Pytest(TOOLS / "python/bin/python3", SCENARIOS, environment, self.options.timeout)
+
     def run_tests(self) -> None:
+        """The scenarios start as soon as the program links. The Swift tests are built and run beside them."""
+        options = self.options
+        scenarios: list[str] = []
+        is_built: bool = not options.has_scenarios
+        if options.has_scenarios:
+            with self.phase("build of the program, beside the tools"):
+                is_built = self.build_program_beside(lambda: scenarios.extend(self.prepare_scenarios(options.tier.value)))
+        if not is_built:
+            scenarios.clear()
+        if options.long and scenarios:
+            self.build_for_long_scenarios(scenarios)
+        with contextlib.ExitStack() as running:
+            running.enter_context(self.pytest(self.environment).running(scenarios, SCENARIO_WORKERS, self.report))
+            if options.selects_everything and options.tier is not Tier.CORE:
+                with self.phase("linters"):
+                    self.check_scripts()
+            if is_built and options.has_swift_tests:
+                self.run_swift_tests()
+            if scenarios:
+                with self.phase("scenarios that are still running"):
+                    running.close()
+        if not self.report.results:
+            self.fail("selection", "no test matches")
+
+    def run_swift_tests(self) -> None:
         options = self.options
         executor = Executor(PROGRAM, self.environment, self.timeout)
-        # Which tests a pattern selects, and so which tools they need, is known only after the build.
-        has_patterns = bool(options.filter or options.skip)
-
-        def prepare() -> None:
-            if options.selects_everything:
-                self.check_scripts()
-            if not has_patterns:
-                self.install_tools(options.targets or [END_TO_END])
-
         tests: list[str] = []
-        with self.phase("build, beside linters and tools" if options.selects_everything else "build"):
-            if self.build_beside(prepare):
-                built = [test for test in executor.list_tests() if not options.targets or target_of(test) in options.targets]
-                tests = matching(built, options.filter, options.skip)
-                if not tests:
-                    self.fail("selection", "no test matches")
-        if has_patterns:
-            with self.phase("test tools"):
-                self.install_tools(tests)
-        self.build_last_release(tests)
-        self.build_for_budgets(tests)
-        for name, lanes in plan(tests).items():
-            with self.phase(name):
-                self.report.results += executor.run_lanes(lanes)
+        with self.phase("build of the Swift tests"):
+            self.step("install_packages", "git")
+            if not (options.skip_build or self.step("build", "debug", "--build-tests")):
+                return
+            built: list[str] = executor.list_tests()
+            wanted: set[str] = set(filter(options.tier.includes, options.targets or [*swift_targets(ROOT), *map(target_of, built)]))
+            if missing := wanted - {END_TO_END, *map(target_of, built)}:
+                self.fail("selection", f"the build has no tests of {', '.join(sorted(missing))}")
+            tests = matching([test for test in built if target_of(test) in wanted], options.filter, options.skip)
+        with self.phase("Swift tests"):
+            self.report.results += executor.run_batches(batches_of(tests), CORES + 1)
+
+    def prepare_scenarios(self, marker: str) -> list[str]:
+        """Selects the scenarios, and installs the programs that they run."""
+        options = self.options
+        with self.attempt("scenarios"):
+            if not self.step("install_python_tools", "python"):
+                return []
+            pytest: Pytest = self.pytest(self.environment)
+            scenarios: list[str] = matching(pytest.collect(marker), options.filter, options.skip)
+            rest: list[str] = pytest.collect(Tier.REST.value)
+            if options.selects_everything and not scenarios:
+                self.fail("selection", "no scenario matches")
+            if marker == Tier.CORE.value:
+                self.report.left_out = left_out_by_core(sorted(swift_targets(ROOT)), len(rest))
+            if set(scenarios) & set(rest):
+                self.install_tools()
+            return scenarios
+        return []
 
     def run_swift_test(self) -> None:
-        options = self.options
-        with self.phase("test tools"):
-            self.install_tools(options.targets or [END_TO_END])
-        self.build_last_release(options.targets or [END_TO_END])
-        self.build_for_budgets(options.targets or [END_TO_END])
+        if self.options.has_scenarios:
+            self.report.left_out = ["the end-to-end scenarios: run BUSBAR_BINARY=PROGRAM deploy/test EndToEnd"]
         with self.phase("swift test"):
+            self.step("install_packages", "git")
             executor = Executor(["swift", "test"], self.environment, self.timeout)
-            self.report.results += executor.run(options.for_swift_test)
+            self.report.results += executor.run(self.options.for_swift_test)
 
     def run_with_sanitizers(self) -> None:
         options = self.options
         for kind in options.sanitize:
             with self.preloaded(sanitizers.LIBRARIES.get(kind)), sanitizers.watching(kind, self.report) as variables:
                 environment = {**self.environment, **variables}
-                if not options.selects_everything and options.targets != [END_TO_END]:
+                if not options.selects_everything and options.has_swift_tests:
                     self.run_sanitized_modules(kind, environment)
-                if not options.targets or END_TO_END in options.targets:
+                if options.has_scenarios:
                     self.run_sanitized_nodes(kind, environment)
         if not self.report.results:
             self.fail("selection", "no test matches")
 
     def run_sanitized_modules(self, kind: str, environment: dict[str, str]) -> None:
         options = self.options
-        arguments = [*sanitizers.build_arguments(kind), "-debug-info-format", "none", f"--skip=^{END_TO_END}"]
+        arguments = [*sanitizers.build_arguments(kind), "-debug-info-format", "none"]
         with self.phase(f"swift test, {kind} sanitizer"):
             self.report.results += Executor(["swift", "test"], environment, self.timeout).run(arguments + options.for_swift_test)
 
     def run_sanitized_nodes(self, kind: str, environment: dict[str, str]) -> None:
-        """The ordinary test program starts the sanitized nodes. They are slow, so one test runs at a time."""
+        """Sanitized nodes are slow, so one scenario runs at a time."""
         options = self.options
-        program = f"{ROOT}/{sanitizers.folder(kind)}/debug/busbar"
-        executor = Executor(PROGRAM, {**environment, "BUSBAR_BINARY": program}, self.timeout)
-        with self.phase(f"end-to-end tests, {kind} sanitizer"):
-            if not self.build_beside(lambda: None):
-                return
-            built = [test for test in executor.list_tests() if target_of(test) == END_TO_END]
-            tests = matching(built, options.filter or sanitizers.DEFAULT_TESTS, options.skip)
-            if tests and (options.skip_build or self.step("build", "debug", "--product", "busbar", *sanitizers.build_arguments(kind))):
-                self.install_tools(tests)
-                self.report.results += executor.run_lanes([Lane(1, [[test] for test in tests])])
+        pytest: Pytest = self.pytest({**environment, "BUSBAR_BINARY": f"{ROOT}/{sanitizers.folder(kind)}/debug/busbar"})
+        build: list[str] = ["build", "debug", "--product", "busbar", *sanitizers.build_arguments(kind)]
+        with self.phase(f"scenarios, {kind} sanitizer"):
+            scenarios: list[str] = self.prepare_scenarios(Tier.ALL.value if options.filter else "sanitized")
+            if scenarios and (options.skip_build or self.step(*build)):
+                with pytest.running(scenarios, 1, self.report):
+                    pass
 
     def run_fuzzers(self, seconds: int) -> None:
         options = self.options
@@ -229,23 +265,18 @@ class Run:
             is_built = options.skip_build or "BUSBAR_BINARY" in os.environ or self.step("build", "debug", "--product", "busbar")
             if not (is_built and self.step("install_python_tools", "python") and self.step("install_mosquitto")):
                 return
-        self.build_last_release([END_TO_END])
-        words = [f"{TOOLS}/python/bin/python3", "-B", "-u", "Tests/EndToEndTests/Scripts/soak.py", f"--minutes={options.soak}"]
+        self.build_former_releases()
+        words = [f"{TOOLS}/python/bin/python3", "-B", "-u", f"{SCENARIOS}/soak/soak.py", f"--minutes={options.soak}"]
         words += [f"--{name}={value}" for name, value in (("seed", options.seed), ("actions", options.actions)) if value is not None]
         with self.phase("soak test"):
             if self.succeeded("soak test", subprocess.call(words, env=self.environment)):
                 self.report.results.append(Result("soak test", "passed"))
 
-    def install_tools(self, tests: list[str]) -> None:
-        """Installs the external programs that these tests, or whole test targets, run."""
-        targets = set(map(target_of, tests))
-        if not targets & {END_TO_END, "RepositoryTests"}:
-            return
+    def install_tools(self) -> None:
+        """Installs the external programs of the scenarios outside the core."""
         with self.attempt("test tools"):
-            self.step("install_packages", "git")
-            if END_TO_END not in targets:
-                return
-            for name in ["python", "moto", "lambda", "cloudevents", "webhooks", "reference"] + (["celery"] if self.options.long else []):
+            self.step("install_packages", "git", "iproute2")
+            for name in ["moto", "lambda", "cloudevents", "webhooks", "reference"] + (["celery"] if self.options.long else []):
                 self.step("install_python_tools", name)
             self.step("install_function_tools")
             self.step("install_old_aws_clients")
@@ -260,9 +291,16 @@ class Run:
                 self.step("install_packages", "chromium", "valgrind", "gcc", "libc6-dev")
             self.step("install_tinyproxy")
 
-    def build_last_release(self, tests: list[str]) -> None:
-        upgrades = any(test == END_TO_END or "LastRelease" in test for test in tests)
-        if not (self.options.long or self.options.soak) or not upgrades or self.environment.get("BUSBAR_FORMER_BINARY"):
+    def build_for_long_scenarios(self, scenarios: list[str]) -> None:
+        pytest: Pytest = self.pytest(self.environment)
+        with self.attempt("programs of the long scenarios"):
+            if set(scenarios) & set(pytest.collect("former_release")):
+                self.build_former_releases()
+            if set(scenarios) & set(pytest.collect("release_build")):
+                self.build_for_budgets()
+
+    def build_former_releases(self) -> None:
+        if self.environment.get("BUSBAR_FORMER_BINARY"):
             return
         releases = {"BUSBAR_FORMER_BINARY": LAST_RELEASE} | ({} if self.options.soak else {"BUSBAR_FIRST_BINARY": FIRST_RELEASE})
         for variable, commit in releases.items():
@@ -271,9 +309,8 @@ class Run:
                 if self.step("build_release", commit, program):
                     self.environment[variable] = program
 
-    def build_for_budgets(self, tests: list[str]) -> None:
-        counts = any(test == END_TO_END or "theReleaseBuild" in test for test in tests)
-        if self.options.long and counts and not self.environment.get("BUSBAR_RELEASE_BINARY"):
+    def build_for_budgets(self) -> None:
+        if not self.environment.get("BUSBAR_RELEASE_BINARY"):
             with self.phase("release build"):
                 if self.options.skip_build or self.step("build_program"):
                     self.environment["BUSBAR_RELEASE_BINARY"] = f"{ROOT}/.build/release/busbar"
@@ -283,7 +320,7 @@ class Run:
         """Preloads the library that implements BUSBAR_CLOCK_AHEAD_DAYS into the tests."""
         if days := os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS"):
             print(f"The clock of the tests is {days} days ahead.")
-        with self.preloaded(ROOT / "Tests/EndToEndTests/Scripts/clock.c" if days else None):
+        with self.preloaded(SCENARIOS / "lib/clock.c" if days else None):
             yield
 
     @contextlib.contextmanager
@@ -303,12 +340,17 @@ class Run:
                 self.environment = former
 
 
+def targets_to_build(options: Options) -> list[str]:
+    """The targets that Package.swift keeps, with their dependencies; empty for all."""
+    if options.tier is Tier.CORE and not (options.soak or options.fuzz or options.sanitize):
+        return [*CORE_TARGETS, "busbar"]
+    return ["busbar" if target == END_TO_END else target for target in options.targets]
+
+
 def main() -> int:
     options = parse(sys.argv[1:], ROOT)
     os.chdir(ROOT)
-    os.environ.pop("BUSBAR_TESTS", None)
-    if options.targets:
-        os.environ["BUSBAR_TESTS"] = ",".join(options.targets)
+    os.environ["BUSBAR_TESTS"] = ",".join(targets_to_build(options))
     for number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)

@@ -6,10 +6,13 @@ import re
 from pathlib import Path
 
 import sanitizers
-from selection import SelectionError, targets_of
+from selection import END_TO_END, SelectionError, targets_of
+from tiers import Tier
 
 
 class Options(argparse.Namespace):
+    all: bool
+    rest: bool
     long: bool
     lint: bool
     skip_build: bool
@@ -33,6 +36,21 @@ class Options(argparse.Namespace):
         return not (self.targets or self.filter or self.skip or self.swift_arguments)
 
     @property
+    def tier(self) -> Tier:
+        """Modules and patterns select among all tests."""
+        if self.rest:
+            return Tier.REST
+        return Tier.ALL if self.all or self.long or not self.selects_everything else Tier.CORE
+
+    @property
+    def has_scenarios(self) -> bool:
+        return not self.targets or END_TO_END in self.targets
+
+    @property
+    def has_swift_tests(self) -> bool:
+        return self.targets != [END_TO_END]
+
+    @property
     def for_swift_test(self) -> list[str]:
         arguments = [f"--filter={text}" for text in self.filter] + [f"--skip={text}" for text in self.skip]
         return arguments + (["--skip-build"] if self.skip_build else []) + self.swift_arguments
@@ -49,13 +67,15 @@ def parse(arguments: list[str], root: Path) -> Options:
     parser = argparse.ArgumentParser(
         prog="deploy/test",
         usage="%(prog)s [MODULE...] [OPTION...]",
-        description="Installs what is missing, and builds and runs all tests, or those of the named modules.",
-        epilog="Any other option hands the run to `swift test`. docs/internals/development.md lists the environment variables.",
+        description="Installs what is missing, and builds and runs the core tests, or those of the named modules.",
+        epilog="Any other option hands the Swift tests to `swift test`. docs/internals/development.md lists the environment variables.",
         allow_abbrev=False,
     )
     for flag, text in {
-        "--long": "add long repetitions, heavy external programs, the upgrade test, and the benchmark and fuzz builds",
-        "--lint": "only check the Python, shell and JavaScript files",
+        "--all": "run all tests and the linters",
+        "--rest": "run what --all adds to the core",
+        "--long": "as --all, with long repetitions, heavy external programs, the upgrade test, and the benchmark and fuzz builds",
+        "--lint": "only run the linters and the tests of the scripts",
         "--skip-build": "run the tests that were built last",
     }.items():
         parser.add_argument(flag, action="store_true", help=text)
@@ -97,6 +117,12 @@ def parse(arguments: list[str], root: Path) -> Options:
         parser.error("--fuzz takes a positive number of seconds; select fuzzers with --filter and --skip")
     if sum(map(bool, (options.lint, options.soak, options.fuzz, options.sanitize))) > 1:
         parser.error("--lint, --soak, --fuzz and --sanitize exclude each other")
+    if options.all and options.rest:
+        parser.error("--all and --rest exclude each other")
+    if (options.all or options.rest) and (options.lint or options.soak or options.fuzz or options.sanitize or options.swift_arguments):
+        parser.error("--all and --rest go with none of --lint, --soak, --fuzz, --sanitize and the options of swift test")
+    if options.swift_arguments and END_TO_END in options.targets:
+        parser.error(f"the scenarios do not take {options.swift_arguments[0]}; BUSBAR_BINARY selects their program")
     if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):
         parser.error("BUSBAR_CLOCK_AHEAD_DAYS must be a number of days, such as 1826")
     return options

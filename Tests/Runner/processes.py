@@ -1,4 +1,4 @@
-"""Inspects, deprioritizes and ends the processes of a test. `processes.py PID` prints the stacks of PID and its descendants."""
+"""Inspects and ends the processes of a test. `processes.py PID` prints the stacks of PID and its descendants."""
 
 import contextlib
 import os
@@ -6,12 +6,9 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 GONE: tuple[type[OSError], ...] = (FileNotFoundError, ProcessLookupError)
-# Runs a command that any other thread preempts at once.
-IDLE_POLICY: list[str] = ["chrt", "--idle", "0"]
 
 
 def family(leader: int) -> list[int]:
@@ -31,18 +28,6 @@ def family(leader: int) -> list[int]:
     while generation := [pid for pid, parent_pid in parents.items() if parent_pid in generation]:
         found = found + generation
     return found
-
-
-def set_session_niceness(leader: int, niceness: int) -> None:
-    """With autogroups, Linux divides the CPU equally among sessions, whatever the priority of their processes."""
-    while True:
-        try:
-            with contextlib.suppress(*GONE, PermissionError):
-                Path(f"/proc/{leader}/autogroup").write_text(str(niceness))
-            return
-        except BlockingIOError:
-            # The kernel accepts ten such changes a second from users other than root.
-            time.sleep(0.1)
 
 
 def signal_family(leader: int, number: signal.Signals) -> None:

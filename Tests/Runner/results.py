@@ -65,6 +65,7 @@ def shortened(reason: str) -> str:
 class Report:
     results: list[Result] = field(default_factory=list)
     phase_seconds: dict[str, float] = field(default_factory=dict)
+    left_out: list[str] = field(default_factory=list)
 
     def with_status(self, status: str) -> list[Result]:
         return [result for result in self.results if result.status == status]
@@ -81,6 +82,7 @@ class Report:
         sections = {
             "Phases": [f"{seconds:7.1f} s  {name}" for name, seconds in phases.items()],
             "Slowest tests": [f"{result.seconds:7.1f} s  {result.name}" for result in slowest[:10]],
+            "Left out": [f"  {line}" for line in self.left_out],
         }
         for status in ("skipped", "failed"):
             sections[status.title()] = [f"  {result.name}: {shortened(result.reason)}" for result in self.with_status(status)]

@@ -11,18 +11,6 @@ from results import Report, Result
 KINDS: list[str] = ["thread", "address"]
 SUPPRESSIONS: Path = Path(__file__).with_name("thread-suppressions.txt")
 LIBRARIES: dict[str, Path] = {"thread": Path(__file__).with_name("mutex.c")}
-# The end-to-end tests with the most threads and unsafe code. They run unless others are selected.
-DEFAULT_TESTS: list[str] = [
-    "aNodeServesAlikeWithAnyNumberOfThreads",
-    "attacksOnARealProcessCostItLittle",
-    "nothingIsLostWhileMembersFail",
-    "eventsCrossCellsWhereThePolicyAllows",
-    "anEdgeSendsAndReceivesThroughWhatItDials",
-    "aConvertedStoreContainsNoPayload",
-    "aNodeIsRestoredFromABackupAndDrained",
-    "webhooksAndTheirFailures",
-    "everyKindOfRequestReachesItsCell",
-]
 
 
 def folder(kind: str) -> str:

@@ -1,37 +1,39 @@
-"""Decides which tests run, in which phase, and in which process."""
+"""Decides which tests run, and in which process."""
 
 import itertools
 import os
 import re
-from collections.abc import Callable
-from dataclasses import dataclass
 from pathlib import Path
 
+# The scenarios are selected like a test target.
 END_TO_END: str = "EndToEndTests"
 DURATIONS: Path = Path(__file__).with_name("durations.txt")
-# Tests that may get no CPU time for minutes, and do not delay the fsyncs of others: no time limit, real clock, socket or store.
-WITHOUT_DEADLINES: str = (
-    r"(AWSAPI|AccessPolicy|Accounting|Archiving|Brokers|Cluster|Consensus|Delivery|Explain|Functions|Gateway|HTTPTargets|Membership"
-    r"|MQTT|Peer|PeerProtocol|Queue|Replication|Repository|Router|Scheduler|Simulation)Tests\.(?!MembershipFuzzInputTests)"
-)
+BATCH_SIZE: int = 60
 
 
 class SelectionError(Exception):
     """The command line names no tests."""
 
 
+def swift_targets(root: Path) -> dict[str, Path]:
+    """The folder of each Swift test target."""
+    folders: list[Path] = [*root.glob("Tests/*Tests"), *root.glob("Tests/*/*Tests")]
+    return {folder.name: folder for folder in sorted(folders) if any(folder.rglob("*.swift"))}
+
+
 def targets_of(module: str, root: Path) -> list[str]:
     """The test targets of a module: MODULETests, or else those that import it, preferably with `@testable`."""
-    targets = sorted(path.name for path in root.glob("Tests/*Tests") if path.is_dir())
-    for target in targets:
+    folders: dict[str, Path] = swift_targets(root)
+    targets = sorted(folders)
+    for target in [*targets, END_TO_END]:
         if target.lower() in (module.lower(), f"{module.lower()}tests"):
             return [target]
     modules = {path.name for path in root.glob("Sources/*/*") if path.is_dir() and path.parent.name != "busbar"}
     if module not in modules:
-        choices = ", ".join(sorted(modules | {target.removesuffix("Tests") for target in targets}))
+        choices = ", ".join(sorted(modules | {target.removesuffix("Tests") for target in [*targets, END_TO_END]}))
         raise SelectionError(f"unknown module '{module}'; choose from: {choices}")
     texts = {
-        target: "\n".join(file.read_text(encoding="utf-8") for file in (root / "Tests" / target).rglob("*.swift"))
+        target: "\n".join(file.read_text(encoding="utf-8") for file in folders[target].rglob("*.swift"))
         for target in targets
     }
     for prefix in ("@testable ", ""):
@@ -61,22 +63,8 @@ def matching(tests: list[str], filters: list[str], skips: list[str]) -> list[str
     ]
 
 
-@dataclass(frozen=True)
-class Lane:
-    """Batches of tests that share a number of processes. Each process runs one batch serially."""
-
-    processes: int
-    batches: list[list[str]]
-    # Whether the processes get only the CPU time that other lanes leave.
-    is_background: bool = False
-
-
-def suite_of(test: str) -> str:
-    return name_of(test).rpartition("/")[0]
-
-
 def longest_first(batches: list[list[str]]) -> list[list[str]]:
-    """Orders batches so that a phase does not end with a single busy process."""
+    """Orders batches so that a run does not end with a single busy process."""
     lines = [line.split() for line in DURATIONS.read_text().splitlines() if line and not line.startswith("#")]
 
     def seconds(batch: list[str]) -> int:
@@ -85,29 +73,10 @@ def longest_first(batches: list[list[str]]) -> list[list[str]]:
     return sorted(batches, key=seconds, reverse=True)
 
 
-def plan(tests: list[str]) -> dict[str, list[Lane]]:
-    """Assigns each test to one lane of one phase. Phases run in order, and the lanes of a phase run concurrently."""
-    cores = len(os.sched_getaffinity(0))
-    remaining = set(tests)
-
-    def take(pattern: str, size: int, group: Callable[[str], str] = target_of) -> list[list[str]]:
-        taken = sorted(test for test in remaining if re.match(pattern, test))
-        remaining.difference_update(taken)
-        groups = [list(members) for _, members in itertools.groupby(taken, group)]
-        return [each[start : start + size] for each in groups for start in range(0, len(each), size)]
-
-    timed = [Lane(1, take(rf"{END_TO_END}\.{suite}/", 10, suite_of)) for suite in ("NodeTests", "LightNodeTests")]
-    if any(lane.batches for lane in timed):
-        timed.append(Lane(cores, longest_first(take(WITHOUT_DEADLINES, 80)), is_background=True))
-    # Deadlines on real sockets must not compete with simulations for the CPU.
-    transport = take(r"TransportTests\.", 60)
-    others = take(rf"{END_TO_END}\.", 4, suite_of) + take("", 80)
-    phases = {
-        "end-to-end tests with deadlines, beside tests in memory": timed,
-        "transport tests": [Lane(min(2 * cores, 8), transport)],
-        "other tests": [Lane(max(min(2 * cores, 8), cores + 1), longest_first(others))],
-    }
-    return {name: lanes for name, lanes in phases.items() if any(lane.batches for lane in lanes)}
+def batches_of(tests: list[str]) -> list[list[str]]:
+    """Divides Swift tests into batches, in the order in which they start. A process runs one batch serially."""
+    groups: list[list[str]] = [list(members) for _, members in itertools.groupby(sorted(tests), target_of)]
+    return longest_first([group[start : start + BATCH_SIZE] for group in groups for start in range(0, len(group), BATCH_SIZE)])
 
 
 def filter_for(batch: list[str]) -> str:

@@ -12,12 +12,15 @@ import options
 import processes
 from execution import Executor
 from results import Result
+from scenarios import Pytest
+from selection import swift_targets
 
-TEST = "EndToEndTests.Suite/test()"
+TESTS = [f"{target}.Suite/test()" for target in swift_targets(main.ROOT)]
+SCENARIOS = {"core": ["test_a.py::journey"], "not core": ["test_a.py::detail"], "": ["test_a.py::journey", "test_a.py::detail"]}
 # Opening a FIFO waits for its other end, so the build and the installation finish only if they run at the same time.
 OVERLAP = """
-case $1 in
-    build) timeout 120 cat fifo ;;
+case $* in
+    build*busbar) timeout 120 cat fifo ;;
     install_tinyproxy) timeout 120 tee fifo </dev/null ;;
 esac
 """
@@ -27,14 +30,26 @@ class PhaseTests(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         os.mkfifo(self.folder / "fifo")
-        self.enterContext(mock.patch.dict(os.environ, BUSBAR_LONG="0", BUSBAR_CLOCK_AHEAD_DAYS="", CI=""))
+        self.enterContext(mock.patch.dict(os.environ, BUSBAR_LONG="0", BUSBAR_BINARY="", BUSBAR_CLOCK_AHEAD_DAYS="", CI=""))
         self.enterContext(mock.patch.multiple(main, STEPS=self.folder / "steps", TOOLS=self.folder))
         # The runner's own tests would start themselves again.
         self.enterContext(mock.patch("sys.executable", "true"))
         self.enterContext(mock.patch("lint.commands", return_value={"ruff": []}))
-        self.enterContext(mock.patch.object(Executor, "list_tests", return_value=[TEST]))
-        self.run_lanes = self.enterContext(mock.patch.object(Executor, "run_lanes", return_value=[Result(TEST, "passed")]))
+        self.list_tests = self.enterContext(mock.patch.object(Executor, "list_tests", return_value=TESTS))
+        self.run_batches = self.enterContext(mock.patch.object(Executor, "run_batches", side_effect=self.pass_batches))
+        self.enterContext(mock.patch.object(Pytest, "collect", side_effect=SCENARIOS.get))
+        self.enterContext(mock.patch.object(Pytest, "running", self.pass_scenarios))
         self.script("lint/bin/ruff", "")
+
+    def pass_batches(self, batches, workers):
+        return [Result(test, "passed") for batch in batches for test in batch]
+
+    @contextlib.contextmanager
+    def pass_scenarios(self, scenarios, workers, report):
+        with (self.folder / "calls").open("a") as calls:
+            calls.writelines(f"{scenario}\n" for scenario in scenarios)
+        yield
+        report.results += [Result(scenario, "passed") for scenario in scenarios]
 
     def script(self, name, text):
         file = self.folder / name
@@ -47,33 +62,35 @@ class PhaseTests(unittest.TestCase):
         self.script("steps", f'echo "$*" >>calls\n[ "$1" != install_web_linters ] || exit 1\n{steps}')
         run = main.Run(options.parse(list(arguments), main.ROOT))
         run.run()
+        self.report = run.report
         return [result.name for result in run.report.with_status("failed") if result.name != "install_web_linters"]
 
     def calls(self):
         return (self.folder / "calls").read_text().splitlines()
 
     def test_tools_are_installed_during_the_build(self):
-        self.assertEqual(self.failures(OVERLAP), [])
-        self.run_lanes.assert_called_once()
+        self.assertEqual(self.failures(OVERLAP, "--all"), [])
+        self.run_batches.assert_called_once()
 
     def test_a_failing_linter_fails_the_run_and_the_tests_still_run(self):
         self.script("lint/bin/ruff", "exit 1")
-        self.assertEqual(self.failures(""), ["ruff"])
-        self.run_lanes.assert_called_once()
+        self.assertEqual(self.failures("", "--all"), ["ruff"])
+        self.run_batches.assert_called_once()
 
     def test_a_missing_linter_does_not_stop_the_build(self):
         (self.folder / "lint/bin/ruff").unlink()
-        self.assertEqual(self.failures(OVERLAP), ["script checks"])
-        self.run_lanes.assert_called_once()
+        self.assertEqual(self.failures(OVERLAP, "--all"), ["script checks"])
+        self.run_batches.assert_called_once()
 
     def test_a_failing_installation_fails_the_run_and_the_tests_still_run(self):
-        self.assertEqual(self.failures('[ "$2" != moto ]'), ["install_python_tools moto"])
-        self.run_lanes.assert_called_once()
+        self.assertEqual(self.failures('[ "$2" != moto ]', "--all"), ["install_python_tools moto"])
+        self.run_batches.assert_called_once()
 
     def test_a_failing_build_runs_no_stale_test_and_is_reported_with_the_linters(self):
         self.script("lint/bin/ruff", "exit 1")
-        self.assertEqual(self.failures('[ "$1" != build ]'), ["ruff", "build"])
-        self.run_lanes.assert_not_called()
+        self.assertEqual(self.failures('[ "$1" != build ]', "--all"), ["build", "ruff"])
+        self.assertNotIn("test_a.py::journey", self.calls())
+        self.run_batches.assert_not_called()
 
     def test_nothing_is_built_without_the_system_packages(self):
         self.assertEqual(self.failures("exit 1"), ["install_system"])
@@ -81,9 +98,38 @@ class PhaseTests(unittest.TestCase):
 
     def test_a_filter_installs_only_the_tools_of_its_tests(self):
         self.assertEqual(self.failures("", "--filter", "Other"), ["selection"])
-        self.assertEqual(self.calls(), ["install_system", "build debug --build-tests"])
-        self.assertEqual(self.failures("", "--filter", "Suite"), [])
+        self.assertEqual(self.failures("", "--filter", "Suite|journey"), [])
+        self.assertNotIn("install_tinyproxy", self.calls())
+        self.assertEqual(self.failures("", "--filter", "detail"), [])
         self.assertEqual(self.calls().count("install_tinyproxy"), 1)
+
+    def passed(self, *arguments):
+        self.assertEqual(self.failures("", *arguments), [])
+        return [result.name for result in self.report.with_status("passed")]
+
+    def test_the_core_and_the_rest_together_run_every_test_once(self):
+        everything = self.passed("--all")
+        self.assertCountEqual(everything, [*TESTS, *SCENARIOS[""], "ruff", "swift format", "runner tests"])
+        self.assertCountEqual(self.passed() + self.passed("--rest"), everything)
+
+    def test_the_core_needs_no_further_tools_and_says_what_it_left_out(self):
+        self.passed()
+        installed = {call for call in self.calls() if call.startswith("install")}
+        self.assertEqual(installed, {"install_system", "install_python_tools python", "install_packages git"})
+        self.assertRegex(self.report.summary(), r"Left out\n.*Transport.*\n  1 end-to-end")
+
+    def test_scenarios_start_before_the_swift_tests_are_built(self):
+        self.passed()
+        self.assertLess(self.calls().index("test_a.py::journey"), self.calls().index("build debug --build-tests"))
+
+    def test_scenarios_of_another_program_need_no_build(self):
+        os.environ["BUSBAR_BINARY"] = "/usr/bin/busbar"
+        self.assertEqual(self.passed("EndToEnd"), SCENARIOS[""])
+        self.assertEqual([call for call in self.calls() if call.startswith("build")], [])
+
+    def test_a_target_that_the_build_lacks_fails_the_run(self):
+        self.list_tests.return_value = TESTS[1:]
+        self.assertEqual(self.failures("", "--all", "--skip-build"), ["selection"])
 
     def test_an_interruption_ends_the_build(self):
         def interrupt():
@@ -93,30 +139,30 @@ class PhaseTests(unittest.TestCase):
         started = []
         self.script("steps", "echo $$ >fifo; exec tail -f /dev/null")
         with self.assertRaises(KeyboardInterrupt):
-            main.Run(options.parse([], main.ROOT)).build_beside(interrupt)
+            main.Run(options.parse([], main.ROOT)).build_program_beside(interrupt)
         # After an interruption, Popen waits only briefly for its process.
         with contextlib.suppress(ChildProcessError):
             os.waitpid(started[0], 0)
         self.assertEqual(processes.family(started[0]), [])
 
     def test_a_report_of_any_process_fails_a_run_whose_tests_pass(self):
-        def run_lanes(executor, lanes):
-            self.assertEqual(executor.environment["BUSBAR_IO_THREADS"], "4")
-            kind = executor.environment["BUSBAR_BINARY"].split("/")[-3].removeprefix(".build-")
-            options = executor.environment[{"thread": "TSAN_OPTIONS", "address": "ASAN_OPTIONS"}[kind]]
-            libraries = [Path(name).read_bytes() for name in executor.environment.get("LD_PRELOAD", "").split()]
+        def running(pytest, scenarios, workers, report):
+            self.assertEqual(pytest.environment["BUSBAR_IO_THREADS"], "4")
+            kind = pytest.environment["BUSBAR_BINARY"].split("/")[-3].removeprefix(".build-")
+            options = pytest.environment[{"thread": "TSAN_OPTIONS", "address": "ASAN_OPTIONS"}[kind]]
+            libraries = [Path(name).read_bytes() for name in pytest.environment.get("LD_PRELOAD", "").split()]
             self.assertEqual(any(b"__tsan_acquire" in library for library in libraries), kind == "thread")
             prefix = options.split(":")[0].removeprefix("log_path=")
             if kind == "thread":
                 line = "=" * 18
                 Path(f"{prefix}.1").write_text(f"{line}\nWARNING: race\nSUMMARY: a race\n{line}\n" * 2)
                 Path(f"{prefix}.2").write_text(f"{line}\nWARNING: cut off by a kill\n")
-            return [Result(TEST, "passed")]
+            return self.pass_scenarios(scenarios, workers, report)
 
-        self.enterContext(mock.patch.object(Executor, "run_lanes", run_lanes))
-        self.assertEqual(self.failures("", "EndToEnd", "--filter", "Suite", "--sanitize"), ["thread sanitizer"] * 2)
+        self.enterContext(mock.patch.object(Pytest, "running", running))
+        self.assertEqual(self.failures("", "EndToEnd", "--filter", "journey", "--sanitize"), ["thread sanitizer"] * 2)
         self.assertIn("build debug --product busbar --sanitize address --scratch-path .build-address", self.calls())
-        self.assertEqual(self.failures("", "EndToEnd", "--filter", "Suite", "--sanitize", "address"), [])
+        self.assertEqual(self.failures("", "EndToEnd", "--filter", "journey", "--sanitize", "address"), [])
         self.assertEqual(self.failures("", "EndToEnd", "--filter", "Other", "--sanitize", "address"), ["selection"])
 
     def test_a_fuzzer_that_crashes_or_does_not_finish_fails_the_run(self):

@@ -14,9 +14,9 @@ import options
 import selection
 from execution import Executor
 from results import Report, Result
+from tiers import CORE_TARGETS, Tier
 
 FIRST, SECOND = "ATests.Suite/first()/A.swift:1:6", "ATests.Suite/second(x:)/A.swift:2:6"
-TIMED = ["EndToEndTests.NodeTests", "EndToEndTests.LightNodeTests"]
 
 
 def event(kind, test, time=0, text="", **fields):
@@ -31,7 +31,7 @@ def passes(test):
 def execute(stream, ending="", timeout=600):
     script = f"import os, pathlib, signal, sys; pathlib.Path(sys.argv[-3]).write_text({stream!r}); {ending}"
     executor = Executor([sys.executable, "-c", script], dict(os.environ), timeout)
-    return executor.run_lanes([selection.Lane(1, [[FIRST, SECOND]])])
+    return executor.run_batches([[FIRST, SECOND]], 1)
 
 
 class ExecutionTests(unittest.TestCase):
@@ -60,35 +60,6 @@ class ExecutionTests(unittest.TestCase):
         stacks.assert_called_once()
         self.assertEqual({(r.status, r.reason) for r in results}, {("failed", "not run: the process hung for 0.1 s")})
 
-    def test_background_lanes_yield_until_the_others_end(self):
-        # The processes meet at a FIFO, and the one in the background then waits until it has its priority back.
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        for name in ("started", "restored"):
-            os.mkfifo(f"{folder}/{name}")
-        script = f"""
-import os, pathlib, sys
-os.chdir({folder!r})
-if "first" in sys.argv[-5]:
-    assert os.sched_getscheduler(0) == {os.sched_getscheduler(0)}
-    open("started").close()
-else:
-    open("started", "w").close()
-    open("restored").close()
-    assert os.sched_getscheduler(0) == os.SCHED_IDLE
-pathlib.Path(sys.argv[-3]).write_text({passes(FIRST) + passes(SECOND)!r})
-"""
-
-        def set_niceness(_, niceness):
-            changes.append(niceness)
-            if niceness == 0:
-                Path(folder, "restored").open("w").close()
-
-        changes = []
-        lanes = [selection.Lane(1, [[FIRST]]), selection.Lane(1, [[SECOND]], is_background=True)]
-        with mock.patch("processes.set_session_niceness", set_niceness):
-            results = Executor([sys.executable, "-c", script], dict(os.environ), 600).run_lanes(lanes)
-        self.assertEqual(([result.status for result in results], changes), (["passed", "passed"], [19, 0]))
-
     def test_a_skipped_suite_skips_its_tests(self):
         results = execute(event("testSkipped", "ATests.Suite", text='Suite Suite skipped: "needs root"'))
         self.assertEqual({(r.status, r.reason) for r in results}, {("skipped", "needs root")})
@@ -103,9 +74,9 @@ class SelectionTests(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         files = {f"Sources/Cores/{name}/Code.swift": "" for name in "ABCD"} | {
-            "Tests/ATests/A.swift": "import B\nimport C\n",
+            "Tests/Cores/ATests/A.swift": "import B\nimport C\n",
             "Tests/OtherTests/Other.swift": "import C\n@testable import A\n@testable import B\n",
-            "Tests/ATests/script.py": "",
+            "Tests/Cores/ATests/script.py": "",
             "deploy/new.py": "",
             "deploy/old.py": "",
             "deploy/tool": "#!/usr/bin/env bash\n",
@@ -118,7 +89,7 @@ class SelectionTests(unittest.TestCase):
     def test_modules_lead_to_test_targets(self):
         found = [selection.targets_of(name, self.root) for name in ("A", "ATests", "B", "C")]
         self.assertEqual(found, [["ATests"], ["ATests"], ["OtherTests"], ["ATests", "OtherTests"]])
-        for name, message in (("D", "no test target imports"), ("E", "choose from: A, B, C, D, Other$")):
+        for name, message in (("D", "no test target imports"), ("E", "choose from: A, B, C, D, EndToEnd, Other$")):
             with self.assertRaisesRegex(selection.SelectionError, message):
                 selection.targets_of(name, self.root)
 
@@ -130,27 +101,22 @@ class SelectionTests(unittest.TestCase):
         self.assertEqual(selection.matching([FIRST, SECOND, "BTests.b()"], ["Suite", "none"], ["first"]), [SECOND])
 
     def test_each_test_runs_exactly_once(self):
-        suites = ["ATests.A", "PeerTests.A", "TransportTests.A", "EndToEndTests.A", *TIMED]
+        suites = ["ATests.A", "PeerTests.A", "TransportTests.A"]
         tests = [f"{suite}/test()/A.swift:1:{column}" for suite in suites for column in range(101)]
-        batches = [batch for lanes in selection.plan(tests).values() for lane in lanes for batch in lane.batches]
+        batches = selection.batches_of(tests)
         patterns = [re.compile(selection.filter_for(batch)) for batch in batches]
         self.assertCountEqual([test for pattern in patterns for test in tests if pattern.search(test)], tests)
 
-    def test_only_background_tests_run_beside_those_with_deadlines(self):
-        def first_phase(*suites):
-            lanes = next(iter(selection.plan([f"{suite}/test()" for suite in suites]).values()))
-            return [(selection.suite_of(batch[0]), lane.is_background) for lane in lanes for batch in lane.batches]
+    def test_the_tiers_divide_the_targets(self):
+        targets = list(selection.swift_targets(Path(__file__).parents[2]))
+        core = list(filter(Tier.CORE.includes, targets))
+        self.assertCountEqual(core, CORE_TARGETS)
+        self.assertCountEqual([*core, *filter(Tier.REST.includes, targets)], targets)
 
-        others = ["NewTests.A", "EmbeddedStoreTests.A", "TransportTests.A", "EndToEndTests.A"]
-        self.assertEqual(first_phase(*TIMED, "PeerTests.A", *others), [(TIMED[0], False), (TIMED[1], False), ("PeerTests.A", True)])
-        self.assertEqual(first_phase("PeerTests.A"), [("PeerTests.A", False)])
-
-    def test_background_tests_have_no_time_limits(self):
-        for file in Path(__file__).parents[1].glob("*Tests/**/*.swift"):
-            target = file.relative_to(Path(__file__).parents[1]).parts[0]
-            if re.match(selection.WITHOUT_DEADLINES, f"{target}.{file.stem}"):
-                found = re.search(r"\.timeLimit\(|import (EmbeddedStore|NIOPosix)$", file.read_text(), re.MULTILINE)
-                self.assertIsNone(found, f"exclude {file.stem} from WITHOUT_DEADLINES in selection.py")
+    def test_only_a_run_without_a_selection_is_limited_to_the_core(self):
+        with mock.patch.dict(os.environ, BUSBAR_LONG="0"):
+            tiers = [options.parse(words.split(), self.root).tier for words in ("", "--rest", "--all", "--long", "A", "--filter x")]
+        self.assertEqual(tiers, [Tier.CORE, Tier.REST] + [Tier.ALL] * 4)
 
     def test_the_longest_batches_start_first(self):
         durations = self.root / "durations.txt"
@@ -162,7 +128,7 @@ class SelectionTests(unittest.TestCase):
     def test_linters_get_new_files_only(self):
         commands = lint.commands(self.root)
         files = {name: [word for word in words if (self.root / word).is_file()] for name, words in commands.items()}
-        self.assertEqual(files["ruff"], ["Tests/ATests/script.py", "deploy/new.py"])
+        self.assertEqual(files["ruff"], ["Tests/Cores/ATests/script.py", "deploy/new.py"])
         self.assertEqual(files["mypy"], ["deploy/new.py"])
         self.assertEqual(files["shellcheck"], ["deploy/tool"])
 
