@@ -21,6 +21,8 @@ import harness
 BUSBAR = os.environ["BUSBAR_BINARY"]
 CERTS = os.environ["BUSBAR_CERTS"]
 DOMAIN = "busbar.local"
+# With autogroups, Linux divides the CPU among sessions. Nine nodes in one would get the share of a single busy process, and miss heartbeats.
+HAS_OWN_SESSION = "PYTEST_VERSION" in os.environ
 _libc = ctypes.CDLL("libc.so.6", use_errno=True)
 _PR_SET_PDEATHSIG = 1
 
@@ -132,7 +134,7 @@ class Node:
         with open(self.log_file, "w") as log:
             self.process = subprocess.Popen(
                 [self.program, "serve", "--config", file], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                preexec_fn=_end_with_parent,
+                preexec_fn=_end_with_parent, start_new_session=HAS_OWN_SESSION,
             )
 
     def log(self):

@@ -63,7 +63,7 @@ class Host:
         command = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "bash", "-euc", f"mount -n -t tmpfs run /run && {mounts}\n{text}"]
         variables = os.environ | {"PATH": f"{WORK}/bin:{os.environ['PATH']}", "HOME": str(self.home)}
         with self.place:
-            return subprocess.Popen(command, cwd=self.home, env=variables, stdin=subprocess.DEVNULL, **options)
+            return subprocess.Popen(command, cwd=self.home, env=variables, stdin=subprocess.DEVNULL, start_new_session=cluster.HAS_OWN_SESSION, **options)
 
     def attempt(self, text):
         """Runs commands, and returns their status and both outputs."""

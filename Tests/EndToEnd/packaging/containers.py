@@ -48,7 +48,7 @@ class Container:
 
     def start(self):
         with open(self.log, "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen([cluster.BUSBAR, "serve", "--config", self.file], stdout=log, stderr=log)
+            self.process = subprocess.Popen([cluster.BUSBAR, "serve", "--config", self.file], stdout=log, stderr=log, start_new_session=cluster.HAS_OWN_SESSION)
         atexit.register(self.process.kill)
 
     def answers(self, url, status=200):

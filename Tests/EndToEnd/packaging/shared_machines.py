@@ -48,7 +48,7 @@ class Member:
         self.file = WORK / f"{self.name}.yaml"
         self.file.write_text(json.dumps(self.settings))
         with open(WORK / f"{self.name}.log", "w") as log:
-            self.process = subprocess.Popen([cluster.BUSBAR, "serve", "--config", self.file], stdout=log, stderr=log)
+            self.process = subprocess.Popen([cluster.BUSBAR, "serve", "--config", self.file], stdout=log, stderr=log, start_new_session=cluster.HAS_OWN_SESSION)
         atexit.register(self.process.kill)
 
     def run(self, *arguments, may_fail=False):
@@ -114,7 +114,7 @@ stop = threading.Event()
 
 
 def work():
-    while not stop.wait(0.02):
+    while not stop.wait(0.1):
         for sqs in clients:
             sqs.list_queues()
 
@@ -128,7 +128,7 @@ def balance(*options):
 
 
 with concurrent.futures.ThreadPoolExecutor() as pool:
-    load = pool.submit(work)
+    loads = [pool.submit(work) for _ in range(4)]
     try:
         # On a busy machine, the measured second may see too few calls.
         moves = until("the load is measured", lambda: balance("--apply", "--keep", A), 1)
@@ -136,7 +136,8 @@ with concurrent.futures.ThreadPoolExecutor() as pool:
         equal(balance(), [])
     finally:
         stop.set()
-    load.result()
+    for load in loads:
+        load.result()
 check(B not in leaders[1].run("tenant", "list"))
 for sqs, url in queues:
     equal(harness.receive(sqs, url)["Body"], "kept")
