@@ -27,7 +27,7 @@ package final class FieldFilter {
 
     /// The filter for an action that shows the events of a bus; nil if the caller may see every field.
     package init?(_ access: CallAuthorizer, _ action: String, on bus: PolicyResource) {
-        if !access.dependsOn([Self.key], for: action, on: bus), access.refusal(of: action, on: bus) == nil {
+        if !access.hidesFields(on: bus), access.refusal(of: action, on: bus) == nil {
             return nil
         }
         work = access.work

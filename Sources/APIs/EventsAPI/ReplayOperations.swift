@@ -61,7 +61,15 @@ extension EventService {
             throw AWSError(.resourceAlreadyExists, "Replay \(address.name) already exists.")
         }
         _ = try asking { () throws(CatalogError) in try replays.archive(archive, forReplayOf: address) }
-        replays.start(try members.request(archive), at: address) { result in
+        var asked: ReplayRequest = try members.request(archive)
+        // Each event is checked for the root anyway.
+        if !PolicyDecider.isRoot(request.call.caller.arn),
+            request.access.denial(of: CausedEvents(isFromRule: false), on: asked.destination(in: resources)) != nil
+        {
+            asked.initiator = request.access.initiator
+        }
+        guard !request.call.work.isExhausted else { throw .workExceeded }
+        replays.start(asked, at: address) { result in
             answer(
                 result.answer { replay in
                     var output: JSONObject = ["ReplayArn": .string(address.arn)]

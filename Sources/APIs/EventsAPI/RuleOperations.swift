@@ -31,8 +31,8 @@ extension EventService {
                 .passing(roleUser) { [$0.fields.role] }
                 .checking(Self.delivering) { [self] request throws(AWSError) in
                     try checkTargets(of: request, becoming: request.fields.state) {
-                        $0.pattern ?? "" != request.fields.pattern ?? ""
-                            || $0.schedule ?? "" != request.fields.schedule ?? ""
+                        $0.pattern = request.fields.pattern
+                        $0.schedule = request.fields.schedule
                     }
                 }
                 .ignoring(ignored).run(putRule),
@@ -43,7 +43,7 @@ extension EventService {
                 },
             AWSOperation("EnableRule", on: rule(), audit: state)
                 .checking(.passRole, Self.delivering) { [self] request throws(AWSError) in
-                    try checkTargets(of: request, becoming: .enabled) { _ in false }
+                    try checkTargets(of: request, becoming: .enabled) { _ in }
                 }
                 .run { self.set(.enabled, of: $0.address, $1) },
             AWSOperation("DisableRule", on: rule(), audit: state).run { self.set(.disabled, of: $0.address, $1) },
@@ -85,11 +85,14 @@ extension EventService {
     private func checkTargets<Fields>(
         of request: Request<RuleAddress, Fields>,
         becoming state: Rule.State,
-        selectsOthers: (Rule) -> Bool
+        change: (inout Rule) -> Void
     ) throws(AWSError) {
-        guard state != .disabled, let rule = try? existingRule(request.address),
-            rule.state == .disabled || selectsOthers(rule)
-        else { return }
+        guard state != .disabled, let rule = try? existingRule(request.address) else { return }
+        var changed: Rule = rule
+        change(&changed)
+        let keepsPattern: Bool = (rule.pattern ?? "").utf8.elementsEqual((changed.pattern ?? "").utf8)
+        let keepsSchedule: Bool = (rule.schedule ?? "") == (changed.schedule ?? "")
+        guard rule.state == .disabled || !keepsPattern || !keepsSchedule else { return }
         let (access, bus) = (request.access, request.address.bus)
         // The owner of the bus decides what other accounts may do to its rules.
         guard request.call.caller.account == bus.account else { return }
@@ -109,8 +112,27 @@ extension EventService {
                 guard let action = router.targets.kinds.deliveryAction(to: target.arn) else { return }
                 let resource = resources.resource(named: target.arn, caller: bus.account, region: bus.region)
                 try access.require(action, on: resource.forIdentityPolicies(of: bus.account), needsAllow: false)
+                guard action == Initiator.action else { return }
+                for events in Self.causedEvents(of: changed, work: access.work) {
+                    try access.requireCausing(events, on: resource.forIdentityPolicies(of: bus.account))
+                }
             }
         }
+    }
+
+    /// The events of a rule's schedule, and those that its pattern can match.
+    private static func causedEvents(of rule: Rule, work: WorkBudget) -> [CausedEvents] {
+        var events: [CausedEvents] = []
+        if rule.schedule?.isEmpty == false {
+            events.append(CausedEvents(sources: ["aws.events"], detailTypes: ["Scheduled Event"], isFromRule: true))
+        }
+        if rule.pattern?.isEmpty == false {
+            let keys: ConditionValues = conditions(of: rule.pattern, work: work)
+            let sources: [String] = keys.first { $0.key == "events:source" }?.values ?? []
+            let detailTypes: [String] = keys.first { $0.key == "events:detail-type" }?.values ?? []
+            events.append(CausedEvents(sources: sources, detailTypes: detailTypes, isFromRule: true))
+        }
+        return events
     }
 
     /// The fields of a pattern that are condition keys (spec: control §8.7).

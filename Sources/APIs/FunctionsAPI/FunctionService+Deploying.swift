@@ -78,6 +78,9 @@ extension FunctionService {
             return request.resource
         }
         .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
+        .checking(Self.createGroup, Self.createStream, Self.putLines) { [self] request throws(AWSError) in
+            try checkLogging(request.fields.settings, request)
+        }
         .ignoring(Self.ignoredSettings + [Self.architectures])
         .run(create)
     }
@@ -168,6 +171,9 @@ extension FunctionService {
         .checking(FunctionAuthority.receive) { [authority] request throws(AWSError) in
             guard request.fields.settings.fields["Role"] == nil else { return }
             try authority.checkChange(of: FunctionReference(request.address), request.access)
+        }
+        .checking(Self.createGroup, Self.createStream, Self.putLines) { [self] request throws(AWSError) in
+            try checkLogging(request.fields.settings, request)
         }
         .ignoring(Self.ignoredSettings)
         .run { [self] request, respond throws(AWSError) in

@@ -69,7 +69,7 @@ extension FunctionService {
         let (reference, version) = try stored(name, of: request.address)
         var output = version.configuration(reference)
         output["LaunchId"] = .string(functions.workers.launchID(name, version))
-        output["LogGroupName"] = .string(Self.logGroup(of: version, reference.function))
+        output["LogGroupName"] = .string(Self.logGroup(in: version.settings, reference.function))
         // A placeholder role has all rights of its account, so it gets no session.
         guard let role = router.decider.role(version.role) else { return respond(.success(output)) }
         let claims = SessionClaims(

@@ -50,7 +50,8 @@ extension FunctionService {
             )
             mapping.tags = request.fields.added
             try authority.check(mapping, request.access)
-            try verify(mapping, at: key, respond) { [self, mapping] in save(key, respond) { _ in mapping } }
+            let viewer: PayloadViewer = payloadViewer(of: request)
+            try verify(mapping, at: key, respond) { [self, mapping] in save(key, viewer, respond) { _ in mapping } }
         }
     }
 
@@ -77,9 +78,10 @@ extension FunctionService {
         // Merely disabling a mapping uses no role.
         former.isEnabled = false
         if changed.object != former.object { try authority.check(changed, request.access) }
+        let viewer: PayloadViewer = payloadViewer(of: request)
         // A mapping whose queue, function or role is broken can still be disabled.
-        guard changed.isEnabled || changed.function != former.function else { return save(key, respond, apply) }
-        try verify(changed, at: key, respond) { [self] in save(key, respond, apply) }
+        guard changed.isEnabled || changed.function != former.function else { return save(key, viewer, respond, apply) }
+        try verify(changed, at: key, respond) { [self] in save(key, viewer, respond, apply) }
     }
 
     private func verify(
@@ -113,6 +115,7 @@ extension FunctionService {
 
     private func save(
         _ key: ResourceKey,
+        _ viewer: PayloadViewer,
         _ respond: @escaping Respond,
         _ change: @escaping (Mapping?) throws(AWSError) -> Mapping
     ) {
@@ -126,7 +129,7 @@ extension FunctionService {
             mapping.modified = router.now
             return mapping
         } completion: { [self] result in
-            respond(result.map { json($0, at: key) }.mapError(\.error))
+            respond(result.map { json($0, at: key, for: viewer) }.mapError(\.error))
         }
     }
 }

@@ -23,12 +23,13 @@ extension FunctionService {
         [
             createMapping, updateMapping, listMappings,
             onMapping("GetEventSourceMapping", "GET").returning { [self] request throws(AWSError) in
-                json(try existing(request.address), at: request.address)
+                json(try existing(request.address), at: request.address, for: payloadViewer(of: request))
             },
             onMapping("DeleteEventSourceMapping", "DELETE").run { [self] request, respond in
+                let viewer: PayloadViewer = payloadViewer(of: request)
                 mappings.delete(request.address) {
                     [self, key = request.address] (result: Result<Mapping, MappingFailure>) in
-                    respond(result.map { json($0, at: key, state: "Deleting") }.mapError(\.error))
+                    respond(result.map { json($0, at: key, for: viewer, state: "Deleting") }.mapError(\.error))
                 }
             },
         ]
@@ -74,12 +75,13 @@ extension FunctionService {
             let (account, region, (source, page)) = (request.address, request.call.region, request.fields)
             let function = try mappedFunction(in: request.call)
             let queue = source.flatMap { ARN($0) }.flatMap { QueueKey($0) }
+            let viewer: PayloadViewer = payloadViewer(of: request)
             return page.output("EventSourceMappings", mappings.names(of: account, region: region)) { name in
                 let key = mappings.key(name, of: account, region: region)
                 guard let mapping = mappings[key], source == nil || mapping.queue == queue,
                     function == nil || mapping.function == function
                 else { return nil }
-                return json(mapping, at: key)
+                return json(mapping, at: key, for: viewer)
             }
         }
     }
@@ -101,7 +103,16 @@ extension FunctionService {
         return mapping
     }
 
-    func json(_ mapping: Mapping, at key: ResourceKey, state: String? = nil) -> JSONObject {
+    func payloadViewer<Address, Fields>(of request: Request<Address, Fields>) -> PayloadViewer {
+        PayloadViewer(
+            router,
+            account: request.call.caller.account,
+            region: request.call.region,
+            hidesFields: request.access.hidesFields
+        )
+    }
+
+    func json(_ mapping: Mapping, at key: ResourceKey, for viewer: PayloadViewer, state: String? = nil) -> JSONObject {
         var fields: JSONObject = [
             "UUID": .string(key.name), "EventSourceMappingArn": .string(key.mappingARN),
             "EventSourceArn": .string(mapping.queue.description), "FunctionArn": .string(mapping.function),
@@ -114,7 +125,7 @@ extension FunctionService {
         if !filters.isEmpty { fields["FilterCriteria"] = .object(["Filters": .array(filters)]) }
         if mapping.requestsMetrics { fields["MetricsConfig"] = .object(["Metrics": .array(["EventCount"])]) }
         fields["ScalingConfig"] = mapping.maximumConcurrency.map { .object(["MaximumConcurrency": .integer($0)]) }
-        let problem = mappingCatalog.pollers[key.mappingARN]?.problem
+        let problem = mappingCatalog.pollers[key.mappingARN]?.visibleProblem(for: viewer)
         fields.put("LastProcessingResult", problem.map { "PROBLEM: \($0.code): \($0.message)" })
         return fields
     }

@@ -31,23 +31,28 @@ extension FunctionService {
             )
         }
         .passing(roleUser) { [self] in [realRole(of: $0.address, version: $0.fields.version)] }
+        .checking(Self.createGroup, Self.createStream, Self.putLines)
         .returning(write)
     }
 
-    static func logGroup(of version: FunctionVersion, _ function: FunctionAddress) -> String {
-        let given = version.settings["LoggingConfig"]?.object?["LogGroup"]?.string
+    static func logGroup(in settings: JSONObject, _ function: FunctionAddress) -> String {
+        let given = settings["LoggingConfig"]?.object?["LogGroup"]?.string
         return given.flatMap { $0.isEmpty ? nil : $0 } ?? "/aws/lambda/\(function.name)"
     }
 
     private func write(_ request: Request<FunctionAddress, Output>) throws(AWSError) -> JSONObject? {
         let (function, output, now) = (request.address, request.fields, request.call.now)
         let version = try stored(output.version, of: function).1
-        let name = Self.logGroup(of: version, function)
+        let name = Self.logGroup(in: version.settings, function)
         guard LogGroup.isName(name), LogStream.isName(output.stream) else {
             throw .parameter("The name of the log group or of the log stream is not valid.")
         }
         let group = logs.groups.table.key(name, of: function.account, region: function.region)
         let stream = StreamAddress(group, output.stream)
+        // The worker of a real role has passed it. Nothing limits a placeholder but the worker's own policies.
+        if router.decider.role(version.role) == nil, let text = logDenial(at: stream, request) {
+            return ["Problem": .string(text)]
+        }
         let writer = LogWriter(role: version.role, session: function.name, for: function.arn, account: function.account)
         if let problem = logs.access.obstacle(for: writer, at: stream) { return ["Problem": .string(problem)] }
         let skew = now - Timestamp(milliseconds: Int64(output.now))

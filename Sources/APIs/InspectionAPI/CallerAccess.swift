@@ -12,6 +12,7 @@ struct CallerAccess {
     let policies: CallAuthorizer
     let router: EventRouter
     let explainer: Explainer
+    let viewer: PayloadViewer
 
     func allows(_ action: String, on resource: PolicyResource) -> Bool {
         policies.refusal(of: action, on: resource) == nil
@@ -23,7 +24,7 @@ struct CallerAccess {
 
     /// Whether the caller's policies, or that of a bus, hide fields of events from it.
     func hidesFields(on resource: PolicyResource) -> Bool {
-        policies.dependsOn([FieldFilter.key], for: "busbar:TailEvents", on: resource)
+        policies.hidesFields(on: resource)
     }
 
     /// Only `TailEvents` can leave out fields, so the other views of events refuse such a caller.

@@ -33,6 +33,11 @@ extension InspectionService {
     /// caller too, but its Deny holds. A target without one action does whatever its role may, so the caller must be able to pass that.
     private func refusal(of route: LetterRoute, _ access: CallerAccess) -> String? {
         let (account, policies) = (access.call.caller.account, access.policies)
+        let target = access.resource(route.target)
+        let source: ConditionValues = [
+            ("aws:SourceArn", [route.sourceARN]), ("aws:SourceAccount", [account.description]),
+        ]
+        if let event = route.event { return policies.denial(of: event, on: target, conditions: source) }
         let sources = [BusAddress.rule(arn: route.source)?.bus.arn, route.source].compactMap { $0 }
         for source in sources.map(access.resource) {
             if let text = policies.refusal(of: Self.redrive, on: source, needsAllow: false) { return text }
@@ -40,8 +45,6 @@ extension InspectionService {
         guard let action = route.action else {
             return route.role.flatMap { policies.refusal(of: "iam:PassRole", on: access.resource($0)) }
         }
-        let target = access.resource(route.target)
-        let source = [("aws:SourceArn", [route.sourceARN]), ("aws:SourceAccount", [account.description])]
         return policies.refusal(of: action, on: target.forIdentityPolicies(of: account))
             ?? policies.refusal(of: action, on: target, conditions: source, needsAllow: false)
     }
@@ -82,15 +85,15 @@ extension InspectionService {
         // A caller who cannot redrive at all sees what would happen for one who can.
         let isChecked = action == .redrive || action == .plan && access.allows(Self.redrive, on: asked.resource)
         router.deadLetters.page(request, refusal: { [self] in isChecked ? refusal(of: $0, access) : nil }) {
-            [router] result in
+            result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(.illegalStatus, fault.text)))
-            case .success(let page):
+            case .success(var page):
+                if let failure = page.waitFailure {
+                    page.waitFailure = access.viewer.visible(failure, from: page.waitBus)
+                }
                 var output = page.json { letter in
-                    BusAddress.rule(arn: letter.rule).map {
-                        !access.hidesFields(on: router.resources.bus($0.bus).resource)
-                    }
-                        ?? true
+                    BusAddress.rule(arn: letter.rule).map { access.viewer.seesEvents(of: $0.bus) } ?? true
                 }
                 output.put("end", end.text)
                 // A tenant's queue is in this cell, and requests have no such field.

@@ -48,13 +48,15 @@ extension InspectionService {
 
     /// An error can quote the event.
     private func peekFailures(_ request: Call<FunctionAddress>) throws(AWSError) -> JSONObject {
-        try access(of: request).requireWholeEvents(on: request.resource)
+        let caller: CallerAccess = access(of: request)
+        try caller.requireWholeEvents(on: request.resource)
         // Earlier failures are those of a deleted function with this name.
         let created = try existing(request.address).created
         let failures = functions.workers.failures.of(request.address).filter { $0.time >= created }.map { failure in
+            let error: String = caller.viewer.seesEvents(of: nil) ? failure.error : "Hidden by a policy."
             var output: JSONObject = [
                 "time": .integer(failure.time.milliseconds), "requestId": .string(failure.requestID),
-                "worker": .string(failure.worker), "error": .string(failure.error),
+                "worker": .string(failure.worker), "error": .string(error),
             ]
             output.put("version", failure.version)
             return JSONValue.object(output)

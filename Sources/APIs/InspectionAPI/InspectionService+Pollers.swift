@@ -28,7 +28,8 @@ extension InspectionService {
             guard let poller = explainer.pollers[arn], poller.definition.region == call.region else { continue }
             if kinds.contains(poller.definition.kind) { page.append(poller) }
         }
-        var output: JSONObject = ["pollers": .array(page.prefix(limit).filter(access.shows).map(\.json))]
+        let shown: [JSONValue] = page.prefix(limit).filter(access.shows).map { $0.visibleJSON(for: access.viewer) }
+        var output: JSONObject = ["pollers": .array(shown)]
         if page.count > limit { output.put("next", page[limit - 1].definition.arn) }
         respond(.success(output))
     }

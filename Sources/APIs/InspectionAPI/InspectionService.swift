@@ -71,7 +71,14 @@ package final class InspectionService: APIService {
     }
 
     func access<Address>(of request: Call<Address>) -> CallerAccess {
-        CallerAccess(call: request.call, policies: request.access, router: router, explainer: explainer)
+        let call: APICall = request.call
+        let viewer: PayloadViewer = PayloadViewer(
+            router,
+            account: call.caller.account,
+            region: call.region,
+            hidesFields: request.access.hidesFields
+        )
+        return CallerAccess(call: call, policies: request.access, router: router, explainer: explainer, viewer: viewer)
     }
 
     /// A queue of the caller's account and region, by name or ARN.

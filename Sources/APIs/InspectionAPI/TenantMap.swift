@@ -82,8 +82,8 @@ private struct TenantMap {
             "buses": .array(buses.map { json(of: $0) }), "hasMoreBuses": .bool(names.count > Self.maximumBuses),
             "rules": .array(rules.compactMap { json(of: $0.rule, on: $0.bus) }),
             "hasMoreProblems": .bool(hasMore), "paused": .array(shown),
-            "problems": .array(problems.map { .object($0.json(router)) }),
-            "pollers": .array(pollers.first.filter(access.shows).map(\.json)),
+            "problems": .array(problems.map { json(ofProblem: $0) }),
+            "pollers": .array(pollers.first.filter(access.shows).map { $0.visibleJSON(for: access.viewer) }),
             "hasMorePollers": .bool(pollers.others > 0), "usage": .object(router.ledger.cost(of: account).json),
         ]
     }
@@ -124,6 +124,15 @@ private struct TenantMap {
 
     private func showsTargets(of rule: String) -> Bool {
         access.allows("events:ListTargetsByRule", on: access.resource(rule))
+    }
+
+    private func json(ofProblem problem: TargetOverview) -> JSONValue {
+        var shown: TargetOverview = problem
+        // The input of a schedule is no event of a bus.
+        if let trouble = problem.trouble, let bus = BusAddress.rule(arn: problem.rule)?.bus {
+            shown.trouble?.failure = access.viewer.visible(trouble.failure, from: bus)
+        }
+        return .object(shown.json(router))
     }
 
     private func json(of bus: BusAddress) -> JSONValue {

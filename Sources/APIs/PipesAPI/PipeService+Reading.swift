@@ -28,7 +28,7 @@ extension PipeService {
 
     private func description(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject? {
         let (key, call, pipe) = (request.address, request.call, try existing(request.address))
-        var output = summary(of: pipe, at: key)
+        var output = summary(of: pipe, at: key, for: payloadViewer(of: request))
         if let parameters = try parameters(of: pipe, at: key, call) {
             var source = parameters["SourceParameters"]?.object ?? [:]
             var batching = source["SqsQueueParameters"]?.object ?? [:]
@@ -55,14 +55,15 @@ extension PipeService {
         let source = input.string("SourcePrefix", length: 1...1_600)
         let target = input.string("TargetPrefix", length: 1...1_600)
         try input.finish()
+        let viewer: PayloadViewer = payloadViewer(of: request)
         return page.output("Pipes", pipes.table.names(of: account, region: call.region), prefix: prefix) { name in
             let key = pipes.table.key(name, of: account, region: call.region)
             guard let pipe = pipes.table[key], desired == nil || desired == pipe.state.desired.rawValue,
-                current == nil || current == pipes.status(of: pipe, at: key).state,
+                current == nil || current == pipes.currentState(of: pipe, at: key),
                 source.map({ pipe.source.description.hasPrefix($0) }) ?? true,
                 target.map({ pipe.target.description.hasPrefix($0) }) ?? true
             else { return nil }
-            return summary(of: pipe, at: key)
+            return summary(of: pipe, at: key, for: viewer)
         }
     }
 
@@ -83,15 +84,24 @@ extension PipeService {
         [
             "Arn": .string(key.pipeARN), "Name": .string(key.name),
             "DesiredState": .string(pipe.state.desired.rawValue),
-            "CurrentState": .string(pipes.status(of: pipe, at: key).state),
+            "CurrentState": .string(pipes.currentState(of: pipe, at: key)),
             "CreationTime": .integer(pipe.created.milliseconds / 1_000),
             "LastModifiedTime": .integer(pipe.modified.milliseconds / 1_000),
         ]
     }
 
-    private func summary(of pipe: Pipe, at key: ResourceKey) -> JSONObject {
+    private func payloadViewer<Address, Fields>(of request: Request<Address, Fields>) -> PayloadViewer {
+        PayloadViewer(
+            router,
+            account: request.call.caller.account,
+            region: request.call.region,
+            hidesFields: request.access.hidesFields
+        )
+    }
+
+    private func summary(of pipe: Pipe, at key: ResourceKey, for viewer: PayloadViewer) -> JSONObject {
         var output = state(of: pipe, at: key)
-        output.put("StateReason", pipes.status(of: pipe, at: key).reason)
+        output.put("StateReason", pipes.stateReason(of: pipe, at: key, for: viewer))
         output.put("Source", pipe.source.description)
         output.put("Target", pipe.target.description)
         output.put("Enrichment", pipe.enrichment?.description)

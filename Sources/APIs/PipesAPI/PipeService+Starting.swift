@@ -50,6 +50,9 @@ extension PipeService {
                 let found = router.resources.resource(named: arn.description, caller: key.account, region: key.region)
                 let resource = router.context.isRemote(found.account) ? found.inRemoteCell : found
                 try access.require(action.name, on: resource, needsAllow: false)
+                if action.name == Initiator.action {
+                    try access.requireCausing(pipes.events(of: pipe, at: key), on: resource)
+                }
                 guard let queue = QueueKey(arn) else { continue }
                 try access.requireKey(of: queue, arn == pipe.source ? .receive : .send, in: router.keys)
             }

@@ -17,6 +17,10 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
     package static let sourceOrganization: Self = Self(rawValue: 128)
     /// `aws:userid` has the name of the user or role where its own cell may have a unique ID.
     package static let uniqueID: Self = Self(rawValue: 256)
+    /// The source and the detail type of events that are yet to come.
+    package static let eventKind: Self = Self(rawValue: 512)
+    /// `busbar:Member`, in a question about all fields of an event.
+    static let field: Self = Self(rawValue: 1_024)
 
     /// Whether a value in a condition on `aws:userid` can tell unique IDs apart. A name and `*:SESSION` cannot.
     static func dependsOnUniqueID(_ value: String) -> Bool {
@@ -27,6 +31,7 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
 
     fileprivate func covers(_ known: KnownConditionKey?, name: ArraySlice<UInt8>) -> Bool {
         switch known {
+        case .source?, .detailType?: contains(.eventKind)
         case .sourceIP?: contains(.sourceAddress)
         case .userAgent?, .referer?: contains(.clientHeaders)
         case .sourceIdentity?, .tokenIssueTime?, .federatedProvider?: contains(.session)
@@ -35,6 +40,7 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
         case .sourceOrganizationID?: contains(.sourceOrganization)
         case nil where name.starts(with: "aws:principaltag/".utf8): contains(.principalTags)
         case nil where name.starts(with: "aws:resourcetag/".utf8): contains(.resourceTags)
+        case nil: contains(.field) && name == ConditionKey.field.custom[...]
         default: false
         }
     }

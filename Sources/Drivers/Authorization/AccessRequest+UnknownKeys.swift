@@ -47,7 +47,7 @@ extension AuthorizationRequest {
     func unknownKeysRemark(under policies: ApplicablePolicies) -> String? {
         guard !unknownKeys.isEmpty else { return nil }
         var lenient = self
-        lenient.unknownKeys = []
+        lenient.unknownKeys = unknownKeys.intersection(.eventKind)
         guard PolicyEvaluator.decide(lenient, under: policies).isAllowed,
             !PolicyEvaluator.decide(self, under: policies).isAllowed
         else { return nil }

@@ -50,6 +50,8 @@ public struct AccessRequest: Sendable {
     public var needsAllow: Bool = true
     /// Whether another cell has the resource, so that its tags are unknown.
     package var isInRemoteCell: Bool
+    /// Whether `events:source` and `events:detail-type` can have any value where ``keys`` has none.
+    var isForAnyEvent: Bool = false
 
     /// Creates a request. The resource determines its tags, `aws:RequestedRegion` and the partition of the subject.
     public init(
@@ -129,9 +131,15 @@ public protocol AccessDecider: AnyObject {
 
     /// Whether the decision of a request may depend on one of these condition keys. True if the policies cannot be asked.
     func dependsOn(_ keys: [String], for request: AccessRequest, work: WorkBudget) -> Bool
+
+    /// Whether `busbar:Member` may hide a field of events from the subject. True if the policies cannot be asked.
+    func hidesFields(from request: AccessRequest, work: WorkBudget) -> Bool
 }
 
 extension AccessDecider {
+    /// Any field may be hidden.
+    public func hidesFields(from request: AccessRequest, work: WorkBudget) -> Bool { true }
+
     /// Every key may matter.
     public func dependsOn(_ keys: [String], for request: AccessRequest, work: WorkBudget) -> Bool { true }
 

@@ -27,6 +27,7 @@ extension PolicyDecider {
         )
         question.resourceAliases = request.resourceAliases
         question.unknownKeys = request.unknownKeys(in: directory)
+        if request.isForAnyEvent { question.unknownKeys.insert(.eventKind) }
         return question
     }
 

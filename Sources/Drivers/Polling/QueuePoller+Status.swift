@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import Queues
+import Router
 import SansIO
 
 extension QueuePoller {
@@ -46,8 +47,20 @@ extension QueuePoller {
         return health.handlerFailure ?? health.sourceFailure ?? recent
     }
 
-    /// The form of the admin and inspection APIs.
-    package var json: JSONValue {
+    /// The problem as a tenant may see it.
+    package func visibleProblem(for viewer: PayloadViewer) -> DeliveryFailure? {
+        // A poller that is blocked by its queue has no message to quote.
+        if health.handlerFailure == nil, health.sourceFailure != nil { return problem }
+        return problem.map { viewer.visible($0) }
+    }
+
+    /// The form of the admin API.
+    package var json: JSONValue { status(with: problem) }
+
+    /// The form of the inspection API.
+    package func visibleJSON(for viewer: PayloadViewer) -> JSONValue { status(with: visibleProblem(for: viewer)) }
+
+    private func status(with problem: DeliveryFailure?) -> JSONValue {
         var fields: JSONObject = [
             "kind": .string(definition.kind.rawValue), "arn": .string(definition.arn), "name": .string(definition.name),
             "account": .string(definition.account.description), "queue": .string(definition.queue.description),

@@ -45,11 +45,34 @@ package final class PipeCatalog {
         )
     }
 
-    /// `CurrentState` and `StateReason`.
-    package func status(of pipe: Pipe, at key: ResourceKey) -> (state: String, reason: String?) {
-        let poller = pollers[key.pipeARN]
-        if pipe.state == .stopped { return (poller?.runningBatches ?? 0 > 0 ? "STOPPING" : pipe.state.rawValue, nil) }
-        return (pipe.state.rawValue, pipe.stateReason ?? poller?.problem.map(Self.reason))
+    /// `CurrentState`.
+    package func currentState(of pipe: Pipe, at key: ResourceKey) -> String {
+        let batches: Int = pollers[key.pipeARN]?.runningBatches ?? 0
+        return pipe.state == .stopped && batches > 0 ? "STOPPING" : pipe.state.rawValue
+    }
+
+    /// `StateReason`.
+    package func stateReason(of pipe: Pipe, at key: ResourceKey, for viewer: PayloadViewer) -> String? {
+        guard pipe.state != .stopped else { return nil }
+        return pipe.stateReason ?? pollers[key.pipeARN]?.visibleProblem(for: viewer).map(Self.reason)
+    }
+
+    /// The events that a pipe puts if its target is a bus.
+    package func events(of pipe: Pipe, at key: ResourceKey) -> CausedEvents {
+        guard let parameters = pipe.openParameters(at: key, keys: router.keys) else {
+            return CausedEvents(isFromRule: false)
+        }
+        let block: JSONObject? = parameters["TargetParameters"]?.object?["EventBridgeEventBusParameters"]?.object
+        func values(of field: String, fallback: String) -> [String] {
+            guard let text = block?[field]?.string, !text.isEmpty else { return [fallback] }
+            // A path takes the value from each message.
+            return text.utf8.first == UInt8(ascii: "$") ? [] : [text]
+        }
+        return CausedEvents(
+            sources: values(of: "Source", fallback: PipeStage.source(ofPipe: key.name)),
+            detailTypes: values(of: "DetailType", fallback: PipeStage.defaultDetailType),
+            isFromRule: false
+        )
     }
 
     private static func reason(_ failure: DeliveryFailure) -> String {

@@ -1,3 +1,4 @@
+import Authorization
 import Cluster
 import Delivery
 import EventModel
@@ -39,6 +40,8 @@ extension DeadLetters {
         let obstacle: String? = work.obstacles[found.key] ?? self.obstacle(of: target, schedule: nil, &work)
         work.obstacles[found.key] = .some(obstacle)
         if let obstacle { return refuse(obstacle) }
+        let caused: CausedEvents = CausedEvents(envelope: letter.event ?? [], isFromRule: true)
+        if let text = refusal(of: caused, to: target, work) { return refuse(text) }
         let event: [UInt8]
         if let kept = letter.kept {
             event = kept.stored(hasInputForm: target.input != .event)
@@ -50,17 +53,28 @@ extension DeadLetters {
         return .success(.event(event, target: found.key, bus: bus))
     }
 
-    /// Why no letter of the page's queue may go to a target, as far as this cell knows.
-    func obstacle(of target: RuleTarget, schedule: String?, _ work: inout LetterWork) -> String? {
+    private func route(to target: RuleTarget, schedule: String?) -> LetterRoute {
         let arn = target.revision.target.arn
-        let route = LetterRoute(
+        return LetterRoute(
             source: schedule ?? target.rule,
             sourceARN: target.rule,
             target: arn,
             action: targets.kinds.deliveryAction(to: arn),
             role: target.roleARN
         )
-        if let refusal = work.refusal(route) { return refusal }
+    }
+
+    /// Why the caller may not send an event to a target that is a bus.
+    func refusal(of event: CausedEvents, to target: RuleTarget, _ work: LetterWork) -> String? {
+        guard BusAddress(arn: target.revision.target.arn) != nil else { return nil }
+        var asked: LetterRoute = route(to: target, schedule: nil)
+        asked.event = event
+        return work.refusal(asked)
+    }
+
+    /// Why no letter of the page's queue may go to a target, as far as this cell knows.
+    func obstacle(of target: RuleTarget, schedule: String?, _ work: inout LetterWork) -> String? {
+        if let refusal = work.refusal(route(to: target, schedule: schedule)) { return refusal }
         // Another cell can write any letter, so only the targets that have chosen its queue trust it.
         if isRemote(work.queue), target.deadLetterQueue != work.queue.description {
             return "the queue is in another cell, and is not the dead-letter queue of the target"

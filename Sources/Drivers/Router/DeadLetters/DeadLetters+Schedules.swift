@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import Scheduler
 import StorePorts
@@ -54,7 +55,15 @@ extension DeadLetters {
         let target = Target(key: 0, id: "schedule", arn: definition["Arn"]?.string ?? "", definition: definition)
         let rule = TargetRevision.rule(ofGroup: address.group)
         let revision = TargetRevision(bus: BusAddress(address), rule: rule, target: target)
-        return obstacle(of: RuleTarget(revision), schedule: address.arn, &work)
+        let prepared: RuleTarget = RuleTarget(revision)
+        if let text = obstacle(of: prepared, schedule: address.arn, &work) { return text }
+        let parameters: JSONObject = definition["EventBridgeParameters"]?.object ?? [:]
+        let event: CausedEvents = CausedEvents(
+            sources: [parameters["Source"]?.string ?? ""],
+            detailTypes: [parameters["DetailType"]?.string ?? ""],
+            isFromRule: false
+        )
+        return refusal(of: event, to: prepared, work)
     }
 
     /// Lets occurrences happen again, and removes the letters of those that are durable.

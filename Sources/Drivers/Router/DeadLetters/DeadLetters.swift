@@ -204,7 +204,8 @@ public final class DeadLetters {
             case .success where action == .plan: page.add(letter)
             case .success(.occurrence(let occurrence)): work.occurrences.append((occurrence, letter))
             case .success(.event(let event, let target, let bus)):
-                page.wait = reasonToWait(event, target, bus, beside: work)
+                page.wait = reasonToWait(event, bus, beside: work)
+                if page.wait == nil { waitIfCrowded(target, of: bus, &page) }
                 guard page.wait == nil else { return false }
                 work.add(event, target, bus, letter.key)
                 page.add(letter)
@@ -273,21 +274,20 @@ public final class DeadLetters {
     }
 
     /// Why a delivery cannot begin now; nil when it can.
-    private func reasonToWait(
-        _ event: [UInt8],
-        _ target: UInt64,
-        _ bus: BusAddress,
-        beside work: LetterWork
-    ) -> String? {
+    private func reasonToWait(_ event: [UInt8], _ bus: BusAddress, beside work: LetterWork) -> String? {
         if context.isDraining { return "the node is draining" }
         guard intake.hasRoom(beside: work.bytes) else { return "the node has much to write" }
         let usage = context.ledger[bus.account]
-        if let excess = usage.excess(writing: work.bytes + event.count) { return excess.description }
+        return usage.excess(writing: work.bytes + event.count)?.description
+    }
+
+    private func waitIfCrowded(_ target: UInt64, of bus: BusAddress, _ page: inout LetterPage) {
         let waiting = targets.delivery.backlog(of: target).count
-        guard waiting > Self.crowd else { return nil }
+        guard waiting > Self.crowd else { return }
         let arn = context.catalog.state.revision(target)?.target.arn ?? "the target"
-        let error = context.troubles[target].map { ", which responds: \($0.failure.message)" } ?? ""
-        return "\(waiting) deliveries wait for \(arn)\(error)"
+        page.wait = "\(waiting) deliveries wait for \(arn)"
+        page.waitFailure = context.troubles[target]?.failure
+        page.waitBus = bus
     }
 }
 

@@ -1,3 +1,4 @@
+import Delivery
 import EventModel
 import SansIO
 
@@ -15,7 +16,8 @@ extension LetterPage {
             members["letters"] = .array(letters.map { .object(showsData($0) ? $0.json : $0.summary) })
         }
         members["remoteEnd"] = end.map { .string($0.text) }
-        members["wait"] = wait.map(JSONValue.string)
+        let response: String = waitFailure.map { ", which responds: \($0.message)" } ?? ""
+        members["wait"] = wait.map { .string($0 + response) }
         members["cursor"] = cursor.map { .string($0.text) }
         return members
     }

@@ -1,3 +1,5 @@
+import Authorization
+import Delivery
 import EventModel
 import Queues
 import SansIO
@@ -55,6 +57,8 @@ public struct LetterRoute {
     /// The IAM action of the delivery; nil if the target has no single one.
     package let action: String?
     package let role: String?
+    /// The event of one letter for a bus. Such a route is checked after the one for all letters of its target.
+    package var event: CausedEvents?
 }
 
 /// Dead letters with the same reason, rule and target.
@@ -87,6 +91,10 @@ public struct LetterPage: Sendable {
     public var others = 0
     /// Why the next page has to wait.
     public var wait: String?
+    /// The last failure of the target for which it waits.
+    package var waitFailure: DeliveryFailure?
+    /// The bus of that target's rule.
+    package var waitBus: BusAddress?
     /// Where the next page begins.
     public var cursor: MessageKey?
     /// For a queue of another cell, a key that is higher than that of every letter so far.

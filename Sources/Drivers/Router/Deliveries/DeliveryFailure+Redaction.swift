@@ -11,8 +11,8 @@ extension DeliveryFailure {
         "NO_PERMISSIONS", "NO_RESOURCE", "RESOURCE_LIMIT_EXCEEDED", "THROTTLING",
     ]
 
-    /// This failure without any text that may quote data under a tenant's key. The code and an HTTP status remain.
-    package func redacted(mayQuoteResponse: Bool) -> DeliveryFailure {
+    /// This failure without any text that may quote protected data. The code and an HTTP status remain.
+    package func redacted(mayQuoteResponse: Bool, protecting data: String = "data under a KMS key") -> DeliveryFailure {
         guard !isOwn, !isOfLink, !Self.plainCodes.contains(code), !code.hasPrefix("KMS"),
             mayQuoteResponse || !Self.plainCodesInCluster.contains(code)
         else { return self }
@@ -21,7 +21,7 @@ extension DeliveryFailure {
             words.count == 5 && words[1...3] == ["responded", "with", "status"] ? Int(words[4].prefix(3)) : nil
         let subject = status.map { "The response with status \($0)" } ?? "The text of \(code)"
         var failure = self
-        (failure.message, failure.body) = ("\(subject) is hidden, because it may quote data under a KMS key.", nil)
+        (failure.message, failure.body) = ("\(subject) is hidden, because it may quote \(data).", nil)
         return failure
     }
 }

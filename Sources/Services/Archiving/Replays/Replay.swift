@@ -1,3 +1,5 @@
+import Authorization
+import EventModel
 import Router
 import SansIO
 import StorePorts
@@ -108,6 +110,8 @@ public struct ReplayRequest: Sendable, Equatable {
     public var rate: Int?
     /// Whether the events are only counted by rule and target. EventBridge has nothing like it.
     public var isDryRun = false
+    /// Who has started the replay, if a Deny may keep it from putting some of the events.
+    package var initiator: Initiator?
 
     /// Creates a request for all events of a period.
     public init(archive: ArchiveAddress, from: Timestamp, before: Timestamp, bus: BusAddress) {
@@ -115,6 +119,12 @@ public struct ReplayRequest: Sendable, Equatable {
         self.from = from
         self.before = before
         self.bus = bus
+    }
+
+    /// The bus as the initiator's check sees it. The policy of another account's bus is asked only about the archive's account.
+    package func destination(in resources: ResourceResolver) -> PolicyResource {
+        let resource: PolicyResource = resources.bus(bus).resource
+        return bus.account == archive.account ? resource : resource.forIdentityPolicies(of: archive.account)
     }
 
     /// The names of the rules that get the events; nil for all rules of the bus.

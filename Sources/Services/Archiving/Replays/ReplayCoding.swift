@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import Router
 import SansIO
@@ -24,6 +25,7 @@ enum ReplayCoding {
         object["description"] = request.description.map(JSONValue.string)
         object["pattern"] = request.pattern.map(JSONValue.string)
         object["rate"] = request.rate.map { .integer($0) }
+        object["initiator"] = request.initiator?.json
         object["reason"] = replay.reason.map(JSONValue.string)
         object["refusal"] = replay.counts.refusal.map(JSONValue.string)
         object["ended"] = replay.ended.map { .integer($0.milliseconds) }
@@ -61,6 +63,10 @@ enum ReplayCoding {
         request.description = object["description"]?.string
         request.pattern = object["pattern"]?.string
         request.rate = object["rate"]?.integer
+        if let stored = object["initiator"] {
+            guard let initiator = Initiator(json: stored) else { return nil }
+            request.initiator = initiator
+        }
         return request
     }
 

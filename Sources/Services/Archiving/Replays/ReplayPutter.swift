@@ -83,7 +83,7 @@ final class ReplayPutter {
         var batch = IntakeBatch(now: context.clock.now, capacity: 128)
         let path = path
         var left = isBusy ? settings.smallPartBytes : settings.partBytes
-        // Those of a dry run, whose events do not enter the batch.
+        // Those of events that do not enter the batch, as in a dry run.
         var steps = 0
         while part.end < events.count, left > 0, !batch.isRunningLow, steps <= WorkBudget.lowMark {
             let event = events[part.end]
@@ -177,6 +177,13 @@ final class ReplayPutter {
         into batch: inout IntakeBatch,
         _ part: inout ReplayPart
     ) {
+        if let initiator = request.initiator {
+            let caused: CausedEvents = CausedEvents(envelope: event.envelope, isFromRule: false)
+            let bus: PolicyResource = request.destination(in: router.resources)
+            if let text = initiator.denial(of: caused, on: bus, by: router.decider, work: path.work) {
+                return part.counts.refuse(text)
+            }
+        }
         if let forwarding, context.isRemote(request.bus.account) {
             guard request.rules.isEmpty, !request.isDryRun else {
                 part.failure = "The bus has moved to another cell, where rules can be neither chosen nor counted."

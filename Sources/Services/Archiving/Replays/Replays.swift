@@ -1,4 +1,5 @@
 import Accounting
+import Authorization
 import DequeModule
 import EventModel
 import Router
@@ -136,8 +137,11 @@ public final class Replays {
 }
 
 extension ReplayRequest {
-    /// The memory of the list of rules, which is the only part without a small limit.
-    fileprivate var footprint: Int { rules.reduce(0) { $0 + $1.utf8.count + 48 } }
+    /// The memory of the list of rules and of the initiator, which are the only parts without a small limit.
+    fileprivate var footprint: Int {
+        let caller: Int = initiator?.json.bytes.count ?? 0
+        return rules.reduce(caller) { $0 + $1.utf8.count + 48 }
+    }
 }
 
 extension ReplayAddress {

@@ -71,8 +71,13 @@ final class HopResponder {
         // An event may return to an account that it has passed, which needs no permission for its own resources.
         let askers = [question.sender] + question.audience.filter { $0.account != resource.account }
         let work = WorkBudget()
-        return askers.allSatisfy {
-            router.decider.decide($0.request(Self.action(for: place), on: resource), work: work).isAllowed
+        let isBus: Bool = BusAddress(arn: place) != nil
+        return askers.allSatisfy { asker in
+            // A report quotes values of the event, and errors of targets.
+            if isBus, router.decider.hidesFields(from: asker.request("busbar:TailEvents", on: resource), work: work) {
+                return false
+            }
+            return router.decider.decide(asker.request(Self.action(for: place), on: resource), work: work).isAllowed
         }
     }
 

@@ -9,7 +9,7 @@ import ServiceKit
 final class PipeStage {
     /// The pipes that a message may pass. Lambda ends recursive invocations at the same depth.
     static let maximumPipes: UInt8 = 16
-    private static let defaultDetailType: String = "Event from aws:sqs"
+    static let defaultDetailType: String = "Event from aws:sqs"
 
     let account: AccountID
     let arn: ARN
@@ -58,7 +58,7 @@ final class PipeStage {
         wantsResponse = enrichment != nil || (destination.takesArray && block["InvocationType"] != "FIRE_AND_FORGET")
         passesBody = given?["InputTemplate"] == "<$.body>" && !router.isStrict
         hasPaths = parameters.hasPaths || given?["HttpParameters"] != nil || destination == .broker
-        defaultSource = "Pipe \(key.name)"
+        defaultSource = Self.source(ofPipe: key.name)
         seed = Fingerprint.of("\(key.pipeARN) \(arn)".utf8)
     }
 
@@ -87,6 +87,9 @@ final class PipeStage {
         try parameters.check()
         try sender.check()
     }
+
+    /// The source of events for which the parameters name none.
+    static func source(ofPipe name: String) -> String { "Pipe \(name)" }
 
     func pollGate(in router: EventRouter) -> Result<Bool, DeliveryFailure> {
         let source = block["Source"]?.string ?? defaultSource
