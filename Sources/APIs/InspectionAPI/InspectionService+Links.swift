@@ -82,9 +82,9 @@ extension InspectionService {
             "lines": .array(explanation.lines.map(JSONValue.string)),
         ]
         if let place = explanation.statement, place.policy == "\(PolicyKind.resource)",
-            let statements = resource.policy.flatMap({ try? JSONValue(parsing: $0) })?.object?["Statement"]
+            let statements = resource.policy.flatMap({ PolicyTree(stored: $0) })?.statements
         {
-            output["statement"] = (statements.array ?? [statements]).dropFirst(place.index).first
+            output["statement"] = statements.dropFirst(place.index).first
         }
         return output
     }

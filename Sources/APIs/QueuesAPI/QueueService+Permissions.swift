@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import EventModel
 import Queues
@@ -62,12 +63,12 @@ extension QueueService {
         _ reply: @escaping Respond,
         _ edit: @escaping (inout QueuePolicyText) throws(AWSError) -> Void
     ) throws(AWSError) {
-        var attempt = QueuePolicyText(queue.attributes.policy, of: queue.key)
+        var attempt = try QueuePolicyText(queue.attributes.policy, of: queue.key)
         try edit(&attempt)
         var refusal: AWSError?
         driver.updatePolicy(of: queue.key) { present in
-            var policy = QueuePolicyText(present, of: queue.key)
             do throws(AWSError) {
+                var policy: QueuePolicyText = try QueuePolicyText(present, of: queue.key)
                 try edit(&policy)
                 return policy.text
             } catch {
@@ -142,12 +143,14 @@ private struct QueuePolicyText {
     var statements: [JSONValue]
 
     /// Reads a policy; nil stands for one without statements.
-    init(_ text: String?, of queue: QueueKey) {
-        document =
-            text.flatMap { (try? JSONValue(parsing: $0))?.object }
-            ?? ["Version": "2008-10-17", "Id": .string("\(queue)/SQSDefaultPolicy")]
-        let present = document["Statement"]
-        statements = present?.array ?? present.map { [$0] } ?? []
+    init(_ text: String?, of queue: QueueKey) throws(AWSError) {
+        let tree: PolicyTree? = text.flatMap { PolicyTree(stored: $0) }
+        guard text == nil || tree != nil else {
+            let reason: String = "The policy of the queue cannot be read. Replace it with SetQueueAttributes."
+            throw AWSError(.invalidParameterValue, reason)
+        }
+        document = tree?.fields ?? ["Version": "2008-10-17", "Id": .string("\(queue)/SQSDefaultPolicy")]
+        statements = tree?.statements ?? []
     }
 
     /// The text; nil without statements.

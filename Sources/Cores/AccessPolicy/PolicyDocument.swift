@@ -74,9 +74,7 @@ public struct PolicyDocument: Sendable, Equatable {
     }
 
     private init(parsing text: String, attachment: Attachment, mode: Mode, requiresARNs: Bool) throws(PolicyError) {
-        // Editors of Windows begin a file with a byte-order mark, and the tools of AWS send it along.
-        let hasMark = text.unicodeScalars.first == "\u{FEFF}"
-        let text = hasMark ? String(text.unicodeScalars.dropFirst()) : text
+        let text: String = Self.withoutByteOrderMark(text)
         var parser = PolicyParser(text: Array(text.utf8), attachment: attachment, mode: mode)
         parser.requiresARNs = requiresARNs
         try parser.parse()
@@ -86,6 +84,11 @@ public struct PolicyDocument: Sendable, Equatable {
         id = parser.id
         statements = parser.statements
         layout = parser.layout
+    }
+
+    /// Editors of Windows begin a file with a byte-order mark, and the tools of AWS send it along.
+    static func withoutByteOrderMark(_ text: String) -> String {
+        text.unicodeScalars.first == "\u{FEFF}" ? String(text.unicodeScalars.dropFirst()) : text
     }
 
     /// Compares the texts byte for byte, and the attachments.

@@ -18,7 +18,8 @@ struct PolicyParser {
         self.mode = mode
     }
 
-    mutating func parse() throws(PolicyError) {
+    @discardableResult
+    mutating func parse() throws(PolicyError) -> LocatedJSON {
         guard text.count <= PolicyDocument.maximumBytes else {
             throw error(.tooLong(maximum: PolicyDocument.maximumBytes), at: PolicyDocument.maximumBytes)
         }
@@ -45,6 +46,7 @@ struct PolicyParser {
             throw error(.missingElement("Statement"), at: tree.range.lowerBound)
         }
         try parseStatements(value)
+        return tree
     }
 
     private mutating func parseStatements(_ value: LocatedJSON) throws(PolicyError) {

@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import Queues
 import Router
@@ -116,9 +117,11 @@ struct Claims: Equatable {
     }
 
     static func denies(in policy: String?) -> Set<String> {
-        guard let listed = policy.flatMap({ try? JSONValue(parsing: $0) })?.object?["Statement"] else { return [] }
+        guard let policy, !policy.isEmpty else { return [] }
+        // A policy that cannot be read denies everything.
+        guard let tree = PolicyTree(stored: policy) else { return [policy] }
         return Set(
-            (listed.array ?? [listed]).filter { $0.object?["Effect"]?.string != "Allow" }.map(\.withSortedKeys.text)
+            tree.statements.filter { $0.object?["Effect"]?.string != "Allow" }.map(\.withSortedKeys.text)
         )
     }
 }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import SansIO
 
@@ -27,7 +28,7 @@ struct PrincipalChange: Equatable {
 
     /// The edited policy; nil if it stays as it is.
     func applied(to policy: String) -> String? {
-        guard var document = (try? JSONValue(parsing: String(policy.unicodeScalars.drop { $0 == "\u{FEFF}" })))?.object,
+        guard var document = PolicyTree(stored: policy)?.fields,
             let statements = document["Statement"]
         else { return nil }
         let edited = Self.map(statements, statement)

@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import SansIO
 import ServiceKit
@@ -28,8 +29,8 @@ package struct LogPolicy: ResourceRecord {
         var statements: [JSONValue] = []
         for document in documents {
             // A policy that cannot be read refuses everything.
-            guard let given = (try? JSONValue(parsing: document))?.object?["Statement"] else { return document }
-            statements += (given.array ?? [given]).map { statement in
+            guard let policy = PolicyTree(stored: document) else { return document }
+            statements += policy.statements.map { statement in
                 .object(JSONObject(statement.object?.members.filter { $0.key != "Sid" } ?? []))
             }
         }
