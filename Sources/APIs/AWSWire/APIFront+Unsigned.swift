@@ -21,6 +21,7 @@ extension APIFront {
         let (called, input) = try RequestReader(request: request, service: service, work: work).read(
             exchange.route.wire
         )
+        try called.operation.checkText(of: input)
         guard let run = called.operation.runUnsigned, let account = UnsignedCall.account(of: request) else {
             throw AWSError(AWSErrorKind("ValidationError"), "RoleArn must be the ARN of a role.")
         }

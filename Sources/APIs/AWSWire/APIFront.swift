@@ -367,6 +367,7 @@ public final class APIFront: HTTPRequestHandler {
         let isUncounted = exchange.request.prepared?.input != nil
         let reservation =
             isUncounted ? nil : try inputs.admit(input, of: caller.account, throttling: service.model.throttling)
+        try called.operation.checkText(of: input)
         if exchange.request.preparation == nil { exchange.reply.carrier?.enablePreparation() }
         // Everything below is kept until the answer.
         exchange.request.body = []

@@ -63,6 +63,7 @@ package struct AWSOperation<Address: Sendable, Fields> {
         (self.name, self.resolver, self.decode) = (name, resolver, decode)
         operation = ServiceOperation(input: input, output: output, rest: rest) { _, _ in }
         operation.audit = audit
+        operation.payloads = PayloadFields.of(name)
         operation.exemption = resolver.exemption
         operation.actions = [DeclaredAction(action ?? name, on: resolver.types, keys: resolver.keys)]
     }

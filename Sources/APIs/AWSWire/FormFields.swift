@@ -12,7 +12,8 @@ struct FormField {
     ///   - limit: the most pairs there may be.
     ///   - plusIsSpace: true in forms; in query strings of REST-JSON a plus is a plus (spec: control §1.4).
     /// - Returns: the fields in the order sent.
-    /// - Throws: ``AWSErrorKind/serialization`` when there are more pairs, or when one is not UTF-8.
+    /// - Throws: ``AWSErrorKind/serialization`` when there are more pairs, or when one is not UTF-8; a validation error
+    ///   for a name with too many combining marks.
     static func parse(
         _ bytes: ArraySlice<UInt8>,
         limit: Int,
@@ -29,6 +30,7 @@ struct FormField {
             guard let name = text(pair[..<equals], plusIsSpace) else {
                 throw AWSError(.serialization, "The name of a field is not valid UTF-8.")
             }
+            if CombiningMarks.exceedLimit(in: name) { throw .excessMarksInName }
             guard let value = text(pair[equals...].dropFirst(), plusIsSpace) else {
                 throw AWSError(.serialization, "The value of the field \(name) is not valid UTF-8.")
             }

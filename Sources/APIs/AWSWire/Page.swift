@@ -52,7 +52,7 @@ package struct Page: Sendable {
             }
         }
         after = bytes.flatMap { String(validating: $0, as: UTF8.self) }
-        if token != nil, after == nil { throw dialect.foreignToken }
+        if token != nil, after.map({ CombiningMarks.exceedLimit(in: $0) }) ?? true { throw dialect.foreignToken }
     }
 
     private func token(_ last: String) -> String {

@@ -74,7 +74,7 @@ enum QueryReader {
     /// The elements of a list or map in the order of their numbers. Gaps between the numbers do not count.
     private static func elements(_ fields: [Field], _ wrapper: String?, at place: String) throws(AWSError) -> [Group] {
         // Clients write an empty list as a field without a value.
-        guard text(fields) ?? "" == "" else {
+        guard text(fields)?.isEmpty ?? true else {
             throw AWSError(.serialization, "\(place) must be a list of numbered fields.")
         }
         var groups = groups(fields)

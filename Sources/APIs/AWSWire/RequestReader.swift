@@ -41,6 +41,7 @@ struct RequestReader {
         let form = request.body.isEmpty ? request.query : request.body[...]
         let fields = try FormField.parse(form, limit: query.maximumFields)
         let name = fields.last { $0.name == "Action" }?.value ?? ""
+        if CombiningMarks.exceedLimit(in: name) { throw .excessMarks(inField: "Action") }
         if service.model.operations[name] == nil || query.rootOnlyActions.contains(name), query.isResource(request.path)
         {
             guard !name.isEmpty else { throw QueryProtocol.missingAction }

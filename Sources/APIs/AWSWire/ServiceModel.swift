@@ -67,6 +67,8 @@ public struct ServiceOperation {
     package var readBody: ((_ body: [UInt8], _ parsed: (any AnyObject & Sendable)?) -> APIOperation?)?
     /// Runs an ``UnsignedCall`` in place of ``run``.
     package var runUnsigned: UnsignedOperation?
+    /// The request fields that may hold any text.
+    var payloads: PayloadFields?
     /// What the audit log records.
     var audit: AuditRule = .change("")
     /// The actions that the policies are asked about, beginning with the operation's own.

@@ -17,7 +17,8 @@ package struct CloudEventCall {
     /// The bus of a request, by name or ARN; nil if it is no text.
     static func bus(of request: HTTPRequest) -> String? {
         let path = Array(request.path.utf8.dropFirst(prefix.utf8.count))
-        return String(validating: PercentEncoding.decode(path[...]), as: UTF8.self)
+        let decoded: [UInt8] = PercentEncoding.decode(path[...])
+        return CombiningMarks.exceedLimit(in: decoded.span) ? nil : String(validating: decoded.span)
     }
 
     init(_ request: HTTPRequest) throws(AWSError) {
@@ -48,6 +49,7 @@ package struct CloudEventCall {
         guard let object = value.object else { throw .validation("A CloudEvent is a JSON object.") }
         var event = CloudEvent(attributes: [], data: nil)
         for member in object.members {
+            if CombiningMarks.exceedLimit(in: member.key) { throw .excessMarksInName }
             switch member.key {
             case "data": event.data = member.value.isNull ? nil : member.value.bytes
             case "data_base64": event.data = JSONValue.object(["data_base64": member.value]).bytes
@@ -61,7 +63,7 @@ package struct CloudEventCall {
         var event = CloudEvent(attributes: [], data: nil)
         for field in request.headers where field.name.hasPrefix("ce-") {
             let value = PercentEncoding.decode(unquoted(field.value)[...])
-            event.attributes.append((String(field.name.dropFirst(3)), String(decoding: value, as: UTF8.self)))
+            event.attributes.append((String(field.name.dropFirst(3)), String(utf8OrLatin1: value.span)))
         }
         let body = request.body
         if !body.isEmpty {
@@ -92,6 +94,10 @@ package struct CloudEventCall {
     }
 
     private static func checked(_ event: CloudEvent) throws(AWSError) -> CloudEvent {
+        for attribute in event.attributes {
+            let text: String = attribute.value
+            if CombiningMarks.exceedLimit(inJSON: text.utf8.span) { throw .excessMarks(inField: attribute.name) }
+        }
         guard event["specversion"] == "1.0" else {
             throw .validation("The attribute specversion must be 1.0.")
         }

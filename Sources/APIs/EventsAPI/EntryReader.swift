@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import Router
+import SansIO
 
 /// Reads the entries of PutEvents from a JSON body without a tree of their members, which would take longer than the entries.
 ///
@@ -18,7 +19,7 @@ struct EntryReader {
     }
 
     private mutating func readBody(limit: Int) throws(JSONError) -> [PutEventsEntry]? {
-        guard try reader.next().kind == .objectStart, try JSONStrings.text(body, reader.next()) == "Entries",
+        guard try reader.next().kind == .objectStart, case let key = try reader.next(), isNamed(key, "Entries"),
             try reader.next().kind == .arrayStart
         else { return nil }
         var entries: [PutEventsEntry] = []
@@ -55,6 +56,7 @@ struct EntryReader {
                 continue
             }
             let text = JSONStrings.text(body, value)
+            if CombiningMarks.exceedLimit(in: text) { return false }
             if isNamed(key, "Source") {
                 entry.source = text
             } else if isNamed(key, "DetailType") {
@@ -90,7 +92,9 @@ struct EntryReader {
             guard value.kind == .string, value.range.count <= 2_048,
                 resources.count < ConstraintChecker.defaultListLength.upperBound
             else { return nil }
-            resources.append(JSONStrings.text(body, value))
+            let text: String = JSONStrings.text(body, value)
+            if CombiningMarks.exceedLimit(in: text) { return nil }
+            resources.append(text)
         }
     }
 }

@@ -11,6 +11,7 @@ struct QueueTaskHandle {
     /// Nil if the text is not a handle.
     init?(_ text: String) {
         guard text.utf8.count <= 4_096, let bytes = Base64.decode(text.utf8.span) else { return nil }
+        if CombiningMarks.exceedLimit(inJSON: bytes.span) { return nil }
         if let id = MessageID(String(decoding: bytes, as: UTF8.self)) {
             self.id = id
             sourceARN = nil

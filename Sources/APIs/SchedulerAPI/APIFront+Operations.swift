@@ -81,6 +81,7 @@ extension APIFront: OperationPort {
         let reservation: MemoryReservation?
         do throws(AWSError) {
             reservation = try inputs.admit(call.input, of: call.account, throttling: service.model.throttling)
+            try operation.checkText(of: call.input)
         } catch {
             return completion(.failure(Self.failure(error, of: service)))
         }

@@ -136,6 +136,8 @@ extension HTTP2Session {
         }
         // Trailers are counted, but not kept.
         if slot.pointee.headersDone { return 0 }
+        let text: UnsafeBufferPointer<UInt8> = UnsafeBufferPointer(start: valueBytes.base, count: valueBytes.len)
+        if CombiningMarks.exceedLimit(in: text.span) { return headerOverLimit(slot) }
         guard let first = nameBytes.base?.pointee else { return 0 }
         if first == UInt8(ascii: ":") {
             pseudoHeader(slot, name, value)

@@ -40,7 +40,7 @@ final class HeaderStringCache {
         entries.deallocate()
     }
 
-    /// A field's name and value as strings; invalid UTF-8 is repaired.
+    /// A field's name and value as strings; a value that is not UTF-8 is read as Latin-1.
     func field(_ name: OpaquePointer, _ value: OpaquePointer) -> HTTPField {
         let entry = entry(name)
         let text = self.text(value, entry)
@@ -81,7 +81,7 @@ final class HeaderStringCache {
             return memcmp(left, right, bytes.count) == 0
         }
         if isSame { return entry.pointee.value }
-        let text = String(decoding: bytes, as: UTF8.self)
+        let text = String(utf8OrLatin1: bytes.span)
         if bytes.count <= Self.longest { entry.pointee.value = text }
         return text
     }

@@ -23,6 +23,15 @@ extension String {
         self.init(copying: text)
     }
 
+    /// Decodes UTF-8, or else Latin-1. Use it for text that may serve as a key: replacing invalid bytes makes different keys equal.
+    public init(utf8OrLatin1 bytes: Span<UInt8>) {
+        if let text = String(validating: bytes) {
+            self = text
+        } else {
+            self = String(decoding: [UInt8](copying: bytes).map { UInt16($0) }, as: UTF16.self)
+        }
+    }
+
     /// Joins texts with one allocation. Interpolation takes three times as many instructions for an ARN.
     @inlinable
     public init(joining parts: String...) {

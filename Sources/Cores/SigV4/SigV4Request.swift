@@ -113,6 +113,11 @@ public enum SigV4Request {
             throw .unsupportedAlgorithm(String(decoding: algorithm, as: UTF8.self))
         }
         guard let seconds = CivilTime.parseBasic(date) else { throw .malformedDate(date) }
+        // The transport checks headers, but does not decode the query.
+        let token: [UInt8]? = query.value("X-Amz-Security-Token")
+        for part in [credential, signedHeaders, token ?? []] where CombiningMarks.exceedLimit(in: part.span) {
+            throw .malformedCredential(CombiningMarks.excess)
+        }
         return SignedRequest(
             request: request,
             form: .presigned(expires: .seconds(try expiry(expires))),
@@ -120,7 +125,7 @@ public enum SigV4Request {
             names: try names(signedHeaders),
             signature: signature,
             signedAt: seconds,
-            sessionToken: query.value("X-Amz-Security-Token").map { String(decoding: $0, as: UTF8.self) }
+            sessionToken: token.map { String(decoding: $0, as: UTF8.self) }
         )
     }
 

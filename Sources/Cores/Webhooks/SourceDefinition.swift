@@ -114,7 +114,7 @@ package struct SourceDefinition: Sendable {
     package func challenge(in request: HTTPRequest) -> String? {
         guard kind == .slack else { return nil }
         let field = { (name: String) in try? RequestField.body([name]).value(in: request, json: request.body) }
-        return field("type") == "url_verification" ? field("challenge") : nil
+        return field("type")?.utf8.elementsEqual("url_verification".utf8) == true ? field("challenge") : nil
     }
 
     /// The events of an authentic request. A bucket notification can have none or several.

@@ -131,7 +131,9 @@ extension ServerConnection {
             }
             http1.hasDecoder = true
         }
-        context.fireChannelRead(wrapInboundOut(rest))
+        while phase == .http1, rest.readableBytes > 0 {
+            context.fireChannelRead(wrapInboundOut(http1.pieceForDecoder(from: &rest)))
+        }
     }
 
     /// The description of the connection that its requests carry.

@@ -10,7 +10,7 @@ enum BucketNotification {
     static func events(in body: [UInt8], for path: SourcePath) throws(WebhookRefusal) -> [InboundEvent] {
         let root: JSONObject?
         do { root = try JSONValue(parsing: body, maximumDepth: 32).object } catch { throw WebhookRefusal(error) }
-        if root?["Event"]?.string == "s3:TestEvent" { return [] }
+        if root?["Event"]?.string?.utf8.elementsEqual("s3:TestEvent".utf8) == true { return [] }
         guard let records = root?["Records"]?.array else {
             throw .malformed("The body is not a bucket notification: it has no list Records.")
         }
@@ -39,7 +39,16 @@ private struct Record {
         }
     }
 
+    /// Only the fields that are compared count. The key and the metadata of an object are payload.
+    private var hasExcessMarks: Bool {
+        let compared: [String?] = [
+            self["eventName"], self["eventSource"], self["source", "userAgent"], self["s3", "object", "eTag"],
+        ]
+        return compared.contains { CombiningMarks.exceedLimit(in: $0 ?? "") }
+    }
+
     func change() throws(WebhookRefusal) -> ObjectChange? {
+        guard !hasExcessMarks else { throw .malformed("A record has \(CombiningMarks.excess).") }
         guard let given = self["eventName"] else { throw .malformed("A record has no eventName.") }
         let name = String(given.dropFirst(given.hasPrefix("s3:") ? 3 : 0))
         // The start of a multipart upload.

@@ -29,12 +29,13 @@ struct ForwardedEnvelope {
 
     private mutating func read(_ name: String, from reader: inout JSONReader) throws(JSONError) {
         var value = try reader.next()
+        guard !CombiningMarks.exceedLimit(in: name) else { return try reader.skip(value) }
         switch name {
         case "id", "source", "detail-type", "time", "region":
             guard value.kind == .string, (1...InboundEvent.maximumNameBytes).contains(value.range.count) else {
                 return mistyped = (name, "a string of 1 to \(InboundEvent.maximumNameBytes) bytes")
             }
-            texts[name] = JSONStrings.text(reader.bytes, value)
+            texts[name] = name == "id" ? reader.identifier(value) : JSONStrings.text(reader.bytes, value)
         case "detail":
             guard value.kind == .objectStart else { return mistyped = (name, "an object") }
             try reader.skip(value)

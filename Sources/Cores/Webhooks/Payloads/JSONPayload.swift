@@ -12,7 +12,7 @@ struct JSONPayload {
 
     func event(of request: HTTPRequest, source: String) throws(WebhookRefusal) -> InboundEvent {
         let json = Self.json(in: request.body)
-        let id = try idField?.value(in: request, json: json)
+        let id = try idField?.value(in: request, json: json, isID: true)
         if let idField, id == nil, typeFieldWithoutID == nil {
             throw .malformed("The \(idField), which identifies the delivery, is missing.")
         }

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 extension JSONReader {
     /// Reads on to the first value at a path of field names, without building a tree. Nil if there is none.
@@ -16,6 +17,14 @@ extension JSONReader {
             }
         }
         return value
+    }
+
+    /// The text of a delivery id. Unpaired surrogates are not replaced, so ids that differ only in them stay different.
+    func identifier(_ token: JSONToken) -> String {
+        guard token.hasEscapes else { return JSONStrings.text(bytes, token) }
+        var decoded: [UInt8] = []
+        JSONStrings.decode(bytes, token, into: &decoded)
+        return String(utf8OrLatin1: decoded.span)
     }
 }
 

@@ -20,7 +20,7 @@ enum RequestField: Equatable, CustomStringConvertible {
     }
 
     /// Nil unless the value is a number or a string that is not empty.
-    func value(in request: HTTPRequest, json: [UInt8]) throws(WebhookRefusal) -> String? {
+    func value(in request: HTTPRequest, json: [UInt8], isID: Bool = false) throws(WebhookRefusal) -> String? {
         switch self {
         case .header(let name): return request.webhookHeader(name)
         case .body(let path):
@@ -28,7 +28,7 @@ enum RequestField: Equatable, CustomStringConvertible {
             let token: JSONToken?
             do { token = try reader.seek(path) } catch { throw WebhookRefusal(error) }
             guard let token, token.kind == .string || token.kind == .number, !token.range.isEmpty else { return nil }
-            return JSONStrings.text(json, token)
+            return isID ? reader.identifier(token) : JSONStrings.text(json, token)
         }
     }
 

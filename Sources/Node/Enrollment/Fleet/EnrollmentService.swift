@@ -200,7 +200,7 @@ package final class EnrollmentService {
     func answerRoots(_ request: HTTPRequest, _ reply: any HTTPReply) {
         guard let signer = admit(request, reply) else { return }
         do {
-            guard let body = SignedRoots.Request(json: request.body) else {
+            guard let body = SignedRoots.Request(untrustedJSON: request.body) else {
                 throw JoinFailure("the request is malformed")
             }
             let roots = try SignedRoots(signer.common.roots, for: body, by: signer.authority.issuer)
@@ -225,7 +225,8 @@ package final class EnrollmentService {
     /// Responds to an ``EnrollmentRequest``. A refusal does not spend the token.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         guard let signer = admit(request, reply) else { return }
-        let body = request.body.count <= EnrollmentRequest.maximumBytes ? EnrollmentRequest(json: request.body) : nil
+        let body =
+            request.body.count <= EnrollmentRequest.maximumBytes ? EnrollmentRequest(untrustedJSON: request.body) : nil
         let isRenewal = body?.certificate != nil
         var entry = AuditRecord(time: now, source: AuditRecord.nodeSource, name: isRenewal ? "RenewEdge" : "EnrollEdge")
         (entry.address, entry.parameters) = (request.connection.remoteAddress, [:])

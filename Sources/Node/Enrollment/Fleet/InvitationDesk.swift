@@ -111,7 +111,7 @@ package final class InvitationDesk {
         guard budget.spend(now: UInt64(clamping: fleet.cluster.router.clock.uptime.milliseconds) * 1_000_000) else {
             return reply.send(AdminResponse.text(503, "too many nodes are asking for certificates"))
         }
-        let body = NodeEnrollmentRequest(json: request.body)
+        let body = NodeEnrollmentRequest(untrustedJSON: request.body)
         let respond = audited(request, token: body.flatMap { try? JoinToken(text: $0.token) }, reply)
         do {
             guard let body else { throw JoinFailure("the request is malformed") }

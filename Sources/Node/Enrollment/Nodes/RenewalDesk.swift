@@ -40,7 +40,7 @@ final class RenewalDesk {
             return reply.send(AdminResponse.text(503, "too many nodes are asking for certificates"))
         }
         guard request.target == RenewalRequest.path else { return answerRoots(request, reply) }
-        let (body, address) = (RenewalRequest(json: request.body), request.connection.remoteAddress)
+        let (body, address) = (RenewalRequest(untrustedJSON: request.body), request.connection.remoteAddress)
         do {
             guard let body else { throw JoinFailure("the request is malformed") }
             let (policy, proof, id) = (try issuer.policy(), try RenewalProof(body), "\(body.cell)/\(body.node)")
@@ -61,7 +61,7 @@ final class RenewalDesk {
     }
 
     private func answerRoots(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        guard let body = SignedRoots.Request(json: request.body), let certifier = try? issuer.certifier.get(),
+        guard let body = SignedRoots.Request(untrustedJSON: request.body), let certifier = try? issuer.certifier.get(),
             let roots = try? SignedRoots(certifier.roots.map(\.pem).joined(), for: body, by: certifier.issuer)
         else { return reply.send(HTTPResponse(status: 503)) }
         reply.send(HTTPResponse(status: 200, body: roots.jsonBytes))

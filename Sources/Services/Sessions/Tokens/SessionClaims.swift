@@ -88,7 +88,7 @@ package struct SessionClaims: Equatable {
         var texts: [String] = []
         for _ in 0..<count {
             guard let length = reader.integer(UInt16.self), let range = reader.range(Int(length)),
-                let text = String(validating: reader.bytes[range], as: UTF8.self)
+                let text = String(validating: reader.bytes[range], as: UTF8.self), !CombiningMarks.exceedLimit(in: text)
             else { return nil }
             texts.append(text)
         }

@@ -42,7 +42,8 @@ public enum HTTP1FuzzCheck {
         defer { _ = try? channel.finish(acceptAlreadyClosed: true) }
         do {
             try channel.pipeline.syncOperations.addHandler(ServerConnection(shard: shard))
-            channel.pipeline.fireChannelActive()
+            // Only connecting makes an embedded channel active.
+            channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
             for piece in pieces where channel.isActive {
                 channel.pipeline.fireChannelRead(ByteBuffer(bytes: piece))
                 channel.pipeline.fireChannelReadComplete()

@@ -42,6 +42,7 @@ final class HTTP1Handler: ChannelInboundHandler {
 
     /// Whether SwiftNIO's decoder reads the connection, instead of ``readCommonRequests(_:)``.
     var hasDecoder: Bool = false
+    private var decoderInput: DecoderInput = DecoderInput()
 
     private let shard: ServerShard
     private var configuration: HTTPServerConfiguration { _read { yield shard.configuration } }
@@ -104,14 +105,23 @@ final class HTTP1Handler: ChannelInboundHandler {
     /// What the body of ``partial`` lacks of its declared length.
     private var missingBytes: Int { (partial?.declaredBytes ?? 0) - (partial?.body.count ?? 0) }
 
+    /// Takes the bytes that the decoder reads next.
+    func pieceForDecoder(from bytes: inout ByteBuffer) -> ByteBuffer {
+        guard stage == .ended else { return decoderInput.next(from: &bytes) }
+        return bytes.readSlice(length: bytes.readableBytes) ?? ByteBuffer()
+    }
+
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch (unwrapInboundIn(data), stage) {
-        case (.head(let head), .betweenRequests): headReceived(PartialRequest(head, info))
+        case (.head(let head), .betweenRequests):
+            headReceived(PartialRequest(head, info))
+            decoderInput.beginBody(declaredBytes: partial?.declaredBytes ?? 0, isChunked: partial?.isChunked ?? false)
         case (.body(let bytes), .body): bodyReceived(bytes)
         case (.end(let trailers), .body):
+            decoderInput = DecoderInput()
             if let trailers {
-                let fields = trailers.map { HTTPField.written($0.name, $0.value) }
-                    .filter { configuration.mergedTrailers.contains($0.name) }
+                let fields = trailers.filter { configuration.mergedTrailers.contains($0.name.lowercased()) }
+                    .map { HTTPField.written($0.name, $0.value) }
                 partial?.request.headers += fields
             }
             requestEnded()

@@ -29,9 +29,14 @@ struct PartialRequest {
 
     /// Nil when the request must be refused.
     init?(_ head: HTTPRequestHead, _ info: HTTPConnectionInfo) {
-        let fields = head.headers.map { HTTPField(Self.lowercased($0.name), Self.trimmed($0.value)) }
-        guard fields.allSatisfy({ HeaderRules.isUsableName($0.name) }) else { return nil }
-        self.init(head.method.rawValue, head.uri, fields, isVersion10: head.version.minor == 0, info)
+        let target: String = DecoderInput.restored(head.uri)
+        let fields: [HTTPField] = head.headers.map {
+            HTTPField(Self.lowercased($0.name), DecoderInput.restored(Self.trimmed($0.value)))
+        }
+        guard !CombiningMarks.exceedLimit(in: target),
+            fields.allSatisfy({ HeaderRules.isUsableName($0.name) && !CombiningMarks.exceedLimit(in: $0.value) })
+        else { return nil }
+        self.init(head.method.rawValue, target, fields, isVersion10: head.version.minor == 0, info)
         // The decoder reads nothing after a request for another protocol, and this server supports none.
         if !head.isKeepAlive || head.method == .CONNECT { closesAfter = true }
     }
