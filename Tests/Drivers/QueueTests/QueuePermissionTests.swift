@@ -44,10 +44,11 @@ import Testing
 
     @Test func aStatementJoinsThePolicyThatIsThere() throws {
         let bench = try QueueBench()
-        let own = #"{"Version":"2012-10-17","Statement":{"Sid":"own","Effect":"Deny"}}"#
+        let deny = #"{"Sid":"own","Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue","Resource":"*"}"#
+        let own = #"{"Version":"2012-10-17","Statement":\#(deny)}"#
         let url = try bench.create("q", ["Policy": .string(own)])
         try bench.call("AddPermission", grant("one"))
-        let joined = #"{"Version":"2012-10-17","Statement":[{"Sid":"own","Effect":"Deny"},\#(statement("one"))]}"#
+        let joined = #"{"Version":"2012-10-17","Statement":[\#(deny),\#(statement("one"))]}"#
         #expect(try bench.attributes(url)["Policy"]?.string == joined)
     }
 
