@@ -8,7 +8,7 @@ package enum CombiningMarks {
     /// Shorter text cannot exceed the limit, because a mark has at least two bytes.
     package static let safeBytes: Int = 2 * maximumRun
     /// For error messages.
-    package static let excess: String = "more than \(maximumRun) combining marks in a row"
+    package static let excess: String = "more than \(maximumRun) combining marks or halves of flags in a row"
 
     /// By code point; the higher planes have no marks. Asking for the properties of each scalar would take too long.
     private static let isMark: [Bool] = (UInt32(0)..<0x2_0000).map { (value: UInt32) -> Bool in
