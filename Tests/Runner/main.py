@@ -180,7 +180,7 @@ class Run:
         executor = Executor(PROGRAM, self.environment, self.timeout)
         tests: list[str] = []
         with self.phase("build of the Swift tests"):
-            self.step("install_packages", "git")
+            self.install_tools_of_swift_tests()
             if not (options.skip_build or self.step("build", "debug", "--build-tests")):
                 return
             built: list[str] = executor.list_tests()
@@ -213,7 +213,7 @@ class Run:
         if self.options.has_scenarios:
             self.report.left_out = ["the end-to-end scenarios: run BUSBAR_BINARY=PROGRAM deploy/test EndToEnd"]
         with self.phase("swift test"):
-            self.step("install_packages", "git")
+            self.install_tools_of_swift_tests()
             executor = Executor(["swift", "test"], self.environment, self.timeout)
             self.report.results += executor.run(self.options.for_swift_test)
 
@@ -233,6 +233,7 @@ class Run:
         options = self.options
         arguments = [*sanitizers.build_arguments(kind), "-debug-info-format", "none"]
         with self.phase(f"swift test, {kind} sanitizer"):
+            self.install_tools_of_swift_tests()
             self.report.results += Executor(["swift", "test"], environment, self.timeout).run(arguments + options.for_swift_test)
 
     def run_sanitized_nodes(self, kind: str, environment: dict[str, str]) -> None:
@@ -271,6 +272,15 @@ class Run:
         with self.phase("soak test"):
             if self.succeeded("soak test", subprocess.call(words, env=self.environment)):
                 self.report.results.append(Result("soak test", "passed"))
+
+    def install_tools_of_swift_tests(self) -> None:
+        self.step("install_packages", "git")
+        if self.options.targets and "BusbarTests" not in self.options.targets:
+            return
+        self.step("install_python_tools", "python")
+        if self.options.long:
+            self.step("install_minio")
+            self.step("install_seaweedfs")
 
     def install_tools(self) -> None:
         """Installs the external programs of the scenarios outside the core."""

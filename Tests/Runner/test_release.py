@@ -105,7 +105,7 @@ class ReleaseTests(unittest.TestCase):
         self.write("docs/changelog.md", "## 1.0.0\nMore.\n")
         self.commit()
         self.assertEqual(self.release(), ["tests", "packages"])
-        for name, reused in {"docs/guide.md": ["chart", "build", "fuzz"], "Tests/test": ["build"], "unknown": []}.items():
+        for name, reused in {"docs/quickstart.md": ["chart", "build", "fuzz"], "Tests/test": ["build"], "unknown": []}.items():
             self.write(name, "new")
             self.commit()
             self.assertEqual(self.pending(), [step for step in STEPS if step not in reused], name)
