@@ -39,8 +39,8 @@ import Testing
                 let rise = AlertDeclaration.rise(of: String(part.output.1), in: String(part.output.2))
                 return rest.replacing(rise, with: part.output.0)
             }
-            for series in SeriesDeclaration.declared {
-                for part in expression.matches(of: /(\w*)\(?\b(busbar_\w+)/) where part.output.2 == series.name {
+            for part in expression.matches(of: /(\w*)\(?\b(busbar_\w+)/) {
+                for series in SeriesDeclaration.declared where part.output.2 == series.name {
                     let isOverTime = ["rate", "increase"].contains(part.output.1)
                     #expect(isOverTime == (series.kind == .counter), "\(place): \(series.name)")
                 }

@@ -27,12 +27,15 @@ enum SizeChecker {
         let code = text.joined
         var found: [Function] = []
         for keyword in ["func", "init", "deinit", "subscript", "var"] {
+            var line = 1
+            var counted = 0
             for start in code.offsets(ofWord: keyword) where isDeclaration(code, start) {
                 guard let open = bodyStart(code, start + keyword.utf8.count, isVariable: keyword == "var"),
                     let close = closingBrace(code, open)
                 else { continue }
-                let line = code.line(of: start)
-                found.append(Function(keyword: keyword, line: line, lines: code.line(of: close) - line + 1))
+                line += code.lineBreaks(in: counted..<start)
+                counted = start
+                found.append(Function(keyword: keyword, line: line, lines: code.lineBreaks(in: start..<close) + 1))
             }
         }
         return found.sorted { $0.line < $1.line }

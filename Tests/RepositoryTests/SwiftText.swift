@@ -162,7 +162,11 @@ extension [UInt8] {
 
     /// The line, counted from 1, of an offset.
     func line(of offset: Int) -> Int {
-        1 + self[..<offset].count { $0 == UInt8(ascii: "\n") }
+        1 + lineBreaks(in: 0..<offset)
+    }
+
+    func lineBreaks(in range: Range<Int>) -> Int {
+        self[range].count { $0 == UInt8(ascii: "\n") }
     }
 }
 

@@ -8,7 +8,9 @@ final class TestCluster {
     final class Node {
         let identity: NodeIdentity
         let crypto: TestCrypto
-        var instance: SWIMInstance
+        var instance: SWIMInstance { didSet { nextWakeup = instance.nextWakeup } }
+        /// A debug build would copy the whole instance to read this, for every millisecond.
+        private(set) var nextWakeup: Timestamp
         var generator: SeededGenerator
         var isRunning = true
         var events: [MembershipEvent] = []
@@ -21,6 +23,7 @@ final class TestCluster {
             self.identity = identity
             self.crypto = crypto
             self.instance = instance
+            nextWakeup = instance.nextWakeup
             generator = SeededGenerator(seed: seed)
         }
 
@@ -173,7 +176,7 @@ final class TestCluster {
             if isDone() { return now - start }
             now = now + .milliseconds(1)
             for arrival in arrivals.removeValue(forKey: now.milliseconds) ?? [] { take(arrival) }
-            for index in nodes.indices where nodes[index].isRunning && nodes[index].instance.nextWakeup <= time(index) {
+            for index in nodes.indices where nodes[index].isRunning && nodes[index].nextWakeup <= time(index) {
                 perform(nodes[index].instance.timerFired(now: time(index), using: &nodes[index].generator), index)
             }
         }

@@ -14,6 +14,10 @@ from harness import check, equal, part
 ROOT, WORK = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(harness.WORK)
 TREE, CALLS, OUTPUT = WORK / "tree", WORK / "calls", WORK / "output"
 VERSION = subprocess.check_output([os.environ["BUSBAR_BINARY"], "--version"], text=True).strip()
+# Every step hashes the program, which takes a second for a real one.
+PROGRAM = WORK / "busbar"
+PROGRAM.write_text(f"#!/bin/sh\necho {VERSION}\n")
+PROGRAM.chmod(0o755)
 RECORD = f'#!/bin/bash -e\necho "${{0##*/}} $*" >>{CALLS}\n[[ "$*" != *"${{FAIL:-nothing}}"* ]]\n'
 PACKAGE = f"""
 files=${{*: -1}} layer=$(mktemp -d -p {WORK})
@@ -35,7 +39,7 @@ def commit(files):
 
 def release(*options, fail="", error=None):
     CALLS.write_text("")
-    command = [TREE / "deploy/release", "--program", os.environ["BUSBAR_BINARY"], "--output", OUTPUT, *options]
+    command = [TREE / "deploy/release", "--program", PROGRAM, "--output", OUTPUT, *options]
     done = subprocess.run(command, env=os.environ | {"FAIL": fail}, capture_output=True, text=True, check=False)
     check(done.returncode != 0 and error in done.stderr if error else done.returncode == 0, done.stdout, done.stderr)
     return [" ".join(line.split()[:2]) for line in CALLS.read_text().splitlines()]

@@ -68,6 +68,7 @@ struct GrowingHistoryFile {
 
     /// Where the blocks are that have one of the keys.
     func places(of wanted: Set<UInt32>) -> [Int] {
+        guard !wanted.isEmpty else { return [] }
         var found: [Int] = []
         var block = 0
         for (index, key) in keys.enumerated() where wanted.contains(key) {

@@ -21,7 +21,7 @@ struct CellChange {
         bytes.reserveCapacity(size + 34)
         let other = reference ?? Reference(index: 0, number: 0)
         for value in [number, UInt64(size), other.index, other.number] { bytes.appendInteger(value) }
-        bytes.append(contentsOf: repeatElement(UInt8(truncatingIfNeeded: number), count: size))
+        bytes.append(contentsOf: [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: size))
         return bytes
     }
 }
@@ -35,7 +35,13 @@ extension CellChange {
             let index = reader.integer(UInt64.self), let other = reader.integer(UInt64.self)
         else { return nil }
         let filler = UInt8(truncatingIfNeeded: number)
-        guard reader.remaining == size, bytes[reader.position...].allSatisfy({ $0 == filler }) else { return nil }
+        guard reader.remaining == size else { return nil }
+        // Without optimization, `allSatisfy` would dominate the simulation of a cell.
+        var position: Int = reader.position
+        while position < bytes.count {
+            guard bytes[position] == filler else { return nil }
+            position += 1
+        }
         let reference = index > 0 ? Reference(index: index, number: other) : nil
         self.init(number: number, size: Int(size), kind: kind, reference: reference)
     }

@@ -21,7 +21,7 @@ enum KeyedSum {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)
         bytes.appendInteger(number)
-        bytes.append(contentsOf: repeatElement(0, count: count - 8))
+        bytes.append(contentsOf: [UInt8](repeating: 0, count: count - 8))
         return bytes
     }
 
