@@ -19,6 +19,9 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    deadline = config.getoption("deadline")
+    if deadline is not None and deadline <= 0:
+        raise pytest.UsageError("--deadline must be a positive number of seconds")
     isolation.clean_environment()
     folder = tempfile.TemporaryDirectory(prefix="busbar-")
     config.add_cleanup(folder.cleanup)
@@ -70,7 +73,7 @@ def pytest_runtest_setup(item):
             need(name)
     program = os.environ["BUSBAR_BINARY"]
     if not os.access(program, os.X_OK):
-        pytest.fail(f"{program} is no program: build it, or name another one with --busbar", pytrace=False)
+        pytest.fail(f"{program} is no program: build it, or name another one in BUSBAR_BINARY", pytrace=False)
 
 
 @pytest.hookimpl(wrapper=True)

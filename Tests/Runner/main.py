@@ -357,8 +357,18 @@ def targets_to_build(options: Options) -> list[str]:
     return ["busbar" if target == END_TO_END else target for target in options.targets]
 
 
+def resolve_programs() -> None:
+    """Makes the caller's paths absolute, because the tests run in other directories."""
+    for name in ("BUSBAR_BINARY", "BUSBAR_RELEASE_BINARY", "BUSBAR_FORMER_BINARY", "BUSBAR_FIRST_BINARY"):
+        if path := os.environ.get(name):
+            if not (os.path.isfile(path) and os.access(path, os.X_OK)):
+                sys.exit(f"deploy/test: {name} is {path}, which is not a program")
+            os.environ[name] = os.path.abspath(path)
+
+
 def main() -> int:
     options = parse(sys.argv[1:], ROOT)
+    resolve_programs()
     os.chdir(ROOT)
     os.environ["BUSBAR_TESTS"] = ",".join(targets_to_build(options))
     for number in (signal.SIGTERM, signal.SIGHUP):

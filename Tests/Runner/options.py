@@ -58,7 +58,8 @@ class Options(argparse.Namespace):
 
 def pattern(text: str) -> str:
     try:
-        return re.compile(text).pattern
+        # pytest prints the IDs of scenarios with their folder.
+        return re.compile(text.removeprefix("Tests/EndToEnd/")).pattern
     except re.error as error:
         raise argparse.ArgumentTypeError(f"'{text}' is not a regular expression: {error}") from error
 
@@ -117,6 +118,10 @@ def parse(arguments: list[str], root: Path) -> Options:
         parser.error("--fuzz takes a positive number of seconds; select fuzzers with --filter and --skip")
     if sum(map(bool, (options.lint, options.soak, options.fuzz, options.sanitize))) > 1:
         parser.error("--lint, --soak, --fuzz and --sanitize exclude each other")
+    if options.lint and not options.selects_everything:
+        parser.error("--lint takes no selection of tests, and no options of swift test")
+    if options.timeout and (options.lint or options.soak or options.fuzz):
+        parser.error("--timeout has no effect with --lint, --soak or --fuzz")
     if options.all and options.rest:
         parser.error("--all and --rest exclude each other")
     if (options.all or options.rest) and (options.lint or options.soak or options.fuzz or options.sanitize or options.swift_arguments):

@@ -13,6 +13,7 @@ import processes
 from results import Report, Result
 
 NO_TESTS_COLLECTED: int = 5
+NOT_RUN: str = "not run"
 
 
 @dataclass(frozen=True)
@@ -27,7 +28,8 @@ class Pytest:
         command: list[str] = [str(self.python), "-m", "pytest", str(self.folder), "--collect-only", "--verbosity=-1", "-m", marker]
         listing = subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, text=True, check=False)
         if listing.returncode not in (0, NO_TESTS_COLLECTED):
-            raise subprocess.SubprocessError(f"pytest cannot collect the scenarios:\n{listing.stdout}")
+            print("\n".join(line for line in listing.stdout.splitlines() if ".py::" not in line))
+            raise subprocess.SubprocessError("pytest cannot collect the scenarios; its message is above")
         return [line for line in listing.stdout.splitlines() if ".py::" in line]
 
     @contextlib.contextmanager
@@ -46,6 +48,11 @@ class Pytest:
             try:
                 yield
                 process.wait()
+            except KeyboardInterrupt:
+                stop(process)
+                results: list[Result] = read_report(junit, scenarios, 0)
+                report.results += [result for result in results if not result.reason.startswith(NOT_RUN)]
+                raise
             finally:
                 stop(process)
             report.results += read_report(junit, scenarios, process.returncode)
@@ -84,7 +91,7 @@ def read_report(junit: Path, scenarios: list[str], status: int) -> list[Result]:
 def result_of(scenario: str, cases: list[ElementTree.Element], ending: str) -> Result:
     """A scenario has a second case if both its body and its teardown fail."""
     if not cases:
-        return Result(scenario, "failed", f"not run: {ending}")
+        return Result(scenario, "failed", f"{NOT_RUN}: {ending}")
     seconds: float = sum(float(case.get("time", 0)) for case in cases)
     messages: dict[str, str] = {child.tag: child.get("message", "") for case in cases for child in case}
     for tag in ("failure", "error"):

@@ -127,6 +127,15 @@ class PhaseTests(unittest.TestCase):
         self.assertEqual(self.passed("EndToEnd"), SCENARIOS[""])
         self.assertEqual([call for call in self.calls() if call.startswith("build")], [])
 
+    def test_a_program_is_found_from_the_callers_directory(self):
+        self.script("busbar", "")
+        with mock.patch.dict(os.environ, BUSBAR_BINARY="./busbar", clear=True), contextlib.chdir(self.folder):
+            main.resolve_programs()
+            self.assertEqual(os.environ["BUSBAR_BINARY"], str(self.folder.resolve() / "busbar"))
+            os.environ["BUSBAR_BINARY"] = "missing"
+            with self.assertRaisesRegex(SystemExit, "missing, which is not a program"):
+                main.resolve_programs()
+
     def test_a_target_that_the_build_lacks_fails_the_run(self):
         self.list_tests.return_value = TESTS[1:]
         self.assertEqual(self.failures("", "--all", "--skip-build"), ["selection"])

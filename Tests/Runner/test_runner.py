@@ -97,6 +97,11 @@ class SelectionTests(unittest.TestCase):
         parsed = options.parse(["--filter", "B", "A", "-c", "release"], self.root)
         self.assertEqual((parsed.targets, parsed.filter, parsed.swift_arguments), (["ATests"], ["B"], ["-c", "release"]))
 
+    def test_options_without_an_effect_are_refused(self):
+        for words in ("--lint A", "--lint --typo", "--soak 1 --timeout 3", "--all --rest", "--all --fuzz", "EndToEnd -c release"):
+            with self.subTest(words), self.assertRaises(SystemExit):
+                options.parse(words.split(), self.root)
+
     def test_filters_and_skips(self):
         self.assertEqual(selection.matching([FIRST, SECOND, "BTests.b()"], ["Suite", "none"], ["first"]), [SECOND])
 

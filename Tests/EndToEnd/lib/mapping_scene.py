@@ -34,7 +34,7 @@ class Consumer:
         }
 
     def deploy(self, name, code, actions=CONSUME, timeout=2, **variables):
-        """Creates a function with a timeout of 2 s, and a role of the same name."""
+        """Creates a function, and a role of the same name."""
         trust = allow(Action="sts:AssumeRole", Principal={"Service": "lambda.amazonaws.com"})
         role = self.iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
         self.iam.put_role_policy(RoleName=name, PolicyName="read", PolicyDocument=allow(Action=actions, Resource="*"))
