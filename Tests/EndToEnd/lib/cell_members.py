@@ -57,6 +57,9 @@ class Member(cluster.Node):
         if self.process.poll() is not None:
             with open(self.log_file, encoding="utf-8") as file:
                 raise AssertionError(f"{self.name} ended with {self.process.returncode}: {file.read()}")
+        # /livez responds before the other listeners are open. This line is logged when all of them are.
+        if not self.said("serving health and metrics"):
+            return False
         try:
             return harness.page("/livez", self.admin_url)[0] == 200
         except OSError:
