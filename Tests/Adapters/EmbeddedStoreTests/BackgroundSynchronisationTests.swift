@@ -92,7 +92,8 @@ struct BackgroundSynchronisationTests {
         try test.inspect { $0.residents.log.removeRows(before: .max, in: $0.batch) }
         // The journal writes waiting notes with an append.
         _ = try test.append([.sample(0, targets: [9])])
-        return try test.crash().recover().records.filter { $0.targets == [1] }.map(\.sequence)
+        // On the slow disk, an fsync of the copy would stall too, and closing the copy would wait for it.
+        return try test.crash(reopeningWith: .system).recover().records.filter { $0.targets == [1] }.map(\.sequence)
     }
 
     @Test func operationsDoNotWaitForTheDisk() throws {

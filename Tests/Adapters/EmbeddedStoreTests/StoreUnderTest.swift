@@ -79,9 +79,9 @@ final class StoreUnderTest {
     }
 
     /// Lets go of the store without closing it.
-    func crash() throws -> StoreUnderTest {
+    func crash(reopeningWith other: FileOperations? = nil) throws -> StoreUnderTest {
         let left = try directory.copy()
-        return try StoreUnderTest(kind, directory: left, files: files, change: change)
+        return try StoreUnderTest(kind, directory: left, files: other ?? files, change: change)
     }
 
     /// Lets go of the store without closing it, and keeps the directory.
