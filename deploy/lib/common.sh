@@ -6,14 +6,13 @@ tools=$root/.build-tools
 # The flags of every build (decision 32). A build with other flags recompiles everything.
 build_flags=(--disable-index-store)
 [ "${BUSBAR_DEBUG_INFO:-}" = 1 ] || build_flags+=(-debug-info-format none)
-# With one LLVM module for all files of a module, the helper functions that they share are compiled once.
-single_object=(-Xswiftc -Xfrontend -Xswiftc -enable-single-module-llvm-emission)
-release_flags=("${single_object[@]}")
 # Only a release has the compiler verify its own intermediate code.
 debug_flags=(-Xswiftc -Xfrontend -Xswiftc -sil-verify-none -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify)
 if [ "${BUSBAR_INCREMENTAL:-}" != 1 ]; then
     debug_flags+=(-Xswiftc -whole-module-optimization -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -disable-batch-mode)
-    debug_flags+=(-Xswiftc -no-emit-module-separately-wmo "${single_object[@]}")
+    debug_flags+=(-Xswiftc -no-emit-module-separately-wmo)
+    # With one LLVM module for all files of a module, the helper functions that they share are compiled once.
+    debug_flags+=(-Xswiftc -Xfrontend -Xswiftc -enable-single-module-llvm-emission)
 fi
 
 say() {
@@ -374,7 +373,7 @@ prepare_aws_tools() {
 build() {
     local configuration=$1 start=$SECONDS
     shift
-    if [ "$configuration" = debug ]; then set -- "${debug_flags[@]}" "$@"; else set -- "${release_flags[@]}" "$@"; fi
+    if [ "$configuration" = debug ]; then set -- "${debug_flags[@]}" "$@"; fi
     say "Building ($configuration); the first time takes several minutes"
     # The compiler is faster with jemalloc and huge pages. The remark would follow every module.
     (cd "$root" && LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always swift build -c "$configuration" "${build_flags[@]}" "$@") 2>&1 |
