@@ -189,9 +189,11 @@ install_backport() {
     local install=(install -y --no-install-recommends -t "$1-backports" "$2")
     if own=$(debian_sources "$1" "${3:-}"); then
         if with_sources "$own" "${install[@]}"; then return; fi
+        [ -n "$debian_archive" ] || return 1
         say "The system's mirror did not provide $2; trying $1-backports of $debian_archive"
         if with_sources "${own/ $1-backports/}"$'\n\n'"$(archive_sources "$1-backports")" "${install[@]}"; then return; fi
     fi
+    [ -n "$debian_archive" ] || return 1
     say "Trying $1 and $1-backports of $debian_archive"
     with_sources "$(archive_sources "$1 $1-backports")" "${install[@]}"
 }
@@ -211,7 +213,7 @@ install_raft() {
     if [ "$suite" = bookworm ]; then
         say "libraft: installing version $raft_version from Debian's backports"
         install_backport "$suite" "libraft-dev=$raft_version-*" ||
-            die "libraft-dev $raft_version cannot be installed. Set BUSBAR_DEBIAN_ARCHIVE to a mirror with $suite-backports."
+            die "libraft-dev $raft_version cannot be installed. If $suite-backports has moved, set BUSBAR_DEBIAN_ARCHIVE to the URL of Debian's archive."
     else
         install_packages libraft-dev
     fi
@@ -225,10 +227,15 @@ conda_pin() {
         "$root/deploy/lib/conda-packages.txt"
 }
 
+conda_forge_url() {
+    install_python_tools channels >&2 && "$tools/channels/bin/python3" -c 'import rattler; print(rattler.Channel("conda-forge").base_url)'
+}
+
 # unpack_conda NAME=VERSION DIRECTORY PATTERN...: replaces the directory with the matching files of a pinned package.
 unpack_conda() (
     read -r path hash < <(conda_pin "$1") || die "$1 is not pinned for $(uname -m)"
-    url=${BUSBAR_CONDA_CHANNEL:?}/$path
+    channel=${BUSBAR_CONDA_CHANNEL:-$(conda_forge_url)} || die "conda-forge cannot be located. Set BUSBAR_CONDA_CHANNEL to its URL."
+    url=${channel%/}/$path
     install_packages ca-certificates curl unzip zstd
     mkdir -p "$(dirname "$2")"
     staging=$(mktemp -d "$2.XXXXXX") || exit
