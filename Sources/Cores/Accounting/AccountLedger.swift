@@ -25,6 +25,12 @@ public final class AccountLedger {
         set { node.hasSeveralAccounts = newValue }
     }
 
+    /// Bytes of the kept letters of all accounts.
+    package var keptBytes: Int { node.keptBytes }
+
+    /// Bytes that the disk still takes, at most a second old; nil when unknown.
+    package var freeBytes: Int? { node.freeBytes }
+
     /// Whether several accounts were active lately.
     public var isShared: Bool { node.isShared }
 

@@ -15,6 +15,8 @@ public final class AccountUsage {
     public private(set) var storedBytes = 0
     /// Bytes that the account's archives take on disk, as of the last look.
     public var archivedBytes = 0
+    /// Bytes of the account's kept letters. They give way to other data, so every share counts them as free.
+    package private(set) var keptBytes: Int = 0
     /// Bytes of events and messages that are being written to the disk, and of events that wait in memory for queues and buses
     /// of this cell.
     public private(set) var unwrittenBytes = 0
@@ -97,6 +99,12 @@ extension AccountUsage {
     /// Notes that the account stores more bytes, or fewer.
     public func store(_ change: Int) { storedBytes += change }
 
+    /// Notes that the account has more bytes of kept letters, or fewer.
+    package func keep(_ change: Int) {
+        keptBytes += change
+        node.keptBytes += change
+    }
+
     /// Notes that more bytes are on their way to the disk, or fewer.
     public func write(_ change: Int) {
         unwrittenBytes += change
@@ -112,7 +120,7 @@ extension AccountUsage {
             return wanted <= megabytes << 20 ? nil : refuse(.storedMegabytes, megabytes)
         }
         guard wanted > Self.leastStoredBytes, node.isShared(by: account), let free = node.freeBytes else { return nil }
-        let share = max(Self.leastStoredBytes, (storedBytes + free) / 2)
+        let share = max(Self.leastStoredBytes, (storedBytes + free + node.keptBytes) / 2)
         return wanted <= share ? nil : refuse(.storedMegabytes, share >> 20, isShare: true)
     }
 
@@ -125,7 +133,7 @@ extension AccountUsage {
         guard archivedBytes > Self.leastStoredBytes, node.isShared(by: account), let free = node.freeBytes else {
             return nil
         }
-        let share = max(Self.leastStoredBytes, (archivedBytes + free) / 2)
+        let share = max(Self.leastStoredBytes, (archivedBytes + free + node.keptBytes) / 2)
         return archivedBytes < share ? nil : refuse(.archivedMegabytes, share >> 20, isShare: true)
     }
 

@@ -25,6 +25,7 @@ final class NodeUsage {
     var onExcess: (QuotaExcess) -> Void = { _ in }
     var hasSeveralAccounts = false
     var unwrittenBytes = 0
+    var keptBytes: Int = 0
     var queues = 0
     var callsUnderWay = 0
     var connections = 0

@@ -6,7 +6,9 @@ import SansIO
 public struct StoreMark: Equatable, Sendable {
     /// The newest format of changes that this version of the program reads. A new ``ChangeKind`` or kind of rows comes with a
     /// higher one.
-    public static let newestFormat: UInt8 = 8
+    public static let newestFormat: UInt8 = 9
+    /// The format that all members must read before letters are kept. An earlier leader would move or purge an account without them.
+    public static let formatWithKeptLetters: UInt8 = 9
     /// The format that all members must read before log groups are stored. An earlier leader would move an account without them.
     public static let formatWithLogs: UInt8 = 8
     /// The same for the targets of ordered rules, whose order an earlier leader would ignore.

@@ -103,9 +103,6 @@ extension Backlog {
     /// Notes that the store has taken deliveries.
     mutating func arrive(_ deliveries: BacklogSize) { arriving -= deliveries }
 
-    /// Notes that the store has removed deliveries because they were too old.
-    mutating func expire(_ deliveries: BacklogSize) { size -= deliveries }
-
     /// Hears when a delivery in the queue is due; returns whether to read the queue then. A queue that is not free is looked
     /// at later anyway.
     mutating func expect(_ due: Timestamp) -> Bool {

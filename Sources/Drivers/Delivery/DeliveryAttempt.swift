@@ -178,35 +178,3 @@ extension [DeliveryResult] {
         (0..<count).map { DeliveryResult($0, outcome) }
     }
 }
-
-/// A delivery that is given up, on its way to the dead-letter queue.
-public struct DeadLetter: Sendable, Equatable {
-    /// The attribute `EXHAUSTED_RETRY_CONDITION` (spec: patterns §5.5).
-    public enum Exhausted: String, Sendable {
-        /// All retries were made.
-        case attempts = "MaximumRetryAttempts"
-        /// The event became too old.
-        case age = "MaximumEventAgeInSeconds"
-    }
-
-    /// The last attempt.
-    public var attempt: DeliveryAttempt
-    /// Why it failed.
-    public var failure: DeliveryFailure
-    /// Which limit ended the retries; nil for a failure that is not retried.
-    public var exhausted: Exhausted?
-    /// Retries made.
-    public var retries: UInt32
-}
-
-/// What became of a dead letter.
-public enum DeadLetterOutcome: Sendable, Equatable {
-    /// It is in the dead-letter queue, and the same write removed the delivery.
-    case settled
-    /// The target has no dead-letter queue.
-    case noQueue
-    /// The queue does not take it, and never will.
-    case refused(String)
-    /// It could not be written now.
-    case retryLater(String)
-}

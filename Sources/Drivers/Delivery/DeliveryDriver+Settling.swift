@@ -5,7 +5,7 @@ import StorePorts
 /// What follows from the outcomes of attempts.
 extension DeliveryDriver {
     /// The outcomes of a batch, sorted by what the store must do.
-    private struct Aftermath {
+    struct Aftermath {
         var resolved: [DeliveryRef] = []
         var finished: [ParkedRef] = []
         var parked: [ParkedDelivery] = []
@@ -85,7 +85,7 @@ extension DeliveryDriver {
     }
 
     /// Ends a delivery, and removes it from the store unless it is gone from there already.
-    private func end(
+    func end(
         _ attempt: DeliveryAttempt,
         on queue: TargetQueue,
         isGone: Bool = false,
@@ -173,7 +173,7 @@ extension DeliveryDriver {
         postpone(attempt, on: queue, until: due, attempts: attempt.attempts, failure, &aftermath)
     }
 
-    private func postpone(
+    func postpone(
         _ attempt: DeliveryAttempt,
         on queue: TargetQueue,
         until due: Timestamp,
@@ -213,7 +213,7 @@ extension DeliveryDriver {
     }
 
     /// `isBound` is false for deliveries that a full queue failed to evict: it holds more than its limit for a while.
-    private func apply(_ aftermath: Aftermath, on queue: TargetQueue, isBound: Bool = true) {
+    func apply(_ aftermath: Aftermath, on queue: TargetQueue, isBound: Bool = true) {
         if aftermath.delivered > 0 {
             let fact = DeliveryFact.delivered(count: aftermath.delivered, retried: aftermath.retried)
             dispatcher.record(fact, target: queue.target)
@@ -283,78 +283,6 @@ extension DeliveryDriver {
             // A delivery that could not be rescheduled is still filed under its old due time and comes up again then.
             if case .failure(let error) = result { dispatcher.record(.storeFailed(error), target: queue.target) }
         }
-    }
-
-    /// Sends dead letters; what cannot be written now goes back to the retry queue. `isOverflow` tells that a full queue evicts
-    /// them.
-    func bury(_ letters: [DeadLetter], on queue: TargetQueue, isOverflow: Bool = false) {
-        countMemory(of: queue)
-        let isFresh = letters.first?.attempt.source == .intake
-        let leaving = isFresh ? letters.lazy.map(\.attempt).size : .zero
-        queue.fresh.bury(leaving)
-        // A dead letter contains the rendered payload.
-        let cost = dispatcher.growth(of: queue.target).cost(of: letters.lazy.map(\.attempt))
-        // A cell that does not respond must not hold up the deliveries to this cell's disk.
-        let isLocal = !dispatcher.hasRemoteDeadLetterQueue(queue.target)
-        countInFlight(cost, of: queue, isLocal: isLocal)
-        dispatcher.deadLetter(letters, target: queue.target) { [self] outcomes in
-            precondition(outcomes.count == letters.count, "a dispatcher answers every dead letter")
-            queue.fresh.endBurial(leaving)
-            countInFlight(-cost, of: queue, isLocal: isLocal)
-            if isOverflow { noteOverflow(outcomes, of: queue.target) }
-            var aftermath = Aftermath()
-            var settled = 0
-            for (letter, outcome) in zip(letters, outcomes) {
-                switch outcome {
-                case .settled:
-                    settled += 1
-                    end(letter.attempt, on: queue, isGone: true, &aftermath)
-                case .noQueue:
-                    drop(letter, "the target has no dead-letter queue", on: queue, &aftermath)
-                case .refused(let reason):
-                    drop(letter, reason, on: queue, &aftermath)
-                case .retryLater:
-                    let due = clock.now + settings.letterRetryDelay
-                    queue.backlog.deferLetters(until: due)
-                    // Fresh events that fail must not keep the backlog from being read.
-                    if !isFresh { queue.backlog.rest(until: clock.now + settings.heldBackDelay) }
-                    let attempts = letter.attempt.attempts
-                    // Its successors may have been delivered, so an ordered target must not get it any more.
-                    let state = (isLocal || isOverflow) && queue.order == nil ? nil : letter.parkedState
-                    postpone(
-                        letter.attempt,
-                        on: queue,
-                        until: due,
-                        attempts: attempts,
-                        letter.failure,
-                        state: state,
-                        &aftermath
-                    )
-                }
-            }
-            if settled > 0 { dispatcher.record(.deadLettered(count: settled), target: queue.target) }
-            apply(aftermath, on: queue, isBound: false)
-            goOn(queue)
-        }
-    }
-
-    /// Tells how many deliveries have left a full queue.
-    private func noteOverflow(_ outcomes: [DeadLetterOutcome], of target: UInt64) {
-        let gone = outcomes.count { outcome in
-            if case .retryLater = outcome { false } else { true }
-        }
-        if gone > 0 { dispatcher.record(.overflowed(count: gone), target: target) }
-    }
-
-    private func drop(
-        _ letter: DeadLetter,
-        _ reason: String,
-        on queue: TargetQueue,
-        _ aftermath: inout Aftermath
-    ) {
-        let fact = DeliveryFact.dropped(ref: letter.attempt.ref, failure: letter.failure, reason: reason)
-        dispatcher.record(fact, target: queue.target)
-        end(letter.attempt, on: queue, &aftermath)
     }
 }
 

@@ -78,12 +78,12 @@ extension DeliveryDriver {
         }
     }
 
-    /// Ends what is too old: all at once, or one batch for the dead-letter queue, after which the queue is looked at again.
+    /// Gives up one batch of what is too old, after which the queue is looked at again.
     func expire(_ queue: TargetQueue) {
         guard !isStopped, queue.backlog.isFree, let passed = queue.backlog.expiresBefore else { return }
         guard queue.backlog.isFilled else { return queue.backlog.expire(before: nil) }
         // Expiry takes no turns, so thousands of targets could write their dead letters at once.
-        if busyBytes / 4 >= settings.busyBytes, dispatcher.hasDeadLetterQueue(queue.target) {
+        if busyBytes / 4 >= settings.busyBytes {
             _ = clock.schedule(after: settings.heldBackDelay) { [weak self] in self?.expire(queue) }
             return
         }
@@ -93,23 +93,6 @@ extension DeliveryDriver {
         )
         let late = queue.backlog.late
         let bytes = beginReading(queue, bytes: settings.drainBytes)
-        guard dispatcher.hasDeadLetterQueue(queue.target) else {
-            queue.backlog.expire(before: nil)
-            // What is as old as a late attempt waits for the next sweep, or the attempt's delivery would end twice.
-            let limit = min(passed, late.values.min() ?? passed)
-            store.expire(target: queue.target, acceptedBefore: limit) { [self] result in
-                switch result {
-                case .success(.zero): break
-                case .success(let removed):
-                    queue.backlog.expire(removed)
-                    dispatcher.record(.expired(count: removed.count), target: queue.target)
-                case .failure(let error): dispatcher.record(.storeFailed(error), target: queue.target)
-                }
-                queue.backlog.passOver()
-                goOn(queue)
-            }
-            return
-        }
         store.oldest(
             target: queue.target,
             after: nil,
@@ -117,14 +100,20 @@ extension DeliveryDriver {
             limit: count + late.count,
             bytes: bytes
         ) { [self] result in
-            let old = (try? result.get())?.without(late) ?? []
+            var old: [ParkedDelivery] = []
+            switch result {
+            case .success(let found): old = found.without(late)
+            case .failure(let error): dispatcher.record(.storeFailed(error), target: queue.target)
+            }
             guard !old.isEmpty else {
                 queue.backlog.expire(before: nil)
                 queue.backlog.passOver()
                 return goOn(queue)
             }
             queue.backlog.take(old.size, isLeaving: true)
-            bury(old.map(Self.expired), on: queue)
+            var letters: [DeadLetter] = old.map(Self.expired)
+            for index in letters.indices { letters[index].isSwept = true }
+            bury(letters, on: queue)
         }
     }
 

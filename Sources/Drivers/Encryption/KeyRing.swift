@@ -53,6 +53,11 @@ package final class KeyRing {
 
     func storedKeys(of resource: KeyedResource) -> [DataKeyID] { (byResource[resource] ?? []).map(Self.id) }
 
+    /// Whether the resource is bound to a key whose deletion has erased its data.
+    package func isErased(_ resource: KeyedResource) -> Bool {
+        current[resource].flatMap { table[$0] }?.isErased ?? false
+    }
+
     func isErased(_ id: DataKeyID) -> Bool { rows[id].flatMap { table[$0] }?.isErased ?? false }
 
     func material(of id: DataKeyID) throws(CipherFailure) -> [UInt8] {

@@ -326,6 +326,7 @@ extension EventHistory {
         _ outcomes: [DeadLetterOutcome],
         of letters: [DeadLetter],
         to queue: String?,
+        keptIn keptQueue: String?,
         _ place: () -> String
     ) {
         let now = clock.now
@@ -333,11 +334,12 @@ extension EventHistory {
             let failure = "\(letter.failure.code): \(letter.failure.message.prefix(400))"
             switch outcome {
             case .settled: note(.deadLettered, letter.attempt, place, reason: queue ?? "", failure: failure, at: now)
-            case .noQueue:
-                let reason = "the target has no dead-letter queue"
-                note(.dropped, letter.attempt, place, reason: reason, failure: failure, at: now)
-            case .refused(let reason): note(.dropped, letter.attempt, place, reason: reason, failure: failure, at: now)
-            case .retryLater: break
+            case .kept(let reason):
+                let text: String = queue == nil ? failure : "\(failure) (\(reason.prefix(400)))"
+                note(.deadLettered, letter.attempt, place, reason: keptQueue ?? "", failure: text, at: now)
+            case .noQueue, .refused:
+                note(.dropped, letter.attempt, place, reason: outcome.reasonForDrop ?? "", failure: failure, at: now)
+            case .retryLater, .keepLater: break
             }
         }
     }

@@ -77,7 +77,12 @@ package enum KeyScope {
 }
 
 extension KeyedResource {
+    /// The kept letters of a bus stay under the key of that bus.
     package init(_ queue: QueueKey) {
-        self.init(.queue, region: queue.region, account: queue.account, name: queue.name)
+        if case .bus(let bus)? = queue.keptOrigin {
+            self.init(.bus, region: queue.region, account: queue.account, name: bus)
+        } else {
+            self.init(.queue, region: queue.region, account: queue.account, name: queue.name)
+        }
     }
 }

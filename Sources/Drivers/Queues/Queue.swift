@@ -54,6 +54,13 @@ extension Queue {
         return JSONValue.object(members).bytes
     }
 
+    /// The write of a queue that no client creates: a kept one, or one that moves to this cell.
+    var creation: ConfigurationChange {
+        var change: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: configuration)
+        if key.isKept { change.minimumFormat = StoreMark.formatWithKeptLetters }
+        return change
+    }
+
     /// Reads a configuration entry; nil when ``configuration`` did not write it.
     init?(_ entry: ConfigurationEntry) {
         guard let key = QueueKey(configurationKey: entry.key),

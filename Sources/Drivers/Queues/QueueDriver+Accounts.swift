@@ -74,9 +74,10 @@ extension QueueDriver {
         let former = queue.number
         renumber(&queue)
         changes.run(for: account.number) { [self, queue] end in
-            guard queues[queue.key] == nil else { return end { completion(.failure(.attributeDiffers("QueueArn"))) } }
-            let change = ConfigurationChange(key: queue.key.configurationKey, value: queue.configuration)
-            store.configure([change]) { [self] result in
+            guard stateIncludingKept(queue.key) == nil else {
+                return end { completion(.failure(.attributeDiffers("QueueArn"))) }
+            }
+            store.configure([queue.creation]) { [self] result in
                 end { [self] in
                     if case .success = result { install(queue, inFlight: limits.inFlightPerQueue) }
                     completion(result.map { (former, queue.number) }.mapError { .store($0) })

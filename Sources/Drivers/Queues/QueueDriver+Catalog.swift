@@ -116,8 +116,18 @@ extension QueueDriver {
         isMove: Bool = false,
         completion: @escaping (Result<Void, QueueFault>) -> Void
     ) {
+        guard !key.isKept else { return completion(.failure(.noSuchQueue)) }
+        removeIncludingKept(key, isMove: isMove, completion: completion)
+    }
+
+    /// The same for the owner of the kept queues.
+    package func removeIncludingKept(
+        _ key: QueueKey,
+        isMove: Bool = false,
+        completion: @escaping (Result<Void, QueueFault>) -> Void
+    ) {
         change(key.account, isMove: isMove, completion) { [self] done in
-            guard let state = queues[key] else { return done(.failure(.noSuchQueue)) }
+            guard let state = stateIncludingKept(key) else { return done(.failure(.noSuchQueue)) }
             let number = state.queue.number
             // The note ensures that the messages are removed even if the node stops between the two writes.
             let entries = [
@@ -135,6 +145,7 @@ extension QueueDriver {
 
     func install(_ queue: Queue, inFlight: Int) {
         let state = QueueState(queue, inFlight: inFlight, usage: accounts[queue.key.account])
+        guard !state.isKept else { return installKept(state) }
         queues[queue.key] = state
         onRecord(queue.key.configurationKey, queue.configuration.count, queue.key.account)
         if queuesByNumber.updateValue(state, forKey: queue.number) == nil {
@@ -158,6 +169,7 @@ extension QueueDriver {
     private func uninstall(_ state: QueueState) {
         let key = state.queue.key
         state.isRemoved = true
+        guard !state.isKept else { return uninstallKept(state) }
         queues[key] = nil
         onRecord(key.configurationKey, 0, key.account)
         if queuesByNumber.removeValue(forKey: state.queue.number) != nil {

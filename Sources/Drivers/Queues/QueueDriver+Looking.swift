@@ -21,7 +21,7 @@ public struct QueuedMessage: Sendable, Equatable {
     }
 }
 
-/// Messages as operators see them: without receiving or hiding them.
+/// Messages as operators see them: without receiving or hiding them. A kept queue can be named here too.
 extension QueueDriver {
     /// Finds queues in the order of their regions, accounts and names. Other work goes on meanwhile.
     ///
@@ -51,7 +51,7 @@ extension QueueDriver {
     }
 
     /// The size of a queue; nil when there is no such queue.
-    public func size(of queue: QueueKey) -> QueueSize? { queues[queue]?.size }
+    public func size(of queue: QueueKey) -> QueueSize? { stateIncludingKept(queue)?.size }
 
     /// Reads messages in the order of their keys. Nothing changes.
     ///
@@ -68,7 +68,7 @@ extension QueueDriver {
         bytes: UInt64,
         completion: @escaping (Result<[QueuedMessage], QueueFault>) -> Void
     ) {
-        guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
+        guard let state = stateIncludingKept(key) else { return completion(.failure(.noSuchQueue)) }
         if let fault = keyFault(key) { return completion(.failure(.key(fault))) }
         store.messages(queue: state.queue.number, after: after, limit: limit, bytes: bytes) { [clock] result in
             let now = clock.now
@@ -104,11 +104,11 @@ extension QueueDriver {
         from key: QueueKey,
         completion: @escaping (Result<Int, QueueFault>) -> Void
     ) {
-        guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
+        guard let state = stateIncludingKept(key) else { return completion(.failure(.noSuchQueue)) }
         guard !paused.contains(key.account) else { return completion(.failure(.busy)) }
         store.delete(queue: state.queue.number, keys: keys) { [self] result in
             let count = (try? result.get())?.count { $0 } ?? 0
-            statistics.deleted += UInt64(count)
+            if !state.isKept { statistics.deleted += UInt64(count) }
             completion(result.map { _ in count }.mapError { .store($0) })
         }
     }

@@ -94,6 +94,10 @@ public struct QueueDelivery: Sendable {
         self.acceptedAt = acceptedAt
         self.keptDelivery = keptDelivery
     }
+
+    var messageAttributes: [MessageAttribute] {
+        attributes.map { MessageAttribute(name: $0.name, dataType: "String", value: .text($0.value)) }
+    }
 }
 
 extension QueueDriver {
@@ -232,9 +236,7 @@ extension QueueDriver {
         stored.reserveCapacity(batch.count)
         var age: Int64 = 0
         for delivery in batch {
-            let attributes = delivery.attributes.map {
-                MessageAttribute(name: $0.name, dataType: "String", value: .text($0.value))
-            }
+            let attributes = delivery.messageAttributes
             guard attributes.reduce(delivery.payload.count, { $0 + $1.byteCount }) <= limit else {
                 tooLarge.append(delivery.ref)
                 continue
@@ -274,7 +276,7 @@ extension QueueDriver {
         noteSent(batch.lazy.map { $0.payload.count }, to: state)
     }
 
-    private func message(
+    func message(
         of delivery: QueueDelivery,
         _ attributes: [MessageAttribute],
         to state: QueueState,

@@ -47,10 +47,12 @@ extension QueueDriver {
     }
 
     func note(_ size: QueueSize, of state: QueueState) {
-        state.usage.store(Int(size.bytes) - Int(state.size.bytes))
+        defer { state.size = size }
+        let growth: Int = Int(size.bytes) - Int(state.size.bytes)
+        guard !state.isKept else { return state.usage.keep(growth) }
+        state.usage.store(growth)
         total -= BacklogSize(count: state.size.count, bytes: state.size.bytes)
         total += BacklogSize(count: size.count, bytes: size.bytes)
-        state.size = size
     }
 }
 

@@ -17,6 +17,8 @@ public final class QueueDriver {
     var generator: SeededGenerator
 
     var queues: [QueueKey: QueueState] = [:]
+    /// The kept queues, which of the other indexes only ``queuesByNumber`` has.
+    var kept: [AccountID: [QueueKey: QueueState]] = [:]
     var queuesByNumber: [UInt64: QueueState] = [:]
     /// The numbers of all queues; in order once the catalog is loaded.
     var numbers: [UInt64] = []
@@ -97,7 +99,7 @@ public final class QueueDriver {
     ///
     /// Completes with a line for each catalog entry that could not be read; such an entry stays in the store.
     public func load(completion: @escaping StoreCompletion<[String]>) {
-        store.configuration(prefix: QueueKey.configurationPrefix) { [self] result in
+        readCatalog { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let entries):
@@ -115,6 +117,13 @@ public final class QueueDriver {
                     finishRemovals(faults, completion)
                 }
             }
+        }
+    }
+
+    private func readCatalog(completion: @escaping StoreCompletion<[ConfigurationEntry]>) {
+        store.configuration(prefix: QueueKey.configurationPrefix) { [store] result in
+            guard case .success(let entries) = result else { return completion(result) }
+            store.configuration(prefix: QueueKey.keptPrefix) { completion($0.map { entries + $0 }) }
         }
     }
 
@@ -228,6 +237,7 @@ public final class QueueDriver {
 final class QueueState {
     var queue: Queue
     let arn: String
+    let isKept: Bool
     /// Increases whenever a message may have become available; a receive that saw an older value must look again.
     var version: UInt64 = 0
     /// Waiting receives, longest wait first.
@@ -267,5 +277,6 @@ final class QueueState {
         self.usage = usage
         self.inFlight = inFlight
         arn = queue.arn.description
+        isKept = queue.key.isKept
     }
 }

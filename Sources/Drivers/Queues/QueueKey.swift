@@ -33,16 +33,26 @@ public struct QueueKey: Hashable, Sendable, CustomStringConvertible {
     public var description: String { arn.description }
 
     /// The key of the queue's configuration entry in the store.
-    var configurationKey: String { "\(Self.configurationPrefix)\(region)/\(account)/\(name)" }
+    var configurationKey: String {
+        "\(isKept ? Self.keptPrefix : Self.configurationPrefix)\(region)/\(account)/\(name)"
+    }
 
     package static let configurationPrefix: String = "queue/"
+    package static let keptPrefix: String = "kept-queue/"
 
     init?(configurationKey: String) {
-        let parts = configurationKey.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        guard parts.count == 4, parts[0].elementsEqual("queue".utf8), let region = String(parts[1]),
-            let account = AccountID(String(parts[2]) ?? ""), let name = String(parts[3]), !name.isEmpty
+        let parts = configurationKey.utf8.split(
+            separator: UInt8(ascii: "/"),
+            maxSplits: 3,
+            omittingEmptySubsequences: false
+        )
+        guard parts.count == 4, let region = String(parts[1]), let account = AccountID(String(parts[2]) ?? ""),
+            let name = String(parts[3]), !name.isEmpty
         else { return nil }
         self.init(region: region, account: account, name: name)
+        guard self.configurationKey.utf8.elementsEqual(configurationKey.utf8),
+            isKept || !parts[3].contains(UInt8(ascii: "/"))
+        else { return nil }
     }
 }
 

@@ -7,7 +7,7 @@ public struct StoredQueue: Sendable {
 
     /// Nil for any other entry.
     public init?(_ entry: ConfigurationEntry) {
-        guard entry.key.hasPrefix(QueueKey.configurationPrefix), let queue = Queue(entry) else { return nil }
+        guard let queue = Queue(entry) else { return nil }
         self.queue = queue
     }
 

@@ -18,10 +18,12 @@ extension EventRouter {
 
     /// Data keys and metrics precede the services that use them, so that they are removed after those.
     func addCoreServices() {
+        let queueData: QueueData = QueueData(context)
         let services: [any DurableService] = [
-            keyRing.service, CatalogData(context, targets), MetricData(metrics), QueueData(context),
+            keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
+            KeptLetterData(keptLetters, queueData), keptLetters.optOuts,
         ]
         for service in services { durableServices.add(service) }
     }

@@ -2,6 +2,7 @@ import Encryption
 import KeyManagement
 import Queues
 import ServiceKit
+import StorePorts
 
 extension EventRouter {
     /// The keys that tenants manage.
@@ -41,10 +42,12 @@ extension RouterContext {
     fileprivate func isInUse(_ resource: KeyedResource) -> Bool {
         let (region, account, name, state) = (resource.region, resource.account, resource.name, catalog.state)
         switch resource.kind {
-        case .queue: return queues.queue(QueueKey(region: region, account: account, name: name)) != nil
+        case .queue: return queues.size(of: QueueKey(region: region, account: account, name: name)) != nil
         case .archive: return hasArchive(resource)
         case .bus:
             let bus = BusAddress(region: region, account: account, name: name)
+            let letters: QueueKey = QueueKey(keeping: .bus(name), region: region, account: account)
+            if let size = queues.size(of: letters), size.count > 0 { return true }
             return state.bus(bus) != nil || state.index.retired.contains { state.revision($0)?.bus == bus }
         }
     }

@@ -78,6 +78,9 @@ public final class EventRouter {
     /// The dead letters of this cell.
     public private(set) lazy var deadLetters = DeadLetters(intake: intake, targets: targets, scheduleRunner: self)
 
+    /// The dead letters that no dead-letter queue has taken.
+    package var keptLetters: KeptLetters { targets.keptLetters }
+
     /// Whoever watches the events of a bus of this cell.
     public var tails: EventTails { context.tails }
 

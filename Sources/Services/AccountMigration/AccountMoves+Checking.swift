@@ -28,7 +28,7 @@ extension AccountMoves {
         var offer = MoveOffer(
             now: context.clock.now,
             origin: context.origin,
-            bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes))
+            bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes + usage.keptBytes))
         )
         for service in router.durableServices.all { service.addRequirements(of: account, to: &offer) }
         return offer

@@ -6,7 +6,7 @@ import StorePorts
 /// corruption (docs/internals/store-formats.md).
 enum StoreFormat {
     /// The newest format that this version writes.
-    static let current: Int = 4
+    static let current: Int = 5
     /// The contents of the file for that format.
     static let text: String = "\(prefix)\(current)\n"
     /// The contents for a new store. During a rolling upgrade, members of the earlier release must be able to install its checkpoints.
@@ -19,7 +19,13 @@ enum StoreFormat {
     static func raise(in directory: String, for logFormat: UInt8) throws(StoreError) {
         guard logFormat >= StoreMark.formatWithIAM else { return }
         let path = directory + "/format"
-        let needed = logFormat >= StoreMark.formatWithLogs ? 4 : logFormat >= StoreMark.formatWithEncryption ? 3 : 2
+        let needed: Int =
+            switch logFormat {
+            case StoreMark.formatWithKeptLetters...: 5
+            case StoreMark.formatWithLogs...: 4
+            case StoreMark.formatWithEncryption...: 3
+            default: 2
+            }
         guard SmallFile.text(at: path).flatMap(number) ?? 0 < needed else { return }
         try SmallFile.write(Array("\(prefix)\(needed)\n".utf8), to: path)
     }

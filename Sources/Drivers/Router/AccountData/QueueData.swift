@@ -53,7 +53,7 @@ final class QueueData: DurableService {
             + queues.filter(\.attributes.isFIFO).map { remembered(by: $0.number, after: nil) }
     }
 
-    private func messages(of queue: UInt64, after: MessageKey?, in move: MoveContext) -> ExportStep {
+    func messages(of queue: UInt64, after: MessageKey?, in move: MoveContext) -> ExportStep {
         .read { [context] in
             context.store.messages(
                 queue: queue,
@@ -116,13 +116,13 @@ final class QueueData: DurableService {
         }
     }
 
-    private func create(_ row: MoveEntry, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+    func create(_ row: MoveEntry, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
         context.queues.adopt(ConfigurationEntry(row), of: move.account) { result in
             guard case .success(let queue) = result else {
                 return completion(.failure(MoveFault("\(row.key) cannot be written")))
             }
             move[Renumbering.self].numbers[queue.former] = queue.number
-            move.totals.queues += 1
+            if !row.key.hasPrefix(QueueKey.keptPrefix) { move.totals.queues += 1 }
             completion(.success(()))
         }
     }

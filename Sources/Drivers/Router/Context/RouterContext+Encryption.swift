@@ -1,5 +1,6 @@
 import Encryption
 import EventModel
+import KeyManagement
 import Queues
 import StorePorts
 
@@ -8,9 +9,7 @@ extension RouterContext {
     func resource(of place: StorePlace) -> KeyedResource? {
         switch place {
         case .queue(let number):
-            return queues.key(of: number).map {
-                KeyedResource(.queue, region: $0.region, account: $0.account, name: $0.name)
-            }
+            return queues.key(of: number).map { KeyedResource($0) }
         case .target(let key):
             guard let revision = catalog.state.revision(key) else { return nil }
             // Schedules and invocations are only counted on the default bus. They do not depend on its key.

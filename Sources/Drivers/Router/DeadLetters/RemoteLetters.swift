@@ -66,7 +66,8 @@ struct RemoteLetters {
 extension RemoteLetters {
     func answer(_ body: [UInt8], for owner: AccountID, scope: AccountScope, respond: @escaping (CallResponse) -> Void) {
         guard body.count <= 256 << 10, let fields = (try? JSONValue(parsing: body))?.object,
-            let queue = fields["queue"]?.string.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }), queue.account == owner
+            let queue = fields["queue"]?.string.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }), queue.account == owner,
+            !queue.isKept
         else { return respond(.rejected("The request cannot be read.")) }
         let removed = fields["remove"]?.array?.prefix(Self.maximumMessages).compactMap(Self.key)
         let changes = removed != nil || fields["changes"]?.bool == true

@@ -8,7 +8,7 @@ import SansIO
 import StorePorts
 
 extension TargetDispatcher {
-    /// Moves deliveries to the target's dead-letter queue (spec: patterns §5.5).
+    /// Moves deliveries to the target's dead-letter queue (spec: patterns §5.5), and keeps those that it does not take.
     package func deadLetter(
         _ letters: [DeadLetter],
         target: UInt64,
@@ -21,18 +21,27 @@ extension TargetDispatcher {
             let outcomes: [DeadLetterOutcome] = isErased.compactMap {
                 $0 ? .refused("the event was erased with its key") : sent.popFirst()
             }
-            let queue = self.target(target)?.target.deadLetterQueue
-            context.history?.note(outcomes, of: redacted(letters, of: target), to: queue) { place(target) }
+            let definition: RuleTarget? = self.target(target)?.target
+            context.history?.note(
+                outcomes,
+                of: redacted(letters, of: target),
+                to: definition?.deadLetterQueue,
+                keptIn: definition?.keptQueue.description
+            ) { place(target) }
             if let logged = loggedTarget(target) {
                 context.logs?.note(outcomes, of: redacted(letters, of: target), to: logged)
             }
             completion(outcomes)
         }
-        if intact.isEmpty { finish([]) } else { deadLetter(intact, target: target, limit: nil, completion: finish) }
+        guard !intact.isEmpty else { return finish([]) }
+        deadLetter(intact, target: target, limit: nil) { [self] outcomes in
+            keep(intact, after: outcomes, target: target, completion: finish)
+        }
     }
 
-    /// Why the dead-letter queue of a target would not take a delivery that fails now; nil if it would.
+    /// Why a delivery of a target would be lost if it failed now; nil if it would become a dead letter.
     func deadLetterObstacle(of target: RuleTarget) -> String? {
+        if keptLetters.isEnabled(for: target.account) { return nil }
         if let sender = letterSender(of: target) {
             return sender.refusal.map {
                 "its dead-letter queue would refuse the event if it failed again: \($0.message)"
@@ -168,68 +177,6 @@ extension TargetDispatcher {
         case .payload(let bytes): return bytes
         case .invalid(let text): return text
         case .nothing, .tooCostly: return Array(CloudEventField.removed(from: kept.event.envelope[...]))
-        }
-    }
-
-    package func record(_ fact: DeliveryFact, target: UInt64) {
-        let fact = redacted(fact, of: target)
-        context.troubles.note(fact, of: target, now: context.clock)
-        guard let revision = context.catalog.state.revision(target) else { return recordOrphan(fact, target) }
-        let bus = revision.bus
-        let arn = revision.target.arn
-        context.metrics.record(fact, of: target, revision)
-        if revision.target.orderBy != nil { noteGaps(in: fact, of: target) }
-        switch fact {
-        case .delivered(let count, let retried):
-            context.books[bus, default: BusBook()].delivered += UInt64(count)
-            context.books[bus, default: BusBook()].retried += UInt64(retried)
-        case .discarded(let count):
-            context.books[bus, default: BusBook()].dropped += UInt64(count)
-            context.statistics.lost += UInt64(count)
-        case .attemptFailed(let failure, let willRetry):
-            context.books[bus, default: BusBook()].failedAttempts += 1
-            context.notice(.attemptFailed(target: arn, rule: revision.ruleARN, failure: failure, willRetry: willRetry))
-        case .heldBack(let failure, let count):
-            context.books[bus, default: BusBook()].heldBack += UInt64(count)
-            context.notice(.heldBack(target: arn, rule: revision.ruleARN, failure: failure, count: count))
-        case .deadLettered(let count):
-            context.books[bus, default: BusBook()].deadLettered += UInt64(count)
-        case .dropped(let ref, let failure, let reason):
-            context.books[bus, default: BusBook()].dropped += 1
-            context.statistics.lost += 1
-            context.notice(
-                .dropped(
-                    target: arn,
-                    rule: revision.ruleARN,
-                    event: ref.event,
-                    failure: failure,
-                    reason: reason
-                )
-            )
-        case .expired(let count):
-            context.books[bus, default: BusBook()].expired += count
-            context.statistics.lost += count
-            context.notice(.expired(target: arn, rule: revision.ruleARN, count: count))
-        case .overflowed(let count):
-            context.statistics.overflowed += UInt64(count)
-            context.notice(.overflowed(target: arn, rule: revision.ruleARN, count: count))
-        case .storeFailed(let error):
-            context.notice(.storeFailed(error))
-        case .drained:
-            if revision.scheduleGroup == nil { forgetIfRetired(target) } else { onScheduledTargetDrained(target) }
-        }
-    }
-
-    /// Records deliveries whose target revision is missing in the catalog, for example because its entry is damaged.
-    private func recordOrphan(_ fact: DeliveryFact, _ target: UInt64) {
-        switch fact {
-        case .dropped(let ref, let failure, let reason):
-            context.statistics.orphaned += 1
-            let name = "revision \(target)"
-            context.notice(.dropped(target: name, rule: "unknown", event: ref.event, failure: failure, reason: reason))
-        case .storeFailed(let error):
-            context.notice(.storeFailed(error))
-        default: break
         }
     }
 }

@@ -40,7 +40,7 @@ extension TargetDispatcher {
     func noteGaps(in fact: DeliveryFact, of key: UInt64) {
         let count: UInt64 =
             switch fact {
-            case .deadLettered(let count), .discarded(let count): UInt64(count)
+            case .deadLettered(let count), .discarded(let count), .kept(let count, _, _, _): UInt64(count)
             case .dropped: 1
             case .expired(let count): count
             default: 0

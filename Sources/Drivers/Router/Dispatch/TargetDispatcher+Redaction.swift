@@ -34,6 +34,8 @@ extension TargetDispatcher {
             .attemptFailed(redacted(failure, of: key), willRetry: willRetry)
         case .dropped(let ref, let failure, let reason):
             .dropped(ref: ref, failure: redacted(failure, of: key), reason: reason)
+        case .kept(let count, let expired, let failure, let reason):
+            .kept(count: count, expired: expired, failure: redacted(failure, of: key), reason: reason)
         default: fact
         }
     }

@@ -30,12 +30,14 @@ package final class TargetDispatcher {
     /// The targets that need or needed a key of their own account.
     var keyWaits: [UInt64: KeyWait] = [:]
     let keyPauses: KeyPauses
+    package let keptLetters: KeptLetters
     /// The targets that have got events from an ordered rule, with the ARN of one such rule.
     var orderedSenders: [UInt64: String] = [:]
 
     init(_ context: RouterContext) {
         self.context = context
         keyPauses = KeyPauses(context)
+        keptLetters = KeptLetters(context)
         kinds = TargetRegistry(host: context)
         context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
         refusesNew =

@@ -24,6 +24,9 @@ public struct RouterSettings: Sendable {
     /// The memory that accounts may reserve.
     public var memory: MemoryLimits = MemoryLimits()
 
+    /// How dead letters are kept that no dead-letter queue takes.
+    public var keptLetters: KeptLetterSettings = KeptLetterSettings()
+
     /// The settings of schedules.
     public var schedules = ScheduleSettings()
 

@@ -27,6 +27,8 @@ public struct BusBook: Sendable, Equatable {
     public var dropped: UInt64 = 0
     /// Deliveries that became too old while their target was down.
     public var expired: UInt64 = 0
+    /// The part of `dropped` and `expired` that became kept letters.
+    public var kept: UInt64 = 0
     /// Requests and forwards that a policy refused.
     public var denied: UInt64 = 0
     /// Forwarded events that the bus had accepted before, mostly from remote cells; not part of `accepted`.

@@ -58,9 +58,10 @@ final class EventMetrics {
             if isScheduled { return tally.count(.scheduleSentToDLQ, times: count) }
             noteFailure(of: count, in: tally)
             tally.count(.invocationsSentToDLQ, times: count)
-        case .dropped, .expired:
+        case .dropped, .expired, .kept:
             var lost = 1
             if case .expired(let count) = fact { lost = Int(clamping: count) }
+            if case .kept(let count, _, _, _) = fact { lost = count }
             let hadQueue = revision.target.definition["DeadLetterConfig"]?.object?["Arn"] != nil
             if isScheduled {
                 tally.count(.scheduleDropped, times: lost)

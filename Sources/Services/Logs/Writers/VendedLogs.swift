@@ -209,7 +209,7 @@ package final class VendedLogs: LogPort {
     package func note(_ outcomes: [DeadLetterOutcome], of letters: [DeadLetter], to target: RuleTarget) {
         log(target.revision.bus) { emit, _ in
             for (outcome, letter) in zip(outcomes, letters) {
-                if case .retryLater = outcome { continue }
+                if !outcome.isFinal { continue }
                 emit(.error, outcome == .settled ? "INVOCATION_DLQ" : "INVOCATION_FAILURE") { record, details in
                     Self.describe(letter.attempt, to: target, letter.failure, &record, &details)
                 }

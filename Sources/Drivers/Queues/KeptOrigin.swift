@@ -1,0 +1,54 @@
+import EventModel
+
+/// The origin of the letters in a kept queue. It names the queue, and decides who may read it and which key encrypts it.
+package enum KeptOrigin: Hashable, Sendable {
+    /// The rules and the MQTT sources of a bus.
+    case bus(String)
+    /// The schedules of a group that have the KMS key with this id, or none.
+    case scheduleGroup(String, keyID: String?)
+    /// The asynchronous invocations of a function.
+    case function(String)
+
+    /// No queue of SQS has a colon in its name.
+    private static let prefix: String = "kept:"
+
+    /// Nil for the name of any other queue.
+    package init?(queueName: String) {
+        guard queueName.utf8.starts(with: Self.prefix.utf8) else { return nil }
+        let parts: [String] = Self.split(queueName.utf8.dropFirst(Self.prefix.utf8.count))
+        guard parts.count == 2, !parts[1].isEmpty else { return nil }
+        switch parts[0] {
+        case "bus": self = .bus(parts[1])
+        case "function": self = .function(parts[1])
+        case "schedule-group":
+            let path: [String] = Self.split(parts[1].utf8[...])
+            self = .scheduleGroup(path[0], keyID: path.dropFirst().first)
+        default: return nil
+        }
+    }
+
+    private static func split(_ text: Substring.UTF8View) -> [String] {
+        text.split(separator: UInt8(ascii: "/"), maxSplits: 1, omittingEmptySubsequences: false)
+            .map { String(Substring($0)) }
+    }
+
+    package var queueName: String {
+        switch self {
+        case .bus(let name): "\(Self.prefix)bus/\(name)"
+        case .function(let name): "\(Self.prefix)function/\(name)"
+        case .scheduleGroup(let name, nil): "\(Self.prefix)schedule-group/\(name)"
+        case .scheduleGroup(let name, let keyID?): "\(Self.prefix)schedule-group/\(name)/\(keyID)"
+        }
+    }
+}
+
+extension QueueKey {
+    package init(keeping origin: KeptOrigin, region: String, account: AccountID) {
+        self.init(region: region, account: account, name: origin.queueName)
+    }
+
+    /// Nil unless this is a kept queue.
+    package var keptOrigin: KeptOrigin? { KeptOrigin(queueName: name) }
+
+    package var isKept: Bool { keptOrigin != nil }
+}

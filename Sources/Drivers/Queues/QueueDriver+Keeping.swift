@@ -1,0 +1,100 @@
+import Accounting
+import EventModel
+import SansIO
+import StorePorts
+
+/// A kept queue with its size.
+package struct KeptQueue: Sendable, Equatable {
+    package let key: QueueKey
+    package let number: UInt64
+    package let size: QueueSize
+}
+
+/// Kept queues hold the dead letters that no other queue takes. They have an index of their own, so no operation of SQS, no target and
+/// no quota finds them. Their owner orders their creation and removal with their writes, and expires their letters.
+extension QueueDriver {
+    /// The accounts that have kept queues, in order.
+    package var accountsWithKeptQueues: [AccountID] { kept.keys.sorted() }
+
+    /// The kept queues of an account, including empty ones, in the order of their creation.
+    package func keptQueues(of account: AccountID) -> [KeptQueue] {
+        (kept[account] ?? [:]).values.map(KeptQueue.init).sorted { $0.number < $1.number }
+    }
+
+    package func keptQueue(_ key: QueueKey) -> KeptQueue? { kept[key.account]?[key].map(KeptQueue.init) }
+
+    /// The row from which another cell creates a kept queue.
+    package func entry(of queue: KeptQueue) -> ConfigurationEntry? {
+        queuesByNumber[queue.number].map {
+            ConfigurationEntry(key: queue.key.configurationKey, value: $0.queue.configuration, revision: 0)
+        }
+    }
+
+    package func createKeptQueue(_ key: QueueKey, completion: @escaping StoreCompletion<Void>) {
+        precondition(key.isKept, "\(key) is a queue of SQS")
+        changes.run(for: key.account.number) { [self] end in
+            guard !paused.contains(key.account) else { return end { completion(.failure(Self.moving)) } }
+            guard stateIncludingKept(key) == nil else { return end { completion(.success(())) } }
+            let queue: Queue = Queue(
+                key: key,
+                number: store.nextSequence(),
+                createdAt: clock.wall,
+                modifiedAt: clock.wall,
+                attributes: QueueAttributes(),
+                tags: []
+            )
+            store.configure([queue.creation]) { [self] result in
+                if case .success = result { install(queue, inFlight: 0) }
+                end { completion(result) }
+            }
+        }
+    }
+
+    /// Writes letters to a kept queue, and ends their deliveries in the same write. Letters without stored deliveries wait for an fsync.
+    package func keep(
+        _ letters: [QueueDelivery],
+        in key: QueueKey,
+        settling: [DeliveryRef],
+        finishing: [ParkedRef],
+        mayRepeat: Bool,
+        completion: @escaping StoreCompletion<Void>
+    ) {
+        guard let state = kept[key.account]?[key], !paused.contains(key.account) else {
+            return completion(.failure(Self.moving))
+        }
+        let now: Timestamp = clock.now
+        let send: QueueSend = QueueSend(
+            queue: state.queue.number,
+            messages: letters.map { message(of: $0, $0.messageAttributes, to: state, now: now, visibleAt: now) },
+            settling: settling,
+            finishing: finishing,
+            mayRepeat: mayRepeat,
+            durable: settling.isEmpty && finishing.isEmpty
+        )
+        store.send(send) { completion($0.map { _ in }) }
+    }
+
+    private static let moving: StoreError = StoreError(.conflict, "the account is moving")
+
+    func stateIncludingKept(_ key: QueueKey) -> QueueState? { queues[key] ?? kept[key.account]?[key] }
+
+    func installKept(_ state: QueueState) {
+        kept[state.queue.key.account, default: [:]][state.queue.key] = state
+        queuesByNumber[state.queue.number] = state
+        if let size = unclaimedSizes?[state.queue.number] { note(size, of: state) }
+    }
+
+    func uninstallKept(_ state: QueueState) {
+        let key: QueueKey = state.queue.key
+        kept[key.account]?[key] = nil
+        if kept[key.account]?.isEmpty == true { kept[key.account] = nil }
+        queuesByNumber[state.queue.number] = nil
+        note(.zero, of: state)
+    }
+}
+
+extension KeptQueue {
+    fileprivate init(_ state: QueueState) {
+        self.init(key: state.queue.key, number: state.queue.number, size: state.size)
+    }
+}

@@ -1,0 +1,126 @@
+import Accounting
+import EventModel
+import Queues
+import SansIO
+import StorePorts
+
+/// Kept letters give way to live events: beyond a limit, the oldest ones of an account are deleted.
+extension KeptLetters {
+    /// What a cell keeps however full its disk is, so that another cause of a full disk does not erase the last letters.
+    static let minimumCellBytes: Int = 16 << 20
+    /// Deleted buses, groups and functions leave their queues behind, and each queue takes memory.
+    static let maximumQueuesPerAccount: Int = 2_000
+    private static let stepBytes: Int = 1 << 20
+    private static let stepLetters: Int = 1_024
+    private static let maximumOvershoot: Int = 64 << 20
+    private static let diskCheckInterval: Duration = .seconds(1)
+
+    /// The most bytes of an account, apart from the limit of the cell; nil if there is no such limit.
+    package func byteLimit(of account: AccountID) -> Int? {
+        let quota: Int? = context.ledger[account].quotas[.storedMegabytes].map { $0 << 20 }
+        return [quota, context.settings.keptLetters.accountBytes].compactMap { $0 }.min()
+    }
+
+    /// The most bytes of all accounts: a quarter of what the disk still takes, so it shrinks as live data grows.
+    package var cellByteLimit: Int? { context.ledger.freeBytes.map { max(Self.minimumCellBytes, $0 / 4) } }
+
+    private var cellExcess: Int { cellByteLimit.map { context.ledger.keptBytes - $0 } ?? 0 }
+
+    /// The account that gives way while the cell is over its limit.
+    private var largestAccount: AccountID? {
+        guard cellExcess > 0 else { return nil }
+        return context.queues.accountsWithKeptQueues.max { context.ledger[$0].keptBytes < context.ledger[$1].keptBytes }
+    }
+
+    private func excess(of account: AccountID) -> Int {
+        let own: Int = byteLimit(of: account).map { context.ledger[account].keptBytes - $0 } ?? 0
+        return largestAccount == account ? max(own, cellExcess) : own
+    }
+
+    /// Whether new letters have to wait, because they come faster than old ones are deleted.
+    func isEvictionBehind(_ account: AccountID) -> Bool {
+        evicting.contains(account) && excess(of: account) > Self.maximumOvershoot
+    }
+
+    /// Evicts letters until an account and the cell are within their limits.
+    func enforceLimits(of account: AccountID) {
+        evict(from: account)
+        enforceCellLimit()
+    }
+
+    /// Other data can fill the disk at any time, so this repeats while there is something that could give way.
+    private func enforceCellLimit() {
+        guard context.isServing, context.ledger.keptBytes > Self.minimumCellBytes else { return }
+        if let account = largestAccount { evict(from: account) }
+        guard !isDiskCheckScheduled else { return }
+        isDiskCheckScheduled = true
+        _ = context.clock.schedule(after: Self.diskCheckInterval) { [weak self] in
+            self?.isDiskCheckScheduled = false
+            self?.enforceCellLimit()
+        }
+    }
+
+    private func evict(from account: AccountID) {
+        guard mayDelete(from: account), !evicting.contains(account) else { return }
+        let bytes: Int = min(excess(of: account), Self.stepBytes)
+        guard bytes > 0 else { return }
+        let filled: [KeptQueue] = context.queues.keptQueues(of: account).filter { $0.size.count > 0 }
+        guard let queue = filled.min(by: Self.isOlder) else { return }
+        evicting.insert(account)
+        deleteOldest(bytes: bytes, from: queue) { [self] result in
+            switch result {
+            case .success(let count): noteEviction(of: count, from: queue.key)
+            case .failure(let error): context.notice(.storeFailed(error))
+            }
+            // This also updates the time of the queue's oldest letter.
+            expire(queue) { [self] in
+                evicting.remove(account)
+                guard case .success(1...) = result else { return }
+                context.clock.yield(for: .account(account)) { [weak self] in self?.enforceLimits(of: account) }
+            }
+        }
+    }
+
+    /// Empty queues come first.
+    private static func isOlder(_ left: KeptQueue, _ right: KeptQueue) -> Bool {
+        (left.size.oldest ?? .zero) < (right.size.oldest ?? .zero)
+    }
+
+    private func deleteOldest(bytes: Int, from queue: KeptQueue, completion: @escaping StoreCompletion<UInt64>) {
+        context.store.messages(queue: queue.number, after: nil, limit: Self.stepLetters, bytes: UInt64(bytes)) {
+            [context] result in
+            if case .success(let letters) = result, !letters.isEmpty {
+                return context.store.delete(queue: queue.number, keys: letters.map { $0.key }) { deleted in
+                    completion(deleted.map { found in UInt64(found.count { $0 }) })
+                }
+            }
+            if case .failure(let error) = result, error.code != .corrupt { return completion(.failure(error)) }
+            // Erased and corrupt letters cannot be read, so they go by their time.
+            context.store.expireMessages(
+                queue: queue.number,
+                sentBefore: (queue.size.oldest ?? .zero) + .milliseconds(1),
+                now: context.clock.now,
+                completion: completion
+            )
+        }
+    }
+
+    /// Removes the queues with the oldest letters while an account has too many.
+    func limitQueues(of account: AccountID) {
+        let idle: [KeptQueue] = context.queues.keptQueues(of: account).filter { isIdle($0.key) }
+        guard idle.count > Self.maximumQueuesPerAccount, mayDelete(from: account),
+            let queue = idle.min(by: Self.isOlder)
+        else { return }
+        remove(queue.key) { [self] isGone in
+            guard isGone else { return }
+            noteEviction(of: queue.size.count, from: queue.key)
+            limitQueues(of: account)
+        }
+    }
+
+    private func noteEviction(of count: UInt64, from queue: QueueKey) {
+        guard count > 0 else { return }
+        statistics.evicted += count
+        logDeletion("the oldest kept letters were deleted to stay within a limit", count: count, from: queue)
+    }
+}

@@ -1,0 +1,71 @@
+import Encryption
+import EventModel
+import KeyManagement
+import Queues
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Removes expired letters, and the queues that are empty or erased.
+extension KeptLetters {
+    private static let sweepInterval: Duration = .seconds(60)
+    /// A command that has just emptied a queue still asks for its last page.
+    private static let emptyQueueLifetime: Duration = .seconds(3_600)
+
+    func scheduleSweep(after delay: Duration = sweepInterval) {
+        guard !isSweepScheduled, !context.queues.accountsWithKeptQueues.isEmpty else { return }
+        isSweepScheduled = true
+        _ = context.clock.schedule(after: delay) { [weak self] in self?.sweep() }
+    }
+
+    /// A move must find the letters of its account unchanged.
+    func mayDelete(from account: AccountID) -> Bool { context.isServing && !context.queues.paused.contains(account) }
+
+    private func sweep() {
+        emptySince = emptySince.filter { context.queues.key(of: $0.key) != nil }
+        context.queues.accountsWithKeptQueues[...].forEachInTurn { [self] account, nextAccount in
+            context.queues.keptQueues(of: account)[...].forEachInTurn { [self] queue, next in
+                sweep(queue.key) { [context] in context.clock.yield(for: .account(account)) { next(.success(())) } }
+            } completion: { [self] (result: Result<Void, Never>) in
+                enforceLimits(of: account)
+                limitQueues(of: account)
+                nextAccount(result)
+            }
+        } completion: { [self] (_: Result<Void, Never>) in
+            isSweepScheduled = false
+            if context.isServing { scheduleSweep() }
+        }
+    }
+
+    private func sweep(_ key: QueueKey, then: @escaping () -> Void) {
+        guard mayDelete(from: key.account), let queue = context.queues.keptQueue(key) else { return then() }
+        let now: Timestamp = context.clock.now
+        emptySince[queue.number] = queue.size.count == 0 ? emptySince[queue.number] ?? now : nil
+        let isUnused: Bool = emptySince[queue.number].map { now - $0 >= Self.emptyQueueLifetime } ?? false
+        guard isUnused || context.keyRing.isErased(KeyedResource(key)), isIdle(key) else {
+            return expire(queue, then: then)
+        }
+        remove(key) { [self] isGone in
+            if isGone { logDeletion("kept letters were erased with their key", count: queue.size.count, from: key) }
+            then()
+        }
+    }
+
+    func expire(_ queue: KeptQueue, then: @escaping () -> Void) {
+        let now: Timestamp = context.clock.now
+        let bound: Timestamp = now + (.zero - context.settings.keptLetters.retention)
+        context.store.expireMessages(queue: queue.number, sentBefore: bound, now: now) { [self] result in
+            switch result {
+            case .failure(let error): context.notice(.storeFailed(error))
+            case .success(let count):
+                statistics.expired += count
+                logDeletion("kept letters were deleted at the end of their retention", count: count, from: queue.key)
+            }
+            then()
+        }
+    }
+
+    func logDeletion(_ message: String, count: UInt64, from queue: QueueKey) {
+        if count > 0 { context.warn(message, ["queue": queue.description, "count": "\(count)"]) }
+    }
+}
