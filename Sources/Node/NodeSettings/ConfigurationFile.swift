@@ -92,6 +92,7 @@ package enum ConfigurationFile {
         EnrollmentReader.read(reader, into: &configuration)
         configuration.proxy = ProxyReader.read(reader.nested("proxy"), environment)
         readDelivery(reader, into: &configuration)
+        KeptLetterReader.check(reader, configuration)
         GatewayReader.check(reader, configuration)
         if let store = reader.nested("store") { read(store, into: &configuration.store) }
         let data = reader.valueIfAny("data")?.string.flatMap { $0.isEmpty ? nil : problems.folder.path($0) }
@@ -181,6 +182,7 @@ package enum ConfigurationFile {
         let regions = reader.regions("regions")
         configuration.regions = regions.isEmpty ? defaults.regions : regions
         configuration.strictCompatibility = reader.bool("strictCompatibility") ?? false
+        configuration.keptLetters = KeptLetterReader.read(reader.nested("keptLetters"))
         configuration.maximumHops = reader.integer("maximumHops", in: 1...64) ?? defaults.maximumHops
     }
 

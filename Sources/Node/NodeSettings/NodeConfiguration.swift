@@ -154,6 +154,7 @@ package struct NodeConfiguration: Sendable {
     package var regions = NodeConfiguration.commonRegions
     package var partners: PartnerRegistry = PartnerRegistry()
     package var strictCompatibility = false
+    package var keptLetters: KeptLetterSettings = KeptLetterSettings()
     package var maximumHops = 16
     /// Nil to follow ``memory``.
     package var catalogMegabytes: Int?

@@ -2,6 +2,7 @@ import EmbeddedStore
 import EventModel
 import Functions
 import Logging
+import Router
 import Scheduler
 import Testing
 
@@ -79,6 +80,22 @@ import Testing
         #expect(configuration.archiveGatheringTime == .seconds(3))
         let found = problems(good + "\narchives: {gatherSeconds: 601}")
         #expect(found == ["line 14: archives.gatherSeconds must be a whole number from 0 to 600"])
+    }
+
+    @Test func keptLettersHaveSettings() throws {
+        let text =
+            good + "\nstrictCompatibility: true\nkeptLetters: {enabled: false, retentionDays: 2, accountMegabytes: 5}"
+        let read = try ConfigurationFile.parse(text, file: "f", environment: ["KEY": "0123456789abcdef0123"])
+        #expect(!read.keptLetters.isEnabled && read.keptLetters.retention == .seconds(172_800))
+        #expect(read.keptLetters.accountBytes == 5 << 20)
+        let found = problems(good + "\nkeptLetters: {retentionDays: 0}")
+        #expect(found == ["line 14: keptLetters.retentionDays must be a whole number from 1 to 365"])
+    }
+
+    @Test(arguments: ["enabled: true", "retentionDays: 30"])
+    func strictCompatibilityRefusesToKeepLetters(setting: String) {
+        let expected = "line 14: keptLetters needs `enabled: false`, because strictCompatibility keeps no new letters"
+        #expect(problems(good + "\nkeptLetters: {\(setting)}\nstrictCompatibility: true") == [expected])
     }
 
     @Test func theAuditLogIsOnUnlessAFileSaysOtherwise() throws {

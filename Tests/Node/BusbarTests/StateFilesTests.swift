@@ -3,6 +3,7 @@ import EventModel
 import Foundation
 import MemoryPorts
 import Replication
+import Router
 import SansIO
 import StorePorts
 import TLS
@@ -204,6 +205,20 @@ import Transport
         #expect(shared.node.quotas.rulesPerBus == 7 && shared.node.http.maximumConnections != 9)
         #expect(shared.node.services.map(\.credentials) == [.missing] && shared.problems[.settings] != nil)
         #expect(try follow(standby).problems.isEmpty)
+    }
+
+    @Test func settingsOfKeptLettersAreSharedOnlyWhenTheyAreSet() throws {
+        #expect(!state.entries.keys.contains { $0.contains("keptLetters") })
+        try standby.configure("keptLetters: {retentionDays: 3}")
+        try reload(standby)
+        try leader.configure("strictCompatibility: true")
+        try reload(leader)
+        let shared = try follow(leader)
+        #expect(shared.node.keptLetters.retention == .seconds(3 * 86_400) && shared.node.strictCompatibility)
+        #expect(shared.problems.isEmpty)
+        try standby.configure("")
+        try reload(standby)
+        #expect(try follow(standby).node.keptLetters == KeptLetterSettings())
     }
 
     @Test func membersShareGrantsOfBrokersAndKeepTheirOwnAuthorities() throws {

@@ -309,6 +309,7 @@ extension NodeConfiguration {
         settings.quotas = quotas
         settings.regions = Set(regions)
         settings.strictCompatibility = strictCompatibility
+        settings.keptLetters = keptLetters
         settings.maximumHops = maximumHops
         settings.schedules = schedules
         settings.peers = cluster?.peerSettings

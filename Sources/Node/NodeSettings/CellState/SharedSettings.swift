@@ -13,7 +13,7 @@ package enum SharedSettings {
         "mqtt",
     ]
     /// Sections whose keys are shared one by one.
-    private static let sections: [String] = ["quotas", "limits", "schedules", "archives"]
+    private static let sections: [String] = ["quotas", "limits", "schedules", "archives", "keptLetters"]
     /// What a leader applies while it runs.
     private static let live: [String] = [
         "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules", "issuers", "mqtt",
