@@ -79,7 +79,7 @@ extension AssembledNode {
             sources: node.webhookSources,
             brokers: node.brokerSources,
             destinations: node.brokerDestinations,
-            endpointOperations: node.outbound.endpoints.pauseOperations,
+            endpointOperations: node.outbound.endpoints.pauseOperations + node.outbound.endpoints.settingsOperations,
             digest: environment.digest
         )
     }

@@ -60,6 +60,7 @@ package final class AssembledNode {
         pollers = PollerRegistry(router, api: queues, side: environment.side)
         iam = IAMStore(router)
         outbound = OutboundTargets(router, clients: environment.clients, digest: environment.digest)
+        outbound.endpoints.limits = settings.destinationLimits
         functions = FunctionCatalog(router, inspector: environment.codeInspector)
         mappings = MappingCatalog(router, pollers: pollers, functions: functions.port)
         partners = PartnerService(router)

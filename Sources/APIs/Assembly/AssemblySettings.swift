@@ -1,6 +1,7 @@
 import AccessPolicy
 import Archiving
 import Functions
+import HTTPTargets
 import Router
 
 /// The settings of a node that no reload changes.
@@ -15,6 +16,7 @@ package struct AssemblySettings {
     package var policyCacheBytes: Int = 8 << 20
     /// The private networks that accounts may call.
     package var allowedNetworks: [AddressRange] = []
+    package var destinationLimits: DestinationLimits = DestinationLimits()
     /// Whether the operator has configured the CAs for the calls of accounts.
     package var hasAuthorities: Bool = false
     /// The functions that the configuration gives a URL.

@@ -57,6 +57,7 @@ extension CellRequirement {
             } gap: { _, _ in
                 hasAuthorities ? nil : "it has no `endpoints.authorities`"
             },
+            .destinationTimeout(outbound.endpoints), .destinationConcurrency(outbound.endpoints),
             CellRequirement("services") { (account: AccountID) -> [String] in
                 outbound.services.grants(of: account)
             } gap: { account, grant in

@@ -7,6 +7,7 @@ extension NodeConfiguration {
     package struct Endpoints: Sendable {
         /// Networks that may be reached although they are private, and over plain HTTP.
         package var allowedNetworks: [AddressRange] = []
+        package var limits: DestinationLimits = DestinationLimits()
         /// PEM file of the authorities to trust; nil for the system's.
         package var authorities: String?
         /// Encrypts the secrets of connections; without it, accounts can have none.
@@ -35,6 +36,7 @@ enum EndpointReader {
         )
         guard let reader = root.nested("endpoints") else { return endpoints }
         endpoints.allowedNetworks = allowedNetworks(reader)
+        endpoints.limits = limits(reader)
         endpoints.authorities = reader.file("authorities")
         do throws(TLSError) {
             // As the node makes its client. Without authorities it starts, and calls nobody over HTTP.
@@ -59,6 +61,17 @@ enum EndpointReader {
         }
         reader.finish()
         return endpoints
+    }
+
+    static func limits(_ reader: ConfigurationReader) -> DestinationLimits {
+        var limits: DestinationLimits = DestinationLimits()
+        let timeouts: ClosedRange<Int> =
+            DestinationSettings.defaultTimeoutSeconds...DestinationSettings.timeoutRange.upperBound
+        if let seconds: Int = reader.integer("maximumTimeoutSeconds", in: timeouts) {
+            limits.maximumTimeoutSeconds = seconds
+        }
+        limits.maximumConcurrency = reader.integer("maximumConcurrency", in: DestinationSettings.concurrencyRange)
+        return limits
     }
 
     static func allowedNetworks(_ reader: ConfigurationReader) -> [AddressRange] {

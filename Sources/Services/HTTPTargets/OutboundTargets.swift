@@ -12,11 +12,12 @@ public final class OutboundTargets {
     /// Adds these targets to a router. `clients` is nil if the node makes no HTTP calls.
     package init(_ router: EventRouter, clients: TargetClients?, digest: any SigV4Digest) {
         self.router = router
-        let http = OutboundHTTP(clients)
+        let http = OutboundHTTP(clients, isStrict: router.isStrict)
         external = ExternalServices(http: http)
         endpoints = Endpoints(router.context, http: http, digest: digest)
         let (signing, pausing) = endpoints.requirements
         router.durableServices.add(endpoints.connections, endpoints.destinations, signing, pausing)
+        router.durableServices.add(endpoints.settingsRequirement)
         router.register(ServiceTarget.self, backend: external)
         router.register(PublishTarget.self, backend: external)
         router.register(EndpointTarget.self, backend: endpoints)

@@ -4,10 +4,13 @@ import EventModel
 struct DestinationCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "destination",
-        abstract: "Publish events to an MQTT broker.",
+        abstract: "Publish events to an MQTT broker, and pause or tune API destinations.",
         discussion:
             "A destination is a broker and a topic. Its ARN can be the target of rules, schedules and pipes. These commands use a tenant's access key, found as the aws command finds it.",
-        subcommands: [Create.self, List.self, Show.self, Update.self, Pause.self, Resume.self, Delete.self]
+        subcommands: [
+            Create.self, List.self, Show.self, Update.self, Pause.self, Resume.self, DestinationSettingsCommand.self,
+            Delete.self,
+        ]
     )
 
     private static let topicHelp: ArgumentHelp = "The topic, with paths in braces: 'shop/{$.detail.shop}/command'."

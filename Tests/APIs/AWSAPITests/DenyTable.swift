@@ -216,6 +216,9 @@ struct DenyTable {
         for (noun, prefix, arn, name) in pausable {
             add("Pause\(noun) Resume\(noun)", Resource(arn: arn), "'Name':'\(name)'", action: "\(prefix):Update\(noun)")
         }
+        for name in ["UpdateApiDestination", "DescribeApiDestination"] {
+            add("\(name)Settings", Resource(arn: scene.destination), "'Name':'d'", action: "events:\(name)")
+        }
     }
 
     private mutating func addSchedules() {

@@ -1,4 +1,5 @@
 import EventModel
+import HTTPTargets
 import Replication
 import Yams
 
@@ -10,7 +11,7 @@ package enum SharedSettings {
         "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
         "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
         "peers.newAccountMinutes", "issuers", "relay", "serviceEvents", "partners", "peers.acceptGateways", "gateway",
-        "mqtt",
+        "mqtt", "endpoints.maximumTimeoutSeconds", "endpoints.maximumConcurrency",
     ]
     /// Sections whose keys are shared one by one.
     private static let sections: [String] = ["quotas", "limits", "schedules", "archives", "keptLetters"]
@@ -78,6 +79,7 @@ package enum SharedSettings {
         configuration.services = reader.list("services").compactMap { ServiceReader.service($0) { _ in .missing } }
         let (endpoints, peers) = (reader.nested("endpoints"), reader.nested("peers"))
         configuration.endpoints.allowedNetworks = endpoints.map(EndpointReader.allowedNetworks) ?? []
+        configuration.endpoints.limits = endpoints.map(EndpointReader.limits) ?? DestinationLimits()
         if var cluster = configuration.cluster {
             cluster.cells = reader.list("cells").compactMap { ClusterReader.cell($0) }
             cluster.relay = RelayReader.settings(in: reader)

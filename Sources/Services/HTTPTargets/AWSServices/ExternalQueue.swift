@@ -52,7 +52,14 @@ final class ExternalQueue: QueueSource {
         let (number, limit) = (lastCall, TargetClients.maximumResponseBytes)
         let token = client.send(call.request, timeout: Self.timeout, maximumResponseBytes: limit) { [self] result in
             waits.removeAll { $0.number == number }
-            if case .failed(let failure) = AnswerRules.outcome(of: result, to: call, now: host.clock.wall) {
+            let isStrict: Bool = services.http.isStrict
+            let outcome: DeliveryOutcome = AnswerRules.outcome(
+                of: result,
+                to: call,
+                isStrict: isStrict,
+                now: host.clock.wall
+            )
+            if case .failed(let failure) = outcome {
                 return completion(.failure(failure))
             }
             guard let output = (try? JSONValue(parsing: result.get().body))?.object else {

@@ -11,10 +11,12 @@ import SansIO
 /// | 401, 407 | `NO_PERMISSIONS` | yes |
 /// | 409 | `RESOURCE_MODIFICATION_COLLISION` | yes |
 /// | 5xx | `SDK_CLIENT_ERROR` | yes |
-/// | every other status, redirects included | `ERROR_FROM_TARGET` | no |
-/// | no answer in time | `TIMEOUT` | yes |
-/// | no connection, a TLS failure, a connection that breaks | `CONNECTION_FAILURE` | yes |
-/// | an unknown host name, an address that is not allowed | `INVALID_PARAMETER` | no |
+/// | every other status, redirects included | `ERROR_FROM_TARGET` | if in ``TargetCall/retryStatuses`` |
+/// | 408, no answer in time | `TIMEOUT` | yes |
+/// | an unknown host name, no connection, a TLS failure, a connection that breaks | `CONNECTION_FAILURE` | yes |
+/// | an address that is not allowed | `INVALID_PARAMETER` | no |
+///
+/// With `strictCompatibility`, 408 is like every other status, and an unknown host name is an `INVALID_PARAMETER`.
 enum AnswerRules {
     /// Characters of the target's own error that a failure's message has.
     static let errorCharacters = 512
@@ -24,41 +26,46 @@ enum AnswerRules {
     static func outcome(
         of result: Result<HTTPResponse, HTTPClientFailure>,
         to call: TargetCall,
+        isStrict: Bool,
         now: @autoclosure () -> Timestamp
     ) -> DeliveryOutcome {
         switch result {
-        case .success(let response): call.judge(response) ?? outcome(of: response, to: call, now: now())
-        case .failure(let failure): outcome(of: failure, to: call, now: now())
+        case .success(let response):
+            call.judge(response) ?? outcome(of: response, to: call, isStrict: isStrict, now: now())
+        case .failure(let failure): outcome(of: failure, to: call, isStrict: isStrict, now: now())
         }
     }
 
     static func outcome(
         of response: HTTPResponse,
         to call: TargetCall,
+        isStrict: Bool,
         now: @autoclosure () -> Timestamp
     ) -> DeliveryOutcome {
         guard !(200..<300).contains(response.status) else { return .delivered }
         let said = words(of: response.body, call.allSecrets)
-        let kind = kind(of: response.status)
+        let kind = kind(of: response.status, isStrict: isStrict)
+        let isChosen: Bool = !kind.isRetried && call.retryStatuses.contains(response.status)
         var text = "\(call.request.authority) responded with status \(response.status)"
         if (300..<400).contains(response.status) { text += ", and redirects are not followed" }
         var failure = DeliveryFailure(
             code: kind.code,
             message: said.isEmpty ? text + "." : "\(text): \(said)",
-            isRetryable: kind.isRetried
+            isRetryable: kind.isRetried || isChosen
         )
         switch RetryAfter.read(response, now: now()) {
         case .never?: failure.isRetryable = false
-        case .wait(let delay)? where kind.isRetried: failure.retryAfter = delay
+        case .wait(let delay)? where failure.isRetryable: failure.retryAfter = delay
         case .wait?, nil: break
         }
-        failure.mayBeOfEvent = response.status == 500
+        failure.mayBeOfEvent = response.status == 500 || isChosen
         return .failed(failure)
     }
 
-    private static func kind(of status: Int) -> (code: String, isRetried: Bool) {
+    private static func kind(of status: Int, isStrict: Bool) -> (code: String, isRetried: Bool) {
         switch status {
         case 401, 407: ("NO_PERMISSIONS", true)
+        case 408 where !isStrict: ("TIMEOUT", true)
         case 409: ("RESOURCE_MODIFICATION_COLLISION", true)
         case 429: ("THROTTLING", true)
         case 500...: ("SDK_CLIENT_ERROR", true)
@@ -69,16 +76,20 @@ enum AnswerRules {
     private static func outcome(
         of failure: HTTPClientFailure,
         to call: TargetCall,
+        isStrict: Bool,
         now: Timestamp
     ) -> DeliveryOutcome {
         // The target has decided; the rest of its answer does not matter.
         if let status = failure.status, call.deliveries == 1 || !(200..<300).contains(status) {
-            return outcome(of: HTTPResponse(status: status), to: call, now: now)
+            return outcome(of: HTTPResponse(status: status), to: call, isStrict: isStrict, now: now)
         }
         let host = call.request.host
         switch failure.kind {
         case .nameNotFound:
-            return .failed(.permanent("INVALID_PARAMETER", "The host name \(host) has no address."))
+            // The name of a container is gone while it is deployed again.
+            let code: String = isStrict ? "INVALID_PARAMETER" : "CONNECTION_FAILURE"
+            let text: String = "The host name \(host) has no address."
+            return .failed(DeliveryFailure(code: code, message: text, isRetryable: !isStrict))
         case .addressNotAllowed:
             // Without the address, because accounts are not told what names of the private network lead to.
             let text =
@@ -91,7 +102,10 @@ enum AnswerRules {
             return .failed(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
         case .timedOut, .refused, .unreachable, .handshake, .reset, .broken:
             let code = failure.kind == .timedOut ? "TIMEOUT" : "CONNECTION_FAILURE"
-            let text = call.allSecrets.hide(in: failure.message)
+            var text: String = call.allSecrets.hide(in: failure.message)
+            if failure.kind == .timedOut, failure.mayHaveArrived {
+                text += " (timeout: \(call.timeout.components.seconds) s)"
+            }
             return .failed(DeliveryFailure(code: code, message: text, isRetryable: true))
         }
     }

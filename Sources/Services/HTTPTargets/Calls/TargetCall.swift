@@ -7,6 +7,8 @@ struct TargetCall {
     var request: HTTPClientRequest
     /// The limit for the whole call, connecting included (spec: control §11.5).
     var timeout = Duration.seconds(5)
+    /// Statuses that are retried although ``AnswerRules`` would not.
+    var retryStatuses: [Int] = []
     /// How many deliveries the request makes. The answer then tells about each of them.
     var deliveries = 1
     /// Bytes of the answer's body that are read. Of a longer answer, only the status counts, or nothing if it tells about several

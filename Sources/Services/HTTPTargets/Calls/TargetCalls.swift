@@ -70,7 +70,7 @@ final class TargetCalls {
             timeout: call.timeout,
             maximumResponseBytes: call.maximumResponseBytes
         ) { [self] result in
-            let outcome = AnswerRules.outcome(of: result, to: call, now: host.clock.wall)
+            let outcome = AnswerRules.outcome(of: result, to: call, isStrict: http.isStrict, now: host.clock.wall)
             if let record = call.waiter, case .delivered = outcome { record.response = try? result.get().body }
             note(outcome, of: call.deliveries, began: began)
             underWay -= call.deliveries
@@ -85,6 +85,8 @@ final class TargetCalls {
             for _ in 0..<deliveries { limit.noteAnswer(after: now - began, underWay: underWay) }
             return
         }
+        // A status that the tenant wants retried is no sign of overload.
+        if failure.code == "ERROR_FROM_TARGET", failure.retryAfter == nil { return }
         // Without a connection, nothing is known of how much the target bears.
         guard !failure.isOwn, failure.code != "CONNECTION_FAILURE" else { return }
         limit.noteOverload(began: began, now: now)

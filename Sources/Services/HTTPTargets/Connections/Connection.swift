@@ -141,6 +141,7 @@ public struct APIDestination: Sendable, Equatable {
     /// Requests a second.
     public var rate: Int
     package var pause: EndpointPause = EndpointPause()
+    package var settings: DestinationSettings = DestinationSettings()
 
     /// `InvocationRateLimitPerSecond` unless it is given (spec: control §4.9).
     public static let defaultRate = 300
@@ -158,6 +159,7 @@ public struct APIDestination: Sendable, Equatable {
         ]
         object["description"] = description.map(JSONValue.string)
         pause.write(to: &object)
+        settings.write(to: &object)
         return object
     }
 }
@@ -166,14 +168,17 @@ extension APIDestination: ResourceRecord {
     package static let kind: ResourceKey.Kind = .apiDestination
     package static let pluralName: String = "API destinations"
 
-    package var minimumLogFormat: UInt8 { pause.minimumLogFormat }
+    /// An earlier leader would ignore the settings, and drop them with the next update.
+    package var minimumLogFormat: UInt8 {
+        settings.isDefault ? pause.minimumLogFormat : StoreMark.formatWithKeptLetters
+    }
 
     /// Reads the form in the store.
     package init?(_ object: JSONObject) {
         guard let uuid = object["uuid"]?.string, let created = object["created"]?.integer,
             let modified = object["modified"]?.integer, let connection = object["connection"]?.string,
             let endpoint = object["endpoint"]?.string, let method = object["method"]?.string,
-            let rate = object["rate"]?.integer
+            let rate = object["rate"]?.integer, let settings: DestinationSettings = DestinationSettings(stored: object)
         else { return nil }
         self.init(
             uuid: uuid,
@@ -184,7 +189,8 @@ extension APIDestination: ResourceRecord {
             endpoint: endpoint,
             method: method,
             rate: rate,
-            pause: EndpointPause(stored: object)
+            pause: EndpointPause(stored: object),
+            settings: settings
         )
     }
 }

@@ -132,7 +132,7 @@ final class EndpointTarget: HTTPTarget {
         guard let key = place?.address.key, let destination = endpoints.destination(key) else {
             return calls.concurrency
         }
-        return min(calls.concurrency, destination.rate)
+        return min(calls.concurrency, destination.rate, endpoints.limits.concurrency(of: destination.settings) ?? .max)
     }
 
     var destinationKey: NeededKey? {
@@ -152,6 +152,45 @@ final class EndpointTarget: HTTPTarget {
     }
 
     func attempt(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {
+        guard endpoints.limits.concurrency(of: way.destination.settings) != nil else {
+            return begin(attempts, by: way, report: report)
+        }
+        let slots: CallSlots = endpoints.slots(of: way.key)
+        let results: TurnResults = TurnResults(attempts.count, host.clock, report)
+        for index: Int in attempts.indices {
+            let attempt: DeliveryAttempt = attempts[index]
+            slots.start(for: ObjectIdentifier(self)) { [self] in
+                beginInSlot(attempt) { outcome in
+                    slots.release()
+                    results.add(DeliveryResult(index, outcome))
+                }
+            }
+        }
+    }
+
+    /// The wait for a slot can be long, so the destination, its secrets and the permissions are looked up again.
+    private func beginInSlot(_ attempt: DeliveryAttempt, completion: @escaping (DeliveryOutcome) -> Void) {
+        guard !endpoints.context.catalog.state.paused.contains(target.account) else {
+            let text: String = "The account is frozen."
+            return completion(
+                .failed(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+            )
+        }
+        if let failure: DeliveryFailure = destinationKey?.fault.map({ DeliveryFailure($0) }) {
+            return completion(.failed(failure))
+        }
+        switch way() {
+        case .failure(let failure): completion(.failed(failure))
+        case .success(let way):
+            begin([attempt], by: way) { results in
+                assert(results.count == 1, "one attempt has one result")
+                completion(results[0].outcome)
+            }
+        }
+    }
+
+    private func begin(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {
+        let timeout: Duration = .seconds(endpoints.limits.timeoutSeconds(of: way.destination.settings))
         let builder = builder(for: way)
         let line = endpoints.line(of: way.key, rate: way.destination.rate)
         var now = host.clock.now
@@ -160,6 +199,8 @@ final class EndpointTarget: HTTPTarget {
             case .failure(let failure): completion(.failed(failure))
             case .success(let request):
                 var call = TargetCall(request)
+                call.timeout = timeout
+                call.retryStatuses = way.destination.settings.retryStatuses
                 if let record = payload.piped, record.wantsResponse { call.waiter = record }
                 if let signer = way.credentials.signer {
                     sign(&call.request, of: payload, signer, endpoints.digest)
@@ -247,6 +288,13 @@ final class EndpointTarget: HTTPTarget {
     }
 
     func foresee(_ payload: [UInt8], by way: Way) -> String {
-        "\(way.destination.method) \(way.destination.endpoint) with \(payload.count) bytes"
+        let settings: DestinationSettings = way.destination.settings
+        var text: String = "\(way.destination.method) \(way.destination.endpoint) with \(payload.count) bytes"
+        if settings.timeoutSeconds != nil { text += "; timeout \(endpoints.limits.timeoutSeconds(of: settings)) s" }
+        if let limit: Int = endpoints.limits.concurrency(of: settings) { text += "; at most \(limit) at a time" }
+        if !settings.retryStatuses.isEmpty {
+            text += "; also retries status " + settings.retryStatuses.map { String($0) }.joined(separator: ", ")
+        }
+        return text
     }
 }

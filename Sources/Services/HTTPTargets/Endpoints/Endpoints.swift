@@ -56,7 +56,9 @@ public final class Endpoints {
             [:]
     let connections: ResourceTable<Connection>
     let destinations: ResourceTable<APIDestination>
+    package var limits: DestinationLimits = DestinationLimits()
     private var lines: [ResourceKey: RateLine] = [:]
+    private var slots: [ResourceKey: CallSlots] = [:]
     private(set) lazy var tokens = TokenKeeper(self)
 
     init(_ context: RouterContext, http: OutboundHTTP, digest: any SigV4Digest) {
@@ -72,7 +74,9 @@ public final class Endpoints {
         connections.onChange = { [weak self] in self?.release($0) }
         connections.onAccountChange = { [weak self] in self?.resume($0) }
         destinations.onChange = { [weak self] key in
-            if self?.destinations[key] == nil { self?.lines[key] = nil }
+            guard let self, destinations[key] == nil else { return }
+            lines[key] = nil
+            slots[key] = nil
         }
     }
 
@@ -151,6 +155,17 @@ public final class Endpoints {
         lines[key] = line
         line.setRate(rate)
         return line
+    }
+
+    /// The slots that the targets of a destination with a limited concurrency share.
+    func slots(of key: ResourceKey) -> CallSlots {
+        if let known: CallSlots = slots[key] { return known }
+        let made: CallSlots = CallSlots { [weak self] in
+            guard let self, let destination: APIDestination = destinations[key] else { return nil }
+            return limits.concurrency(of: destination.settings)
+        }
+        slots[key] = made
+        return made
     }
 
     func open(_ connection: Connection, _ key: ResourceKey) -> JSONObject? {

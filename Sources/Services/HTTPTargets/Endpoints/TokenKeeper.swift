@@ -194,7 +194,8 @@ final class TokenKeeper {
             timeout: Self.timeout,
             maximumResponseBytes: call.maximumResponseBytes
         ) { [self] result in
-            switch AnswerRules.outcome(of: result, to: call, now: context.clock.wall) {
+            switch AnswerRules.outcome(of: result, to: call, isStrict: endpoints.http.isStrict, now: context.clock.wall)
+            {
             case .failed(var failure):
                 let kind = TokenRefusal(result)
                 failure.isRetryable = kind != .invalidClient
