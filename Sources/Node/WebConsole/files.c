@@ -64,6 +64,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/destination-parts.js")
 #embed "web/pages/destination-parts.js"
     END
+    BEGIN("pages/destination-settings.js")
+#embed "web/pages/destination-settings.js"
+    END
     BEGIN("pages/destinations.js")
 #embed "web/pages/destinations.js"
     END

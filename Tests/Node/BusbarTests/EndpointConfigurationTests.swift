@@ -45,6 +45,8 @@ import Testing
     }
 
     @Test func mistakesAreNamed() {
+        #expect(problem("endpoints: {maximumTimeoutSeconds: 101}").contains("100"))
+        #expect(problem("endpoints: {maximumConcurrency: 0}").contains("512"))
         #expect(problem(#"endpoints: {allowedNetworks: ["example.com"]}"#).contains("not 'example.com'"))
         #expect(problem("endpoints: {sealingKeyEnvironment: MISSING}").contains("MISSING"))
         #expect(problem("endpoints: {authorities: /nowhere.pem}").contains("cannot be read"))

@@ -1,6 +1,7 @@
 import Brokers
 import EventModel
 import Foundation
+import HTTPTargets
 import MemoryPorts
 import Replication
 import Router
@@ -188,7 +189,7 @@ import Transport
     @Test func deliverySettingsAreSharedAndSurviveErrors() throws {
         try standby.configure(
             """
-            endpoints: {allowedNetworks: [10.0.0.0/8]}
+            endpoints: {allowedNetworks: [10.0.0.0/8], maximumTimeoutSeconds: 9, maximumConcurrency: 3}
             limits: {rulesPerBus: 7, maximumConnections: 9}
             strictCompatibility: true
             services:
@@ -202,6 +203,8 @@ import Transport
         }
         let shared = try follow(leader)
         #expect(shared.node.endpoints.allowedNetworks.count == 1 && shared.node.strictCompatibility)
+        let limits = shared.node.endpoints.limits
+        #expect(limits.maximumTimeoutSeconds == 9 && limits.maximumConcurrency == 3)
         #expect(shared.node.quotas.rulesPerBus == 7 && shared.node.http.maximumConnections != 9)
         #expect(shared.node.services.map(\.credentials) == [.missing] && shared.problems[.settings] != nil)
         #expect(try follow(standby).problems.isEmpty)

@@ -8,6 +8,7 @@ import Router
 import SansIO
 import ServiceKit
 import SigV4
+import StorePorts
 import Webhooks
 
 /// An API destination: an HTTP endpoint of anybody (spec: control §11, patterns §5.7).
@@ -135,10 +136,15 @@ final class EndpointTarget: HTTPTarget {
         return min(calls.concurrency, destination.rate, endpoints.limits.concurrency(of: destination.settings) ?? .max)
     }
 
-    var destinationKey: NeededKey? {
+    var destinationKey: NeededKey? { withBoundKey { NeededKey($0, fault: $1) } }
+
+    private var keyFault: KeyFault? { withBoundKey { $1 } }
+
+    /// Passes on the tenant's key of the connection and its fault; nil if the connection has no such key.
+    private func withBoundKey<Value>(_ body: (String, KeyFault?) -> Value?) -> Value? {
         let destination = place.flatMap { endpoints.destination($0.address.key) }
         guard let found = destination.flatMap({ endpoints.connection(arn: $0.connection) }) else { return nil }
-        return found.connection.boundKey.map { NeededKey($0, fault: host.keys.fault(of: $0, forConnection: found.key)) }
+        return found.connection.boundKey.flatMap { body($0, host.keys.fault(of: $0, forConnection: found.key)) }
     }
 
     /// Each request also contains the parameters of the target and of the connection.
@@ -176,9 +182,7 @@ final class EndpointTarget: HTTPTarget {
                 .failed(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
             )
         }
-        if let failure: DeliveryFailure = destinationKey?.fault.map({ DeliveryFailure($0) }) {
-            return completion(.failed(failure))
-        }
+        if let fault: KeyFault = keyFault { return completion(.failed(DeliveryFailure(fault))) }
         switch way() {
         case .failure(let failure): completion(.failed(failure))
         case .success(let way):

@@ -13,6 +13,7 @@ import { pageSize } from "../ui/table.js";
 import { badge, button, card, facts, heading, link, padded } from "../ui/widgets.js";
 import { editConnection } from "./connection-form.js";
 import { destinationsHeading, pauseDeliveries, pausedBadge, pausedNotice } from "./destination-parts.js";
+import { settingsCard } from "./destination-settings.js";
 
 const methods = ["POST", "PUT", "PATCH", "GET", "DELETE", "HEAD", "OPTIONS"];
 
@@ -123,7 +124,7 @@ export async function destinationPage(view) {
     pauseDeliveries("ApiDestination", destination, view.reload),
     destructive(
       "Delete webhook",
-      `Events that wait for ${Name}, and later ones, will become dead letters or are lost. A new webhook of this name has another ARN, so its targets must be edited.`,
+      `Events that wait for ${Name}, and later ones, will become dead letters. A new webhook of this name has another ARN, so its targets must be edited.`,
       eventsCall("DeleteApiDestination", { Name }),
       () => location.assign("#/destinations"),
     ),
@@ -145,5 +146,6 @@ export async function destinationPage(view) {
     heading(Name, destination.Description || "API destination", controls, link("#/destinations", "Webhooks")),
     destination.Paused && pausedNotice(),
     card("Details", live(view.signal, details), link("#/buses", "Add it to a rule as a target")),
+    settingsCard(Name, view),
   ];
 }
