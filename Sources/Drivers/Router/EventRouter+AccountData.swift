@@ -22,6 +22,7 @@ extension EventRouter {
         let services: [any DurableService] = [
             keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
+            context.movedRetentions, context.formerTargets,
             DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
             KeptLetterData(keptLetters, queueData), keptLetters.optOuts,
         ]

@@ -61,7 +61,10 @@ extension EventRouter {
                 if case .failure(let error) = result { return completion(.failure(error)) }
                 context.edgeRetentions.load { [self] result in
                     guard case .success = result else { return completion(result) }
-                    credentialSealer.load(candidate: secureRandom(32), completion: completion)
+                    context.knownAccounts.load { [self] result in
+                        guard case .success = result else { return completion(result) }
+                        credentialSealer.load(candidate: secureRandom(32), completion: completion)
+                    }
                 }
             }
         }

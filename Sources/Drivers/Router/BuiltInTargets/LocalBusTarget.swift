@@ -52,12 +52,13 @@ package final class LocalBusTarget: TargetKind {
         try request.checkScheduledEvent()
     }
 
-    /// Events that were accepted before the account came to this cell waited for a remote cell, and keep that retention.
+    /// Events that were accepted before either account came to this cell waited for a remote cell, and keep that retention.
     package func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
+        let state: CatalogState = context.catalog.state
         guard context.settings.peers != nil, let destination, destination.account != target.account,
-            acceptedAt < context.catalog.state.arrival(of: destination.account)
+            acceptedAt < max(state.arrival(of: destination.account), state.arrival(of: target.account))
         else { return target.retryPolicy }
-        let retention = context.retention(for: destination.account)
+        let retention = context.retention(for: destination.account, from: target.account)
         return RetryPolicy(unlimitedRetriesWithin: max(retention, target.retryPolicy.maximumEventAge))
     }
 

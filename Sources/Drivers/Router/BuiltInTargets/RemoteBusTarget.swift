@@ -49,7 +49,7 @@ final class RemoteBusTarget: TargetKind {
     func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
         // Schedules have a retry policy of their own.
         guard !target.isScheduled, context.settings.peers != nil else { return target.retryPolicy }
-        return RetryPolicy(unlimitedRetriesWithin: context.retention(for: destination?.account))
+        return RetryPolicy(unlimitedRetriesWithin: context.retention(for: destination?.account, from: target.account))
     }
 
     var limits: BacklogLimits? { context.backlogs?.limits }

@@ -4,7 +4,7 @@ import StorePorts
 /// How long the edges want events to wait for their accounts. It is in the store, because it matters while they are away.
 package final class EdgeRetentions {
     /// The retentions that an edge may ask for.
-    private static let hours: ClosedRange<Int> = 1...8_760
+    static let hours: ClosedRange<Int> = 1...8_760
 
     private let store: any StorePort
     private var known: [AccountID: Int] = [:]
@@ -45,7 +45,12 @@ package final class EdgeRetentions {
 
 extension RouterContext {
     /// How long events wait for the cell of an account. An edge can extend this cell's retention, but not shorten it.
-    func retention(for account: AccountID?) -> Duration {
-        max(backlogs?.retention ?? .zero, account.flatMap { edgeRetentions[$0] } ?? .zero)
+    func retention(for account: AccountID?, from sender: AccountID) -> Duration {
+        max(backlogs?.retention ?? .zero, account.map { edgeRetention(for: $0, from: sender) } ?? .zero)
+    }
+
+    /// What an edge has asked of this cell, or of a former cell of the sender.
+    func edgeRetention(for account: AccountID, from sender: AccountID) -> Duration {
+        max(edgeRetentions[account] ?? .zero, movedRetentions.retention(for: account, from: sender))
     }
 }

@@ -32,6 +32,9 @@ package final class RouterContext {
     package let clock: SteadyClock
     let marks: ClockMarks
     package let edgeRetentions: EdgeRetentions
+    private(set) lazy var movedRetentions: MovedRetentions = MovedRetentions(self)
+    package let knownAccounts: KnownAccounts
+    package let formerTargets: FormerTargets
     package let settings: RouterSettings
     /// The retention and the limits of the queues towards remote cells. They begin as in the settings; an edge's template can change them.
     package lazy var backlogs: (retention: Duration, limits: BacklogLimits)? = settings.peers.map {
@@ -140,6 +143,8 @@ package final class RouterContext {
         self.operations = operations
         marks = ClockMarks(store: store, clock: clock, isEdge: settings.peers?.isEdge ?? false)
         edgeRetentions = EdgeRetentions(store: store)
+        knownAccounts = KnownAccounts(store: store)
+        formerTargets = FormerTargets(store: store, catalog: catalog)
         generator = SeededGenerator(seed: seed)
         (secretGenerator, tracer) = (environment.secrets, environment.tracer)
         history = environment.history.map { EventHistory($0, clock: clock) }

@@ -35,6 +35,11 @@ extension TargetDispatcher {
         completion: @escaping ([DeadLetterOutcome]) -> Void
     ) {
         guard !letters.isEmpty else { return completion([]) }
+        if let queue = target.deadLetterQueue, isAbandoned(queue, by: target),
+            keptLetters.isEnabled(for: target.account)
+        {
+            return completion(letters.map { _ in .refused("no cell hosts the account of \(queue)") })
+        }
         if let refusal = sender.refusal { return completion(letters.map { outcome(of: $0, after: refusal) }) }
         var outcomes = [DeadLetterOutcome](repeating: .settled, count: letters.count)
         var missing = letters.count
@@ -71,7 +76,8 @@ extension TargetDispatcher {
         guard failure.isRetryable else { return .refused(failure.message) }
         let expiry = (retryPolicy(of: key, acceptedAt: acceptedAt) ?? RetryPolicy()).deadline(acceptedAt: acceptedAt)
         let owner = target(key)?.target.deadLetterQueue.flatMap { ARN($0) }.flatMap { AccountID($0.account) }
-        guard !KeyFault.isPause(failure.message), context.clock.now > expiry + context.retention(for: owner) else {
+        let retention: Duration = target(key).map { context.retention(for: owner, from: $0.target.account) } ?? .zero
+        guard !KeyFault.isPause(failure.message), context.clock.now > expiry + retention else {
             let fields = ["queue": target(key)?.target.deadLetterQueue ?? "", "reason": failure.message]
             let text = "dead letters wait for another cell"
             context.notice(.service(ServiceNotice(kind: "remote dead letters", .warning, text, fields: fields)))

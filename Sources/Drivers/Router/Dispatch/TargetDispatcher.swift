@@ -33,6 +33,8 @@ package final class TargetDispatcher {
     package let keptLetters: KeptLetters
     /// The targets that have got events from an ordered rule, with the ARN of one such rule.
     var orderedSenders: [UInt64: String] = [:]
+    /// See ``strandDeliveries(to:)``.
+    var unhostedAccounts: Set<AccountID> = []
 
     init(_ context: RouterContext) {
         self.context = context
@@ -59,8 +61,10 @@ package final class TargetDispatcher {
         BusAddress(arn: revision.target.arn)?.account ?? RuleTarget.owner(ofQueueOrFunction: revision.target.arn)
     }
 
-    /// Whether a target still needs its revision for events whose deliveries have ended.
-    func isHolding(_ key: UInt64) -> Bool { prepared[key]?.isHolding ?? false }
+    /// Whether a target still needs its revision for events whose deliveries have ended or are still to come.
+    func isHolding(_ key: UInt64) -> Bool {
+        prepared[key]?.isHolding == true || context.formerTargets.holds(revision: key)
+    }
 
     func forget(_ key: UInt64) {
         prepared[key] = nil
@@ -163,6 +167,9 @@ extension TargetDispatcher: DeliveryDispatcher {
             if let fault = keyFault(of: target) { return report(.all(attempts.count, .failed(DeliveryFailure(fault)))) }
             let attempts = target.target.scheduleKey == nil ? attempts : attempts.map { opened($0, of: target.target) }
             let watched = context.metrics.watch(attempts, of: key, target.target, report)
+            if !unhostedAccounts.isEmpty, let failure = strandedFailure(of: key) {
+                return watched(.all(attempts.count, .failed(failure)))
+            }
             let patient = context.edgeSetup(of: target.target.account)?.deferringRefusals(of: attempts, watched)
             return target.attempt(attempts, report: deferringRefusals(patient ?? watched))
         }

@@ -156,6 +156,7 @@ package final class BusIntake {
         let renamed = rename(&event, by: path, at: batch.now)
         context.tracer?.beginMatch()
         var outcome = match(event, by: path, place)
+        if !context.formerTargets.isEmpty { context.formerTargets.correct(&outcome, of: event, by: path) }
         if let scheduled = path.scheduledTargets { outcome.trigger(scheduled) }
         context.tracer?.endMatch(outcome)
         guard outcome.isReadable else {

@@ -108,8 +108,10 @@ package struct IntakeRules {
         }
         if state.paused.contains(destination.account) { return .failure(.later(Self.pauseOfMoves)) }
         let span = context.settings.peers?.newAccountTime
-        if path.canWait, state.isPending(destination, span: span, now: context.clock.now) { return .failure(.pending) }
-        if path.canWait, context.unfinished.buses.contains(destination), !state.isReady(destination) {
+        // A bus whose last rule a template has removed only looks unfinished.
+        let canWait: Bool = path.canWait && !context.formerTargets.awaitsBacklog(on: destination)
+        if canWait, state.isPending(destination, span: span, now: context.clock.now) { return .failure(.pending) }
+        if canWait, context.unfinished.buses.contains(destination), !state.isReady(destination) {
             return .failure(.pending)
         }
         guard let place = context.catalog.place(destination) else { return .failure(.unknownBus) }

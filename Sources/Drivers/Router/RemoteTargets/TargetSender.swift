@@ -201,10 +201,12 @@ extension RouterContext {
         guard settings.peers != nil, owner != target.account, !target.isScheduled,
             target.revision.target.definition["RetryPolicy"]?.object?["MaximumEventAgeInSeconds"] == nil
         else { return nil }
-        if isRemote(owner) { return target.retryPolicy.lasting(retention(for: owner)) }
+        if isRemote(owner) { return target.retryPolicy.lasting(retention(for: owner, from: target.account)) }
         guard acceptedAt < max(catalog.state.arrival(of: owner), catalog.state.arrival(of: target.account)) else {
             return nil
         }
-        return target.retryPolicy.lasting(max(retention(for: owner), target.retryPolicy.maximumEventAge))
+        return target.retryPolicy.lasting(
+            max(retention(for: owner, from: target.account), target.retryPolicy.maximumEventAge)
+        )
     }
 }
