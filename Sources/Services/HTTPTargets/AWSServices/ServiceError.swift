@@ -168,6 +168,7 @@ extension TargetService {
         case .wait(let delay)? where isRetried: failure.retryAfter = delay
         case .wait?, nil: break
         }
+        failure.mayBeOfEvent = failure.retryAfter == nil && code != "NO_PERMISSIONS"
         return .failed(failure)
     }
 }

@@ -45,20 +45,19 @@ enum AnswerRules {
         guard !(200..<300).contains(response.status) else { return .delivered }
         let said = words(of: response.body, call.allSecrets)
         let kind = kind(of: response.status, isStrict: isStrict)
-        let isChosen: Bool = !kind.isRetried && call.retryStatuses.contains(response.status)
         var text = "\(call.request.authority) responded with status \(response.status)"
         if (300..<400).contains(response.status) { text += ", and redirects are not followed" }
         var failure = DeliveryFailure(
             code: kind.code,
             message: said.isEmpty ? text + "." : "\(text): \(said)",
-            isRetryable: kind.isRetried || isChosen
+            isRetryable: kind.isRetried || call.retryStatuses.contains(response.status)
         )
         switch RetryAfter.read(response, now: now()) {
         case .never?: failure.isRetryable = false
         case .wait(let delay)? where failure.isRetryable: failure.retryAfter = delay
         case .wait?, nil: break
         }
-        failure.mayBeOfEvent = response.status == 500 || isChosen
+        failure.mayBeOfEvent = failure.retryAfter == nil && kind.code != "NO_PERMISSIONS"
         return .failed(failure)
     }
 
@@ -106,7 +105,9 @@ enum AnswerRules {
             if failure.kind == .timedOut, failure.mayHaveArrived {
                 text += " (timeout: \(call.timeout.components.seconds) s)"
             }
-            return .failed(DeliveryFailure(code: code, message: text, isRetryable: true))
+            var result: DeliveryFailure = DeliveryFailure(code: code, message: text, isRetryable: true)
+            result.mayBeOfEvent = failure.mayHaveArrived
+            return .failed(result)
         }
     }
 
