@@ -105,26 +105,39 @@ extension KeyCatalog {
                 return finish(.failure(failure(.store(StoreError(.conflict, "the account is moving")))))
             }
             guard applies() else { return change(finish) }
-            let chosen: String?
-            let stored = key(of: resource)
-            do throws(KeyFault) {
-                let current = isInUse(resource) ? stored : nil
-                chosen = try choose(request, current: current, account: resource.account, region: resource.region)
-            } catch {
-                return finish(.failure(failure(.key(error))))
-            }
-            guard chosen != stored else { return change(finish) }
-            ring.bind(resource, to: chosen) { [self] bound in
-                if case .failure(let error) = bound { return finish(.failure(failure(.store(error)))) }
-                change { [self] result in
-                    guard case .failure = result else { return finish(result) }
-                    restore(resource, to: stored) { finish(result) }
-                }
+            prepareBinding(resource) { [self] prepared in
+                if case .failure(let error) = prepared { return finish(.failure(failure(.store(error)))) }
+                rebind(resource, request, failure: failure, change: change, finish: finish)
             }
         }
     }
 
-    /// Ends the binding of a deleted resource. That of a bus stays while its deliveries wait.
+    private func rebind<Value, Failure>(
+        _ resource: KeyedResource,
+        _ request: KeyRequest,
+        failure: @escaping (BindingFailure) -> Failure,
+        change: @escaping (@escaping (Result<Value, Failure>) -> Void) -> Void,
+        finish: @escaping (Result<Value, Failure>) -> Void
+    ) {
+        let chosen: String?
+        let stored = key(of: resource)
+        do throws(KeyFault) {
+            let current = isInUse(resource) ? stored : nil
+            chosen = try choose(request, current: current, account: resource.account, region: resource.region)
+        } catch {
+            return finish(.failure(failure(.key(error))))
+        }
+        guard chosen != stored else { return change(finish) }
+        ring.bind(resource, to: chosen) { [self] bound in
+            if case .failure(let error) = bound { return finish(.failure(failure(.store(error)))) }
+            change { [self] result in
+                guard case .failure = result else { return finish(result) }
+                restore(resource, to: stored) { finish(result) }
+            }
+        }
+    }
+
+    /// Ends the binding of a deleted resource. That of a bus stays while it has waiting deliveries or kept letters.
     package func release(_ resource: KeyedResource, then: @escaping () -> Void) {
         bindings.run(for: resource.account.number) { [self] end in
             guard !isInUse(resource) else { return end(then) }

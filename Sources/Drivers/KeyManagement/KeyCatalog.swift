@@ -17,6 +17,8 @@ package final class KeyCatalog {
     package var warn: (_ message: String, _ fields: [String: String]) -> Void = { _, _ in }
     /// Whether a resource exists, or deliveries still wait under its name.
     package var isInUse: (KeyedResource) -> Bool = { _ in true }
+    /// Runs before a resource is bound, so that what a deleted one of that name has left stays under its key.
+    package var prepareBinding: (KeyedResource, @escaping StoreCompletion<Void>) -> Void = { $1(.success(())) }
 
     let storage: ResourceStorage
     let encryption: EncryptedStore

@@ -77,9 +77,9 @@ package enum KeyScope {
 }
 
 extension KeyedResource {
-    /// The kept letters of a bus stay under the key of that bus.
+    /// The kept letters of a bus share its binding, unless they are detached.
     package init(_ queue: QueueKey) {
-        if case .bus(let bus)? = queue.keptOrigin {
+        if case .bus(let bus)? = queue.keptOrigin, queue.name == KeptOrigin.bus(bus).queueName {
             self.init(.bus, region: queue.region, account: queue.account, name: bus)
         } else {
             self.init(.queue, region: queue.region, account: queue.account, name: queue.name)

@@ -18,7 +18,7 @@ package enum KeptOrigin: Hashable, Sendable {
         let parts: [String] = Self.split(queueName.utf8.dropFirst(Self.prefix.utf8.count))
         guard parts.count == 2, !parts[1].isEmpty else { return nil }
         switch parts[0] {
-        case "bus": self = .bus(parts[1])
+        case "bus": self = .bus(String(Substring(parts[1].utf8.prefix { $0 != UInt8(ascii: ":") })))
         case "function": self = .function(parts[1])
         case "schedule-group":
             let path: [String] = Self.split(parts[1].utf8[...])
@@ -51,4 +51,9 @@ extension QueueKey {
     package var keptOrigin: KeptOrigin? { KeptOrigin(queueName: name) }
 
     package var isKept: Bool { keptOrigin != nil }
+
+    /// The name for the letters of a deleted bus, once they no longer share its key binding.
+    package func detached(number: UInt64) -> QueueKey {
+        QueueKey(region: region, account: account, name: "\(name):\(number)")
+    }
 }

@@ -35,19 +35,38 @@ extension QueueDriver {
         changes.run(for: key.account.number) { [self] end in
             guard !paused.contains(key.account) else { return end { completion(.failure(Self.moving)) } }
             guard stateIncludingKept(key) == nil else { return end { completion(.success(())) } }
-            let queue: Queue = Queue(
-                key: key,
-                number: store.nextSequence(),
-                createdAt: clock.wall,
-                modifiedAt: clock.wall,
-                attributes: QueueAttributes(),
-                tags: []
-            )
+            let queue: Queue = makeKeptQueue(key, number: store.nextSequence())
             store.configure([queue.creation]) { [self] result in
                 if case .success = result { install(queue, inFlight: 0) }
                 end { completion(result) }
             }
         }
+    }
+
+    /// Gives a kept queue an unused name. No letter is rewritten.
+    package func renameKeptQueue(_ key: QueueKey, to new: QueueKey, completion: @escaping StoreCompletion<Void>) {
+        precondition(new.isKept && new.account == key.account && keptQueue(new) == nil, "\(key) cannot become \(new)")
+        changes.run(for: key.account.number) { [self] end in
+            guard let state = kept[key.account]?[key], !paused.contains(key.account) else {
+                return end { completion(.failure(Self.moving)) }
+            }
+            let queue: Queue = makeKeptQueue(new, number: state.queue.number)
+            let removal: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: nil)
+            store.configure([removal, queue.creation]) { [self] result in
+                if case .success = result {
+                    let size: QueueSize = state.size
+                    uninstallKept(state)
+                    install(queue, inFlight: 0)
+                    note(size, of: queue.number)
+                }
+                end { completion(result) }
+            }
+        }
+    }
+
+    private func makeKeptQueue(_ key: QueueKey, number: UInt64) -> Queue {
+        let now: Timestamp = clock.wall
+        return Queue(key: key, number: number, createdAt: now, modifiedAt: now, attributes: QueueAttributes(), tags: [])
     }
 
     /// Writes letters to a kept queue, and ends their deliveries in the same write. Letters without stored deliveries wait for an fsync.

@@ -14,6 +14,12 @@ extension EventRouter {
         keys.onChange = { [weak targets] in targets?.keyChanged($0) }
         keys.warn = { [weak context] in context?.warn($0, $1) }
         keys.isInUse = { [weak context] in context?.isInUse($0) ?? true }
+        keys.prepareBinding = { [weak keptLetters] resource, completion in
+            guard let keptLetters, resource.kind == .bus, !keptLetters.context.hasBusOrDeliveries(resource) else {
+                return completion(.success(()))
+            }
+            keptLetters.detach(from: resource, completion: completion)
+        }
         queues.keyFault = { [keys] queue in keys.key(of: KeyedResource(queue)).flatMap(keys.fault(of:)) }
     }
 }
@@ -40,15 +46,19 @@ extension KeyCatalog {
 
 extension RouterContext {
     fileprivate func isInUse(_ resource: KeyedResource) -> Bool {
-        let (region, account, name, state) = (resource.region, resource.account, resource.name, catalog.state)
+        let (region, account, name) = (resource.region, resource.account, resource.name)
         switch resource.kind {
         case .queue: return queues.size(of: QueueKey(region: region, account: account, name: name)) != nil
         case .archive: return hasArchive(resource)
         case .bus:
-            let bus = BusAddress(region: region, account: account, name: name)
             let letters: QueueKey = QueueKey(keeping: .bus(name), region: region, account: account)
-            if let size = queues.size(of: letters), size.count > 0 { return true }
-            return state.bus(bus) != nil || state.index.retired.contains { state.revision($0)?.bus == bus }
+            return (queues.size(of: letters)?.count ?? 0) > 0 || hasBusOrDeliveries(resource)
         }
+    }
+
+    fileprivate func hasBusOrDeliveries(_ resource: KeyedResource) -> Bool {
+        let bus: BusAddress = BusAddress(region: resource.region, account: resource.account, name: resource.name)
+        let state: CatalogState = catalog.state
+        return state.bus(bus) != nil || state.index.retired.contains { state.revision($0)?.bus == bus }
     }
 }

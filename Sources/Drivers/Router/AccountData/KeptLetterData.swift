@@ -25,7 +25,7 @@ final class KeptLetterData: DurableService {
     }
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
-        { [letters] in letters.evicting.contains(account) ? .writing : .idle }
+        { [letters] in letters.isAtRest(account) ? .idle : .writing }
     }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {

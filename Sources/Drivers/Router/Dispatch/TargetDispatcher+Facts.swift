@@ -49,6 +49,7 @@ extension TargetDispatcher {
             context.books[bus, default: BusBook()].expired += UInt64(expired)
             context.books[bus, default: BusBook()].kept += UInt64(count)
             context.statistics.lost += UInt64(count)
+            keptLetters.statistics.keptDeliveries += UInt64(count)
             let fields: [String: String] = [
                 "target": arn, "rule": revision.ruleARN, "count": "\(count)", "code": failure.code,
                 "failure": failure.message, "reason": reason,

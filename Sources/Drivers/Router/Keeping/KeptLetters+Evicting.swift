@@ -38,8 +38,10 @@ extension KeptLetters {
     }
 
     /// Whether new letters have to wait, because they come faster than old ones are deleted.
+    /// While the largest account is moving, it cannot give way, and the letters of others must not go in its place.
     func isEvictionBehind(_ account: AccountID) -> Bool {
-        evicting.contains(account) && excess(of: account) > Self.maximumOvershoot
+        if cellExcess > Self.maximumOvershoot, let largest = largestAccount, !mayDelete(from: largest) { return true }
+        return evicting.contains(account) && excess(of: account) > Self.maximumOvershoot
     }
 
     /// Evicts letters until an account and the cell are within their limits.

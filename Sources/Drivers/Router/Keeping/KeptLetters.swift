@@ -24,8 +24,8 @@ package final class KeptLetters {
     let context: RouterContext
     package internal(set) var statistics: KeptLetterStatistics = KeptLetterStatistics()
     let optOuts: ResourceTable<KeepOptOut>
-    /// The queues that are being created or removed, with the writes that wait for the outcome.
-    private var changing: [QueueKey: [StoreCompletion<Void>]] = [:]
+    /// The queues that are being created, renamed or removed, with the writes that wait for the outcome.
+    var changing: [QueueKey: [StoreCompletion<Void>]] = [:]
     /// The number of writes in flight to each queue.
     private var writing: [QueueKey: Int] = [:]
     /// The accounts whose oldest letters are being evicted.
@@ -74,12 +74,11 @@ package final class KeptLetters {
             settling: attempts.settling,
             finishing: attempts.finishing,
             mayRepeat: attempts.contains { $0.mayRepeat }
-        ) { [self, count = letters.count, deliveries = attempts.count] result in
+        ) { [self, count = letters.count] result in
             writing[queue]? -= 1
             if writing[queue] == 0 { writing[queue] = nil }
             if case .success = result {
                 statistics.kept += UInt64(count)
-                statistics.keptDeliveries += UInt64(deliveries)
                 if let number = context.queues.keptQueue(queue)?.number { emptySince[number] = nil }
             }
             completion(result)
@@ -104,6 +103,11 @@ package final class KeptLetters {
 
     func isIdle(_ queue: QueueKey) -> Bool { changing[queue] == nil && writing[queue] == nil }
 
+    func isAtRest(_ account: AccountID) -> Bool {
+        !evicting.contains(account) && !changing.keys.contains { $0.account == account }
+            && !writing.keys.contains { $0.account == account }
+    }
+
     /// Deletes an idle queue with its letters; completes with whether it is gone. Later writes wait, and create it again.
     func remove(_ queue: QueueKey, completion: @escaping (Bool) -> Void) {
         precondition(isIdle(queue), "a write to \(queue) would be lost")
@@ -120,7 +124,7 @@ package final class KeptLetters {
         }
     }
 
-    private func endChange(of queue: QueueKey, _ result: Result<Void, StoreError>) {
+    func endChange(of queue: QueueKey, _ result: Result<Void, StoreError>) {
         for write in changing.removeValue(forKey: queue) ?? [] { write(result) }
     }
 }
