@@ -22,7 +22,7 @@ extension CellRequirement {
         let (isStrict, functions) = (router.isStrict, settings.functionURLs)
         let basics: [CellRequirement] = [
             .encryption(router), .regions(settings.regions, router), .quotas(quotaSources, router),
-            .limits(settings.router),
+            .limits(settings.router), .keptLetters(router),
         ]
         return outboundCalls(settings, outbound) + basics + services.map(CellRequirement.init(prerequisitesOf:)) + [
             CellRequirement("strictCompatibility", needs: { _ in isStrict ? [] : ["off"] }) { _, _ in

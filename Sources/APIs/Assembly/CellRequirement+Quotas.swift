@@ -19,7 +19,7 @@ extension CellRequirement {
             return Quota.allCases.filter { sources.own[account]?[$0] == nil }.compactMap { quota in
                 let needed: Int? =
                     switch quota {
-                    case .storedMegabytes: usage.storedBytes >> 20 + 1
+                    case .storedMegabytes: max(usage.storedBytes, usage.keptBytes) >> 20 + 1
                     case .archivedMegabytes: usage.archivedBytes >> 20 + 1
                     case .queues: usage.queues
                     case .callsPerSecond, .kilobytesPerSecond, .fifoMessagesPerSecond: sources.general[quota] ?? .max
@@ -45,6 +45,22 @@ extension CellRequirement {
         ]
         return CellRequirement("limits", needs: { _ in limits.map { "\($0)=\($1)" } }) { _, need in
             shortfall(of: need, in: "limits") { limits[$0] }
+        }
+    }
+
+    /// The cell must go on keeping an account's letters, and must not delete those that it brings sooner than here.
+    static func keptLetters(_ router: EventRouter) -> CellRequirement {
+        let settings: KeptLetterSettings = router.context.settings.keptLetters
+        let days: Int = Int(settings.retention.components.seconds / 86_400)
+        let limits: [String: Int] = ["retentionDays": days, "accountMegabytes": (settings.accountBytes ?? .max) >> 20]
+        return CellRequirement("keptLetters") { [unowned router] (account: AccountID) -> [String] in
+            let needs: [String] = router.keptLetters.isEnabled(for: account) ? ["enabled=1"] : []
+            let bytes: Int = router.ledger[account].keptBytes
+            guard bytes > 0 else { return needs }
+            return needs + ["retentionDays=\(days)", "accountMegabytes=\((bytes - 1) >> 20 + 1)"]
+        } gap: { _, need in
+            if need == "enabled=1" { return settings.isEnabled ? nil : "`keptLetters.enabled` is false" }
+            return shortfall(of: need, in: "keptLetters") { limits[$0] }
         }
     }
 

@@ -4,10 +4,12 @@ extension AlertDeclaration {
         .init(
             "BusbarEventsLost",
             .critical,
-            when: rise(of: "busbar_deliveries_lost_total"),
+            // Releases that keep no letters have only the second counter.
+            when: "\(rise(of: "busbar_deliveries_not_kept_total")) or ((\(rise(of: "busbar_deliveries_lost_total"))) "
+                + "unless last_over_time(busbar_kept_letters_enabled[10m]))",
             for: "0m",
-            "Events were neither delivered nor dead-lettered.",
-            "The log has the target and the reason. Add or fix its dead-letter queue.",
+            "Events were not delivered, dead-lettered or kept.",
+            "The log has the target and the reason. Turn kept letters on, or add or fix its dead-letter queue.",
             page: "guides/dead-letters.md"
         ),
         .init(
@@ -18,6 +20,24 @@ extension AlertDeclaration {
             "Events went to a dead-letter queue.",
             "Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive`.",
             page: "guides/dead-letters.md"
+        ),
+        .init(
+            "BusbarKeptLetters",
+            .warning,
+            when: "busbar_kept_letters > 0",
+            for: "5m",
+            "Undeliverable events of an account are kept until their retention ends.",
+            "Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive` or `busbar dlq purge`.",
+            page: "guides/dead-letters.md#kept-letters"
+        ),
+        .init(
+            "BusbarKeptLettersDeleted",
+            .critical,
+            when: "\(rise(of: "busbar_letters_evicted_total")) or \(rise(of: "busbar_letters_expired_total"))",
+            for: "0m",
+            "Kept letters were evicted or have expired, so their events are lost.",
+            "The log names the queue. Redrive the others, free disk space, or raise the limits of `keptLetters`.",
+            page: "reference/quotas.md#kept-letters"
         ),
         .init(
             "BusbarDeliveriesWait",

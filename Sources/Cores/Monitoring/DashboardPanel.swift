@@ -40,7 +40,10 @@ public struct DashboardPanel: Sendable {
                 "delivered": rate("busbar_deliveries_delivered_total"),
                 "failed attempts": rate("busbar_delivery_attempts_failed_total"),
                 "dead-lettered": rate("busbar_deliveries_dead_lettered_total"),
-                "lost": "\(rate("busbar_deliveries_dropped_total")) + \(rate("busbar_deliveries_expired_total"))",
+                "kept": rate("busbar_deliveries_kept_total"),
+                // Releases that keep no letters have only the second counter.
+                "lost": "sum(rate(busbar_deliveries_not_kept_total\(node)[$__rate_interval]) "
+                    + "or rate(busbar_deliveries_lost_total\(node)[$__rate_interval]))",
             ]
         ),
         .init(
@@ -86,6 +89,7 @@ public struct DashboardPanel: Sendable {
                 "{{instance}} free": "busbar_store_free_bytes\(node)",
                 "{{instance}} journal": "busbar_store_journal_bytes\(node)",
                 "{{instance}} archives": "busbar_archived_bytes\(node)",
+                "{{instance}} kept letters": "sum by (instance) (busbar_kept_letters_bytes\(node))",
             ]
         ),
         .init("Memory", unit: "bytes", ["{{instance}}": "process_resident_memory_bytes\(node)"]),
@@ -140,6 +144,12 @@ public struct DashboardPanel: Sendable {
         .init(
             "Replication lag in entries",
             ["{{member}}": largest("busbar_cell_member_missing_entries", by: "member")]
+        ),
+        .init("Kept letters", ["{{account}}": largest("busbar_kept_letters", by: "account")]),
+        .init(
+            "Kept letters that were lost",
+            unit: "ops",
+            ["evicted": rate("busbar_letters_evicted_total"), "expired": rate("busbar_letters_expired_total")]
         ),
     ]
 

@@ -5,7 +5,7 @@ extension SeriesDeclaration {
     public static let declared: [SeriesDeclaration] =
         eventSeries + fleetSeries + encryptionSeries + tenantSeries + storeSeries + listenerSeries + peerSeries
         + gatewaySeries + pollerSeries + memorySeries
-        + membershipSeries + offsiteSeries + mqttSeries
+        + membershipSeries + offsiteSeries + mqttSeries + keptLetterSeries
 
     /// The declaration of a series of `/metrics`; nil for an unknown name.
     public static func named(_ name: String) -> SeriesDeclaration? { byName[name] }

@@ -62,6 +62,12 @@ extension SeriesDeclaration {
             labels: byBus,
             "Deliveries that expired without a dead-letter queue."
         ),
+        .init(
+            "busbar_deliveries_kept_total",
+            .counter,
+            labels: byBus,
+            "Dropped and expired deliveries that were kept."
+        ),
         .init("busbar_events_denied_total", .counter, labels: byBus, "Requests and forwarded events denied by policy."),
         .init(
             "busbar_events_duplicate_total",
@@ -88,7 +94,7 @@ extension SeriesDeclaration {
         .init("busbar_events_unknown_bus_total", .counter, "Events to a bus that does not exist."),
         .init("busbar_event_loops_total", .counter, "Events stopped by loop detection or the hop limit."),
         .init("busbar_deliveries_orphaned_total", .counter, "Deliveries to unknown targets."),
-        .init("busbar_deliveries_lost_total", .counter, "Dropped and expired deliveries of all buses."),
+        .init("busbar_deliveries_lost_total", .counter, "Dropped and expired deliveries of all buses, kept or not."),
         .init("busbar_order_gaps_total", .counter, "Deliveries of ordered rules that were given up."),
         .init(
             "busbar_deliveries_overflowed_total",

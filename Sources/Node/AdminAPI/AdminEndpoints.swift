@@ -107,7 +107,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         MoveEndpoint(node: node).serve(routes)
         ArchiveEndpoints(node: node).serve(routes)
         ReplayEndpoint(node: node).serve(routes)
-        routes.serve(\.letters, DeadLetterEndpoints(router: router).answer)
+        routes.serve(\.letters, DeadLetterEndpoints(router: router, front: node.front).answer)
         // Without an admin listener, the API listener serves these routes.
         if configuration.admin != nil { clusterEndpoints?.serve(routes) }
         if configuration.cellMembers == nil {
@@ -188,6 +188,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         page.add(router.queues.statistics)
         page.single("busbar_draining", router.isDraining ? 1 : 0)
         page.add(router.queues.figures, now: router.clock.now)
+        page.addKeptLetters(of: router)
         page.add(router.ledger)
         page.add(router.ledger.memory, brake: router.context.brake)
         page.add(node.moves)

@@ -66,7 +66,7 @@ struct ExportCommand: AsyncParsableCommand {
         print("Wrote \(file): events \(report.events), messages \(report.messages).")
         if report.others > 0 {
             print(
-                "Left out, because they are inputs of schedules or functions, or their key was deleted: \(report.others)."
+                "Left out, because they are inputs of schedules or functions, unusable MQTT messages, or their key was deleted: \(report.others)."
             )
         }
         if let text = Self.lagWarning(node.dataDirectory) { StandardStreams.say("warning: \(text)") }

@@ -167,7 +167,7 @@ struct TenantCommand: AsyncParsableCommand {
             "This removes account \(tenant.account)\(name) from the node:",
             "- \(keys) are deleted. Calls with these keys fail from now on.",
             "- \(resources) stay in the store, but nobody can use them. They are back if you add the account again.",
-            "- Events for the account wait in their cells until another cell hosts it, or until they expire.",
+            "- Events for the account wait in their cells until another cell hosts it, or until they expire and become dead letters.",
         ]
     }
 

@@ -13,13 +13,19 @@ struct TopScreen {
     var hasColour = false
 
     private var now: Timestamp { Timestamp(milliseconds: Int64(view["time"]?.integer ?? 0)) }
-    private static let rates = ["accepted", "delivered", "failed", "deadLettered", "lost"]
+    private static let rates = ["accepted", "delivered", "failed", "deadLettered", "kept", "lost"]
 
     /// The number of things per second between two overviews; nil where the earlier one, or a restart in between, gives none.
     private func rate(_ name: String, _ new: JSONObject, _ old: JSONObject?) -> Int? {
         let time = (view["time"]?.integer ?? 0) - (former?["time"]?.integer ?? 0)
         guard let old = old?[name]?.integer, let new = new[name]?.integer, time > 0, new >= old else { return nil }
         return ((new - old) * 1_000 + time / 2) / time
+    }
+
+    /// The counter `lost` includes the deliveries that were kept, but a person would not call those lost.
+    private func shownRate(_ name: String, _ new: JSONObject, _ old: JSONObject?) -> Int? {
+        let kept: Int = name == "lost" ? rate("kept", new, old) ?? 0 : 0
+        return rate(name, new, old).map { max(0, $0 - kept) }
     }
 
     private func formerAccount(_ account: JSONObject) -> JSONObject? {
@@ -44,12 +50,16 @@ struct TopScreen {
 
     /// The picture as lines that fit the terminal.
     var lines: [String] {
-        let sum = { (name: String) in rate(name, view, former).map { "\($0)/s" } ?? "-" }
+        let sum = { (name: String) in shownRate(name, view, former).map { "\($0)/s" } ?? "-" }
         var lines = [
             "accepted \(sum("accepted"))   delivered \(sum("delivered"))   failed \(sum("failed"))   "
-                + "dead letters \(sum("deadLettered"))   lost \(sum("lost"))   waiting \(view["waiting"]?.integer ?? 0)",
+                + "dead letters \(sum("deadLettered"))   kept \(sum("kept"))   lost \(sum("lost"))   "
+                + "waiting \(view["waiting"]?.integer ?? 0)",
             "",
         ]
+        if let kept = view["keptLetters"]?.integer, kept > 0 {
+            lines.insert("\(ShortText.count(kept, "kept letter")): see `busbar dlq list`", at: 1)
+        }
         let targets = targetLines + pollerLines
         // Targets that need attention come first, and leave accounts a third of the screen.
         let room = height.map { max(4, $0 - lines.count - 1) }
@@ -104,7 +114,7 @@ struct TopScreen {
         }
         let rows = ordered.map { account, cpu -> [String] in
             let old = formerAccount(account)
-            let rates = Self.rates.map { rate($0, account, old).map(String.init) ?? "-" }
+            let rates = Self.rates.map { shownRate($0, account, old).map(String.init) ?? "-" }
             let waiting = ["\(account["waiting"]?.integer ?? 0)", ShortText.age(account["oldest"]?.integer, now: now)]
             let cost = [
                 cpu.map { "\(($0 + 5_000) / 10_000)%" } ?? "-", account["memoryBytes"]?.integer.map(Self.size) ?? "-",
@@ -113,7 +123,8 @@ struct TopScreen {
         }
         guard !rows.isEmpty else { return ["No account has been active since the node started."] }
         let head = [
-            "ACCOUNT", "ACCEPTED/s", "DELIVERED/s", "FAILED/s", "DEAD/s", "LOST/s", "WAITING", "OLDEST", "CPU",
+            "ACCOUNT", "ACCEPTED/s", "DELIVERED/s", "FAILED/s", "DEAD/s", "KEPT/s", "LOST/s", "WAITING", "OLDEST",
+            "CPU",
             "MEMORY",
         ]
         let others = view["otherAccounts"]?.integer ?? 0

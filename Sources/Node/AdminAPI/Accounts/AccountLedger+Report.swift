@@ -30,6 +30,7 @@ extension AccountUsage {
         return .object([
             "account": .string(account.description), "storedBytes": .integer(storedBytes),
             "archivedBytes": .integer(archivedBytes), "queues": .integer(queues), "connections": .integer(connections),
+            "keptBytes": .integer(keptBytes),
             "limits": .object(limits), "refusals": .object(refused), "usage": .object(cost.json),
         ])
     }

@@ -39,7 +39,7 @@ package struct LoadEndpoint {
             accounts: router.catalog.state.accounts.map { id in
                 let usage = router.ledger[id]
                 var account = CellLoad.Account(id: "\(id)", operations: usage.callCount)
-                account.storedBytes = usage.storedBytes + usage.archivedBytes
+                account.storedBytes = usage.storedBytes + usage.archivedBytes + usage.keptBytes
                 if router.catalog.state.paused.contains(id) { account.obstacle = "it is moving" }
                 if router.isDraining { account.obstacle = "its cell is drained" }
                 return account

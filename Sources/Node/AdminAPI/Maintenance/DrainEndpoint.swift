@@ -1,8 +1,10 @@
 import EventModel
+import Explain
 import Logging
 import NodeSupport
 import Queues
 import Router
+import StorePorts
 import Transport
 
 /// `/drain`: GET tells what still waits on the node, and POST with `{"drain": true}` or `{"drain": false}` changes whether the node
@@ -85,10 +87,13 @@ package final class DrainEndpoint {
         let accounts = messages.sorted { $0.key < $1.key }
         var lines = first(targets.lazy.map(line), of: "targets")
         lines += first(accounts.lazy.map { "\(plural($1, "message")) in the queues of account \($0)" }, of: "accounts")
+        let kept: [KeptLetterTotal] = KeptLetterTotal.all(in: router.queues)
+        lines += first(kept.lazy.map(keptLine), of: "accounts")
         lines.append(conclusion(isDraining: router.isDraining, isDone: isDone, count, hasMessages: !messages.isEmpty))
         var view = DrainView(draining: router.isDraining, done: isDone, deliveries: count, lines: lines)
         view.targets = targets.prefix(shownTargets).map(json)
         view.messages = accounts.map { .object(["account": .string($0.description), "messages": .integer($1)]) }
+        view.keptLetters = kept.reduce(UInt64(0)) { $0 + $1.size.count }
         return view
     }
 
@@ -109,6 +114,10 @@ package final class DrainEndpoint {
     private static func line(_ target: EventRouter.WaitingTarget) -> String {
         let what = "\(plural(target.fresh + target.parked, "delivery", "deliveries")) to \(target.target)"
         return "\(what), \(target.parked) in the retry queue" + (target.trouble.map { "; \($0)" } ?? "")
+    }
+
+    private static func keptLine(_ total: KeptLetterTotal) -> String {
+        "\(plural(total.size.count, "kept letter")) of account \(total.account), which a drain leaves on the disk"
     }
 
     private static func conclusion(isDraining: Bool, isDone: Bool, _ count: UInt64, hasMessages: Bool) -> String {

@@ -14,6 +14,8 @@ package struct DrainView: AdminView {
     package var deliveries: UInt64
     var targets: [JSONValue] = []
     var messages: [JSONValue] = []
+    /// Nil for one member of a cell, and from a release that keeps no letters.
+    var keptLetters: UInt64?
     package var lines: [String]
     /// Nil for a lone node.
     package var scope: Scope?

@@ -6,7 +6,7 @@ import SansIO
 /// What accounts use. Each family names at most ``namedAccounts`` accounts or `LargestQueues.limit` queues, and adds up the
 /// others under the name `other`.
 extension MetricsPage {
-    private static let namedAccounts = 100
+    static let namedAccounts: Int = 100
 
     mutating func add(_ queues: [QueueFigures], now: Timestamp) {
         func add(_ name: String, _ value: (QueueFigures) -> UInt64?) {

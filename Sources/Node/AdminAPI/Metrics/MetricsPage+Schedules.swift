@@ -3,8 +3,6 @@ import SansIO
 import Scheduler
 
 extension MetricsPage {
-    private static let namedAccounts = 100
-
     /// The occurrences of schedules, and the number of schedules of each account.
     mutating func add(_ schedules: ScheduleDriver, of accounts: Set<AccountID>) {
         let statistics = schedules.statistics

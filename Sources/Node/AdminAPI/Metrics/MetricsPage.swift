@@ -75,8 +75,8 @@ package struct MetricsPage {
     mutating func add(books: [BusAddress: BusBook]) {
         let sorted = books.map { (arn: $0.key.arn, labels: Self.text($0.key), book: $0.value) }
             .sorted { $0.arn < $1.arn }
-        // A page of many megabytes is not copied as it grows. Each bus has 17 lines, with about 50 bytes besides the labels.
-        bytes.reserveCapacity(bytes.count + 17 * sorted.reduce(0) { $0 + $1.labels.utf8.count + 50 })
+        // A page of many megabytes is not copied as it grows. Each bus has 18 lines, with about 50 bytes besides the labels.
+        bytes.reserveCapacity(bytes.count + 18 * sorted.reduce(0) { $0 + $1.labels.utf8.count + 50 })
         func add(_ name: String, _ place: KeyPath<BusBook, UInt64>) {
             family(name)
             for index in sorted.indices { write(name, sorted[index].labels, sorted[index].book[keyPath: place]) }
@@ -94,6 +94,7 @@ package struct MetricsPage {
         add("busbar_deliveries_dead_lettered_total", \.deadLettered)
         add("busbar_deliveries_dropped_total", \.dropped)
         add("busbar_deliveries_expired_total", \.expired)
+        add("busbar_deliveries_kept_total", \.kept)
         add("busbar_events_denied_total", \.denied)
         add("busbar_events_duplicate_total", \.duplicates)
         add("busbar_deliveries_waiting", \.waiting)

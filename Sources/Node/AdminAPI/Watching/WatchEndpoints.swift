@@ -89,6 +89,7 @@ extension Overview {
                 return .object(members)
             }
         )
+        members["keptLetters"] = .integer(keptLetters)
         members["otherAccounts"] = .integer(otherAccounts)
         members["targets"] = .array(targets.map { .object($0.json(router)) })
         members["otherTargets"] = .integer(otherTargets)

@@ -13,7 +13,7 @@ import RuleCatalog
 import SansIO
 import StorePorts
 
-/// Reads the events that wait for targets, and the messages in queues, from a closed store.
+/// Reads the events that wait for targets, the kept letters and the messages in queues from a closed store.
 ///
 /// It loads the node's services, which have the tenants' keys, but starts none, so nothing is delivered or removed.
 package struct UnsentExport {
@@ -57,7 +57,8 @@ package struct UnsentExport {
         do {
             try await EncryptionStart(core: core, keys: keys, configuration: quiet, log: log).unlock()
             try await export.writeEvents()
-            try await export.writeMessages()
+            try await export.writeQueues(under: QueueKey.keptPrefix)
+            try await export.writeQueues(under: QueueKey.configurationPrefix)
         } catch {
             failure = error
         }
@@ -122,9 +123,9 @@ package struct UnsentExport {
         return try await atWallTimes(page, \.acceptedAt)
     }
 
-    private mutating func writeMessages() async throws {
+    private mutating func writeQueues(under prefix: String) async throws {
         let rows = try await core.perform {
-            $0.router.encryption.configuration(prefix: QueueKey.configurationPrefix, completion: $1)
+            $0.router.encryption.configuration(prefix: prefix, completion: $1)
         }
         for queue in rows.compactMap({ StoredQueue($0)?.queue }) {
             var after: MessageKey?
@@ -133,12 +134,7 @@ package struct UnsentExport {
                 do { page = try await messages(in: queue.number, after: after) } catch {
                     report.failures.append("the messages of \(queue.arn) are incomplete: \(error)")
                 }
-                for message in page where message.sentAt >= since {
-                    try add(
-                        UnsentLine.message(message.content, in: queue.key, accepted: message.sentAt),
-                        to: \.messages
-                    )
-                }
+                for message in page where message.sentAt >= since { try add(message, of: queue.key) }
                 after = page.last?.key
             } while after != nil
         }
@@ -155,6 +151,14 @@ package struct UnsentExport {
             )
         }
         return try await atWallTimes(page, \.sentAt)
+    }
+
+    private mutating func add(_ message: QueueMessage, of queue: QueueKey) throws {
+        if queue.isKept {
+            try add(UnsentLine.keptLetter(message.content, in: queue, keptAt: message.sentAt), to: \.events)
+        } else {
+            try add(UnsentLine.message(message.content, in: queue, accepted: message.sentAt), to: \.messages)
+        }
     }
 
     private mutating func add(_ line: [UInt8]?, to count: WritableKeyPath<Report, Int>) throws {

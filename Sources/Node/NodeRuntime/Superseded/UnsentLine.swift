@@ -1,6 +1,7 @@
 import Arrivals
 import EventModel
 import Queues
+import Router
 import RuleCatalog
 import SansIO
 
@@ -10,7 +11,25 @@ enum UnsentLine {
     static func event(_ stored: [UInt8], accepted: Timestamp, targets: [TargetRevision]) -> [UInt8]? {
         // The input of a schedule or a function may look like an event, but never was on the bus that its revision names.
         guard let bus = targets.first?.bus, targets.allSatisfy({ $0.scheduleGroup == nil && !$0.isInvocation }),
-            let event = StoredEvent(decoding: stored), let envelope = CatalogCoding.object(event.envelope),
+            let event = StoredEvent(decoding: stored)
+        else { return nil }
+        return put(event, on: bus, accepted: accepted, targets: targets.map { $0.target.arn })
+    }
+
+    /// Nil unless the stored bytes are the kept letter of a rule.
+    static func keptLetter(_ stored: [UInt8], in queue: QueueKey, keptAt: Timestamp) -> [UInt8]? {
+        guard case .bus(let name)? = queue.keptOrigin, let letter = QueueMessageContent(encoded: stored),
+            let event = letter.undeliveredEvent,
+            case .text(let target)? = letter.attributes.first(where: { $0.name == "TARGET_ARN" })?.value
+        else { return nil }
+        let bus: BusAddress = BusAddress(region: queue.region, account: queue.account, name: name)
+        return put(event, on: bus, accepted: keptAt, targets: [target])
+    }
+
+    private static func put(_ event: StoredEvent, on bus: BusAddress, accepted: Timestamp, targets: [String])
+        -> [UInt8]?
+    {
+        guard let envelope = CatalogCoding.object(event.envelope),
             let source = envelope["source"], let type = envelope["detail-type"], let detail = envelope["detail"]
         else { return nil }
         var entry: JSONObject = [
@@ -21,7 +40,7 @@ enum UnsentLine {
         if !event.traceHeader.isEmpty { entry["TraceHeader"] = .string(event.traceHeader) }
         var line = head("events", "put-events", bus.account, bus.region, accepted)
         line["id"] = envelope["id"]
-        line["targets"] = .array(targets.map { .string($0.target.arn) })
+        line["targets"] = .array(targets.map { .string($0) })
         line["input"] = .object(["Entries": .array([.object(entry)])])
         return JSONValue.object(line).bytes + [0x0A]
     }

@@ -63,7 +63,7 @@ interface Verdict {
   reason?: string;
 }
 
-type Workload = Record<"accepted" | "delivered" | "failed" | "deadLettered" | "lost" | "waiting", number>;
+type Workload = Record<"accepted" | "delivered" | "failed" | "deadLettered" | "kept" | "lost" | "waiting", number>;
 
 interface Problem {
   account: string;

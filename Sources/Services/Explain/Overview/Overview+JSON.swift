@@ -23,7 +23,8 @@ extension Workload {
     package var json: JSONObject {
         [
             "accepted": .integer(accepted), "delivered": .integer(delivered), "failed": .integer(failed),
-            "deadLettered": .integer(deadLettered), "lost": .integer(lost), "waiting": .integer(waiting),
+            "deadLettered": .integer(deadLettered), "lost": .integer(lost), "kept": .integer(kept),
+            "waiting": .integer(waiting),
         ]
     }
 }

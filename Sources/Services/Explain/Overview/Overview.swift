@@ -18,6 +18,8 @@ public struct Workload: Sendable, Equatable {
     public var deadLettered: UInt64 = 0
     /// Deliveries that were given up without a dead-letter queue.
     public var lost: UInt64 = 0
+    /// The part of `lost` that became kept letters.
+    public var kept: UInt64 = 0
     /// Deliveries that wait.
     public var waiting: UInt64 = 0
 
@@ -27,6 +29,7 @@ public struct Workload: Sendable, Equatable {
         sum.failed += other.failed
         sum.deadLettered += other.deadLettered
         sum.lost += other.lost
+        sum.kept += other.kept
         sum.waiting += other.waiting
     }
 }
@@ -38,6 +41,7 @@ extension Workload {
         failed = book.failedAttempts
         deadLettered = book.deadLettered
         lost = book.dropped + book.expired
+        kept = book.kept
         waiting = book.waiting
     }
 }
@@ -84,6 +88,8 @@ public struct Overview: Sendable, Equatable {
     public var targets: [TargetOverview] = []
     /// Further targets that fail, or that deliveries wait for.
     public var otherTargets = 0
+    /// The kept letters that the accounts have now.
+    public var keptLetters: UInt64 = 0
 
     /// The most accounts.
     public static let mostAccounts = 100
@@ -130,6 +136,9 @@ final class OverviewRun {
     }
 
     func start(completion: @escaping (Overview) -> Void) {
+        for total in KeptLetterTotal.all(in: router.queues) where account == nil || total.account == account {
+            overview.keptLetters += total.size.count
+        }
         let clock = context.clock
         clock.inPieces(Array(context.books.keys)[...], for: owner) { [self] bus in
             if account == nil || bus.account == account { add(context.books[bus] ?? BusBook(), of: bus.account) }

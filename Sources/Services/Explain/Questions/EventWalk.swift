@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import EventPattern
 import PeerProtocol
+import Queues
 import Router
 import SansIO
 import StorePorts
@@ -199,7 +200,22 @@ struct EventWalk {
         )
     }
 
+    /// Where the event of a failed delivery would go: to the dead-letter queue, or else among the kept letters.
     private func deadLetter(_ target: RuleTarget) -> WalkStep {
+        var step: WalkStep = deadLetterQueue(target)
+        guard router.keptLetters.isEnabled(for: target.account) else { return step }
+        let reason: String = "no dead-letter queue takes the event, so it becomes a kept letter"
+        let kept: WalkStep = WalkStep(.deadLetterQueue, target.keptQueue.description, .kept, reasons: [reason])
+        guard target.deadLetterQueue != nil else { return kept }
+        step.question?.ifRefused = [kept]
+        if step.outcome == .lost {
+            step.outcome = .failed
+            step.next = [kept]
+        }
+        return step
+    }
+
+    private func deadLetterQueue(_ target: RuleTarget) -> WalkStep {
         guard let text = target.deadLetterQueue else {
             return WalkStep(.deadLetterQueue, "(none)", .lost, reasons: ["the target has no dead-letter queue"])
         }

@@ -78,7 +78,7 @@ extension WalkStep {
             return reasons.insert("that cell was asked: its policy allows it", at: 0)
         }
         reasons.insert("\(failure.code): \(failure.message)", at: 0)
-        outcome = failure.isRetryable ? .waiting : place == .target ? .failed : .lost
+        outcome = failure.isRetryable ? .waiting : place == .target || !question.ifRefused.isEmpty ? .failed : .lost
         if outcome == .failed { next += question.ifRefused }
     }
 

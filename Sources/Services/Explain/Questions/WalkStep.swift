@@ -11,7 +11,7 @@ public struct WalkStep: Sendable, Equatable {
         case rule
         /// A target of the rule.
         case target
-        /// The target's dead-letter queue.
+        /// The target's dead-letter queue, or its kept queue.
         case deadLetterQueue
     }
 
@@ -33,11 +33,11 @@ public struct WalkStep: Sendable, Equatable {
         case delivered
         /// The event waits in the target's queue for another attempt.
         case waiting
-        /// The target does not get the event, and there is no further attempt.
+        /// The target or queue does not get the event, and there is no further attempt.
         case failed
         /// The dead-letter queue gets the event.
         case kept
-        /// Neither a target nor a dead-letter queue gets the event.
+        /// Neither a target nor a dead-letter queue gets the event, and it is not kept.
         case lost
         /// The event goes to a remote cell, whose policies and rules this cell does not know.
         case decidedRemotely = "decidedThere"

@@ -139,13 +139,16 @@ public struct EventStory: Sendable, Equatable {
         /// For a destination in another cell, what that cell tells of the event; the first line has the cause.
         public var toldElsewhere: [String] { report?.lines ?? [] }
         var report: HopReport?
-        /// The ARN of the target or the dead-letter queue that has taken the event.
+        /// The ARN of the target or the dead-letter queue that has taken the event. A kept letter has not left its account.
         var destination: String? {
+            if isKept { return nil }
             if outcome == .deadLettered {
                 return (deadLetterQueue ?? placed?.queue).flatMap { ARN($0)?.canonical.description }
             }
             return outcome == .delivered ? ARN(arn)?.canonical.description : nil
         }
+        /// Whether the delivery became a kept letter, which may be gone since.
+        var isKept: Bool { placed?.keptQueue != nil }
         /// The ARN of the queue that got the dead letter.
         var deadLetterQueue: String?
         /// What happened to the message in queues, besides `received` and `deleted`.
@@ -262,6 +265,8 @@ extension EventStory.TargetPart {
             switch outcome {
             case .delivered: "delivered"
             case .waiting: "waits"
+            case .deadLettered where isKept && placed?.isGone == true: "given up, and its kept letter is gone"
+            case .deadLettered where isKept: "given up, and kept"
             case .deadLettered where placed?.isGone == true: "given up, and gone from the dead-letter queue"
             case .deadLettered: "given up, in the dead-letter queue"
             case .dropped: "given up, and lost"
@@ -275,6 +280,7 @@ extension EventStory.TargetPart {
             let result = attempt.error.map { "failed after \(attempt.milliseconds) ms: \($0)" }
             lines.append("    \(EventStory.text(attempt.at)) \(result ?? "succeeded after \(attempt.milliseconds) ms")")
         }
+        if let end = placed?.keptUntil { lines[0] += " until \(EventStory.text(end))" }
         if let next { lines.append("    next attempt at \(EventStory.text(next))") }
         for time in received.suffix(Self.shownAttempts) {
             lines.append("    \(EventStory.text(time)) a consumer received the message")
@@ -293,6 +299,11 @@ extension EventStory.TargetPart {
             "received": .array(received.map { .string(EventStory.text($0)) }),
         ]
         if !toldElsewhere.isEmpty { object["otherCell"] = .array(toldElsewhere.map(JSONValue.string)) }
+        if isKept, let letter = placed {
+            var kept: JSONObject = ["queue": .string(letter.queue), "isGone": .bool(letter.isGone)]
+            kept["until"] = letter.keptUntil.map { .string(EventStory.text($0)) }
+            object["kept"] = .object(kept)
+        }
         if let next { object["nextAttempt"] = .string(EventStory.text(next)) }
         if let deleted { object["deleted"] = .string(EventStory.text(deleted)) }
         return .object(object)

@@ -20,12 +20,29 @@ struct PlacedMessage: Sendable, Equatable {
     var polled: PollOutcome?
     /// Whether the queue has the message at present; nil if that is not known.
     var isThere: Bool?
+    /// When the retention of a kept letter ends, by the wall clock; nil unless the letter was found.
+    var keptUntil: Timestamp?
+
+    /// Nil unless the message is a kept letter.
+    var keptQueue: QueueKey? { ARN(queue).flatMap { QueueKey($0) }.flatMap { $0.isKept ? $0 : nil } }
 
     /// Whether the queue does not have it any more.
     var isGone: Bool { end != nil || isThere == false }
 }
 
 extension EventStory.TargetPart {
+    /// Releases that keep no letters record no expiry.
+    static let presumedExpiry: String = "it became too old for another attempt, and the target has no dead-letter queue"
+
+    /// Whether the delivery is over, but the history does not say how it ended.
+    fileprivate var lacksEnd: Bool { outcome == .unknown || (outcome == .dropped && notes.last == Self.presumedExpiry) }
+
+    fileprivate mutating func noteKept(in queue: QueueKey, until end: Timestamp) {
+        outcome = .deadLettered
+        notes.removeAll { $0 == Self.presumedExpiry }
+        placed = PlacedMessage(queue: queue.description, keptUntil: end)
+    }
+
     /// Removes what happened in a queue that the asker may not see.
     mutating func forgetConsumers() {
         placed = destination.map { PlacedMessage(queue: $0) }
@@ -90,10 +107,21 @@ struct MessageCheck {
         var target: Int
         var queue: QueueKey
         var key: MessageKey
+        /// Where to look next if the queue lacks the message.
+        var alternatives: [QueueKey] = []
     }
 
     func complete(_ story: EventStory, completion: @escaping (EventStory) -> Void) {
-        look(places(in: story).prefix(Self.limit), story, completion)
+        var chosen: ArraySlice<Place> = places(in: story).prefix(Self.limit)
+        for index in chosen.indices { chosen[index].alternatives = renamedQueues(of: chosen[index].queue) }
+        look(chosen, story, completion)
+    }
+
+    /// The kept queue of a deleted bus can get another name when that bus is created again.
+    private func renamedQueues(of queue: QueueKey) -> [QueueKey] {
+        guard let origin = queue.keptOrigin else { return [] }
+        let all: [QueueKey] = router.queues.keptQueues(of: queue.account).map { $0.key }
+        return all.filter { $0 != queue && $0.region == queue.region && $0.keptOrigin == origin }.suffix(Self.limit)
     }
 
     private func places(in story: EventStory) -> [Place] {
@@ -101,8 +129,7 @@ struct MessageCheck {
         for (arrival, one) in story.arrivals.enumerated() {
             for (rule, part) in one.rules.enumerated() {
                 for (target, delivery) in part.targets.enumerated() {
-                    guard let message = delivery.placed, message.end == nil, let last = delivery.deliveries.last,
-                        let queue = ARN(message.queue).flatMap({ QueueKey($0) }),
+                    guard let last = delivery.deliveries.last, let queue = Self.queue(of: delivery, in: one),
                         router.catalog.state.accounts.contains(queue.account)
                     else { continue }
                     let key = MessageKey(major: last.sequence, minor: last.target)
@@ -111,6 +138,15 @@ struct MessageCheck {
             }
         }
         return places
+    }
+
+    private static func queue(of delivery: EventStory.TargetPart, in arrival: EventStory.Arrival) -> QueueKey? {
+        if let message = delivery.placed {
+            return message.end == nil ? ARN(message.queue).flatMap { QueueKey($0) } : nil
+        }
+        // A crash can take the last records of the history, but not the letter.
+        guard delivery.lacksEnd, let bus = BusAddress(arn: arrival.bus) else { return nil }
+        return QueueKey(keeping: .bus(bus.name), region: bus.region, account: bus.account)
     }
 
     private func look(
@@ -127,6 +163,18 @@ struct MessageCheck {
                 case .failure(.noSuchQueue): false
                 case .failure: nil
                 }
+            var next: Place = place
+            if isThere == false, let queue = next.alternatives.popLast() {
+                next.queue = queue
+                return look([next] + places.dropFirst(), story, completion)
+            }
+            if place.queue.isKept, case .success(let letter?) = result {
+                let end: Timestamp = letter.sentAt + router.context.settings.keptLetters.retention
+                story.arrivals[place.arrival].rules[place.rule].targets[place.target].noteKept(
+                    in: place.queue,
+                    until: end
+                )
+            }
             story.arrivals[place.arrival].rules[place.rule].targets[place.target].placed?.isThere = isThere
             look(places.dropFirst(), story, completion)
         }

@@ -236,6 +236,9 @@ extension StoryCause {
         switch target.outcome {
         case .deadLettered, .dropped:
             var cause = failure(of: target, rule, arrival)
+            if let letter = target.placed, let queue = letter.keptQueue {
+                return (0, kept(letter, in: queue, after: cause, rule, arrival))
+            }
             if let letter = target.placed {
                 let name = ARN(letter.queue)?.resource ?? letter.queue
                 if letter.isGone || [.consumed, .gone].contains(target.report?.finding.cause.kind) {
@@ -250,7 +253,8 @@ extension StoryCause {
                     return (0, cause.offering(.redrive, letter.queue, rule: arrival.arn(of: rule)))
                 }
             } else {
-                cause.diagnosis += " The event is lost, because the target has no dead-letter queue that took it."
+                cause.diagnosis +=
+                    " The event is lost, because the target has no dead-letter queue that took it, and it was not kept."
             }
             cause.guidance = cause.guidance.sentence + " Then put the event again."
             return (0, cause.offering(.sendAgain, arrival.busARN))
@@ -334,15 +338,33 @@ extension StoryCause {
                     "Rule \(rule: rule, of: arrival) matched, but its target \(place: target.arn) does not exist any more.",
                 advice: "create the target again, or give the rule another one with \(code: "put-targets")."
             ).offeringToCreate(target).offeringToEdit(target, rule, arrival)
+        case "":
+            return Cause(
+                kind: .targetRefused,
+                text: "Target \(place: target.arn) of rule \(rule: rule, of: arrival) did not take the event.",
+                advice: "fix the target. The history lacks its error, but \(code: "`busbar dlq list`") shows it."
+            ).offeringToEdit(target, rule, arrival)
         default:
             let tries = target.attempts.count > 1 ? " after \(target.attempts.count) attempts" : ""
             return Cause(
                 kind: .targetRefused,
                 text:
                     "Target \(place: target.arn) of rule \(rule: rule, of: arrival) did not take the event\(tries): \(quote: target.message)",
-                advice: "fix the target."
+                advice: "fix the target.\(prose: tuning(of: target))"
             ).offeringToEdit(target, rule, arrival)
         }
+    }
+
+    /// The setting of an API destination that may avoid its failure, as a further sentence.
+    private func tuning(of target: EventStory.TargetPart) -> Prose {
+        guard ARN(target.arn)?.resource.hasPrefix("api-destination/") == true else { return "" }
+        if target.code == "TIMEOUT" {
+            return " If it needs more time, use \(code: "`busbar destination settings --timeout`")."
+        }
+        guard target.code == "ERROR_FROM_TARGET", target.outcome != .waiting, target.attempts.count == 1 else {
+            return ""
+        }
+        return " To retry further statuses, use \(code: "`busbar destination settings --retry-statuses`")."
     }
 
     /// A refusal by policies; nil for targets whose policies are not known here.
@@ -443,7 +465,7 @@ extension StoryCause {
             kind: .targetFailing,
             text:
                 "Target \(place: target.arn) of rule \(rule: rule, of: arrival) fails, so the event waits: \(quote: target.message)",
-            advice: "fix the target. The event is tried again by itself.\(next)"
+            advice: "fix the target.\(prose: tuning(of: target)) The event is tried again by itself.\(next)"
         ).offeringToEdit(target, rule, arrival)
     }
 

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import EventPattern
+import Queues
 import Router
 import SansIO
 import StorePorts
@@ -246,7 +247,7 @@ extension StoryWriter {
             }
         } else if !part.attempts.isEmpty {
             part.outcome = .dropped
-            part.notes.append("it became too old for another attempt, and the target has no dead-letter queue")
+            part.notes.append(EventStory.TargetPart.presumedExpiry)
         }
         part.follow(consumed)
         return part
@@ -286,9 +287,17 @@ extension EventStory.TargetPart {
         switch end.kind {
         case .deadLettered:
             outcome = .deadLettered
-            notes.append("\(EventStory.text(end.at)) moved to the dead-letter queue \(end.reason)")
             placed = PlacedMessage(queue: end.reason)
             deadLetterQueue = end.reason
+            if let queue = placed?.keptQueue {
+                // Beyond the last attempt's error, the text says why a dead-letter queue has refused the letter.
+                let known: String = "\(code): \(message)"
+                let isKnown: Bool = end.failure.hasPrefix(known)
+                let detail: String = isKnown ? String(end.failure.dropFirst(known.count)) : " after \(end.failure)"
+                notes.append("\(EventStory.text(end.at)) kept in \(queue.name)\(detail)")
+            } else {
+                notes.append("\(EventStory.text(end.at)) moved to the dead-letter queue \(end.reason)")
+            }
         case .dropped:
             outcome = .dropped
             notes.append("\(EventStory.text(end.at)) given up: \(end.reason)")

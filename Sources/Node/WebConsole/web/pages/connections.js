@@ -79,7 +79,7 @@ export async function connectionPage(view) {
   const [Name] = view.params;
   const read = () => call("events", "DescribeConnection", { Name });
   let connection = await read();
-  const failing = "Events for its destinations will be retried, and then become dead letters or are lost";
+  const failing = "Events for its destinations will be retried, and then become dead letters";
   const controls = [
     button("Edit", () => editConnection(connection, view.reload)),
     pauseDeliveries("Connection", connection, view.reload),

@@ -114,7 +114,7 @@ export async function mqttDestinationPage(view) {
     pauseDeliveries("Destination", destination, view.reload),
     destructive(
       "Delete destination",
-      `${Name} and its secrets will be deleted for good. Events that wait for it, and later ones, will become dead letters or are lost.`,
+      `${Name} and its secrets will be deleted for good. Events that wait for it, and later ones, will become dead letters.`,
       { service: "sources", operation: "DeleteDestination", input: { Name } },
       () => location.assign("#/mqtt-destinations"),
     ),

@@ -141,7 +141,7 @@ const targetFacts = ({ Target: { Arn, RoleArn, RetryPolicy: retry, DeadLetterCon
       retry.MaximumRetryAttempts === 0
         ? "None"
         : `Up to ${retry.MaximumRetryAttempts} within ${duration(retry.MaximumEventAgeInSeconds)}`,
-    "Dead letters": letters?.Arn ? resource(letters.Arn) : "Not kept",
+    "Dead letters": letters?.Arn ? resource(letters.Arn) : "No queue",
     Key: KmsKeyArn && resource(KmsKeyArn),
   });
 

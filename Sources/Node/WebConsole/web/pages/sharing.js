@@ -79,7 +79,7 @@ function withdrawal({ Name, Policy }, { name, statement }, done) {
   const other = grants(Policy).find((one) => one.statement.Sid !== Sid && [name, anyAccount].includes(one.name));
   const effect = other
     ? "Another statement may still admit its events."
-    : "Its PutEvents calls will be refused, and the forwards of its rules will be dead-lettered or lost.";
+    : "Its PutEvents calls will be refused, and the forwards of its rules will become dead letters.";
   return destructive(
     "Withdraw",
     `${name} loses what the statement ${Sid} allows: ${[Action ?? "all but some actions"].flat().join(", ")}. ${effect}`,

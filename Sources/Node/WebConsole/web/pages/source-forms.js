@@ -102,7 +102,7 @@ function kindFields(kind, source) {
   const letters = choice("Dead-letter queue", "DeadLetterQueue", queue && ownArn("sqs", queue), {
     load: listStandardQueues,
     none: "None",
-    hint: "For messages that can never become events. Without one, they are dropped.",
+    hint: "For messages that can never become events. Without one, they are kept, unless keeping is turned off.",
   });
   return [brokerFields(source), fields(needs), letters.element, optional];
 }

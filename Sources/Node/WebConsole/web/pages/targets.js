@@ -10,7 +10,7 @@ import { describe, resource } from "../ui/names.js";
 import { parameterEditor } from "../ui/parameters.js";
 import { table } from "../ui/table.js";
 import { targetPicker } from "../ui/target-picker.js";
-import { actions, badge, button, card, empty, muted, notice } from "../ui/widgets.js";
+import { actions, button, card, empty, muted, notice } from "../ui/widgets.js";
 import { editDestination } from "./destinations.js";
 import { editMqttDestination } from "./mqtt-destinations.js";
 
@@ -193,7 +193,7 @@ export function targetsCard(bus, rule, sample, opened) {
       { title: "Input", cell: (target) => inputKinds[inputKind(target)] },
       {
         title: "Dead letters",
-        cell: ({ DeadLetterConfig: queue }) => (queue?.Arn ? resource(queue.Arn) : badge("warn", "No queue")),
+        cell: ({ DeadLetterConfig: queue }) => (queue?.Arn ? resource(queue.Arn) : muted("No queue")),
       },
       {
         title: "",

@@ -4,7 +4,7 @@ import { sampleOf } from "../api/samples.js";
 import { tenant } from "../api/session.js";
 import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
-import { clock, count, date, sentence } from "../ui/format.js";
+import { clock, date, count, date, sentence } from "../ui/format.js";
 import { icon } from "../ui/icons.js";
 import { repeat } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
@@ -36,6 +36,8 @@ const outcomes = {
   delivered: ["good", "Delivered"],
   waiting: ["warn", "Waiting"],
   deadLettered: ["bad", "Dead-lettered"],
+  kept: ["warn", "Kept"],
+  keptGone: ["bad", "No longer kept"],
   dropped: ["bad", "Lost"],
   discarded: ["warn", "Discarded"],
   unknown: ["plain", "No outcome yet"],
@@ -76,10 +78,11 @@ function targetStep(target) {
     target.deleted && `${target.deleted} A consumer deleted the message`,
     target.nextAttempt && `${target.nextAttempt} Next attempt`,
     ...target.notes,
+    target.kept?.until && `The letter is kept until ${date(target.kept.until)}`,
   ];
   const entries = notes.filter(Boolean).map((note) => note.match(/^(?:(\d\S+Z) )?(.*)$/s) ?? []);
   entries.sort((left, right) => (left[1] ?? "z").localeCompare(right[1] ?? "z"));
-  const [tone, label] = outcomes[target.outcome];
+  const [tone, label] = outcomes[target.kept ? (target.kept.isGone ? "keptGone" : "kept") : target.outcome];
   const { kind, account } = describe(target.arn);
   return step(
     tone,

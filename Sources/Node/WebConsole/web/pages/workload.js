@@ -60,7 +60,7 @@ function usageStat(usage, rates, time) {
  */
 export function workloadStats(parts, rates, time, usage) {
   /** @param {keyof Workload} name */
-  const total = (name) => parts.reduce((sum, part) => sum + part[name], 0);
+  const total = (name) => parts.reduce((sum, part) => sum + (part[name] ?? 0), 0);
   /**
    * @param {string} label
    * @param {keyof Workload} name
@@ -71,7 +71,9 @@ export function workloadStats(parts, rates, time, usage) {
     const note = `${number(total(name))} since the node started`;
     return stat(label, [number(rate), h("small", "muted", " /s")], note, name === "failed" && Boolean(rate) && "bad");
   }
-  const given = `${number(total("deadLettered"))} dead-lettered, ${number(total("lost"))} lost`;
+  // The counter `lost` includes `kept`, which a leader of an earlier release lacks.
+  const lost = total("lost") - total("kept");
+  const given = `${number(total("deadLettered"))} dead-lettered, ${number(total("kept"))} kept, ${number(lost)} lost`;
   return h(
     "div",
     "stats",

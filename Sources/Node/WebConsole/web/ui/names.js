@@ -36,6 +36,10 @@ export function describe(arn) {
   const name = path.join("/") || type || arn;
   /** @param {string[]} parts */
   const page = (...parts) => (isOwn ? href(parts) : undefined);
+  if (service === "sqs" && type === "kept" && rest.length > 1) {
+    const queue = rest.join(":");
+    return { name: queue, account, kind: "Kept queue", icon: "queue", url: page("dead-letters", queue) };
+  }
   if (service === "sqs") return { name, account, kind: "Queue", icon: "queue", url: page("queues", name) };
   if (type === "event-bus") return { name, account, kind: "Bus", icon: "bus", url: page("buses", name) };
   if (type === "rule") {

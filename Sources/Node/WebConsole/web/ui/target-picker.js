@@ -86,7 +86,7 @@ export function targetPicker({ service, arn, role, letters, without = [], creato
     choice("Dead-letter queue", "letters", letters, {
       load: listStandardQueues,
       none: "None",
-      hint: "Without one, failed events are lost.",
+      hint: "Without one, failed events are kept under Dead letters, unless keeping is turned off.",
     });
   const requireRole = () => roles.require(service !== "events" || kinds[kind()].action === invoke);
   menu.addEventListener("input", () => {

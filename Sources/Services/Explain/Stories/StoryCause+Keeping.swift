@@ -1,0 +1,35 @@
+import EventModel
+import Queues
+
+extension StoryCause {
+    /// Adds to the cause of a failure where its kept letter is. It tells nothing of the letter's contents.
+    func kept(
+        _ letter: PlacedMessage,
+        in queue: QueueKey,
+        after failure: Cause,
+        _ rule: EventStory.RulePart,
+        _ arrival: EventStory.Arrival
+    ) -> Cause {
+        var cause: Cause = failure
+        let place: Prose = "\(name: queue.name, of: letter.queue)"
+        guard !letter.isGone else {
+            let end: String = letter.end ?? "the letter has since expired, or was evicted or removed"
+            cause.diagnosis += " The event was kept in \(prose: place), but \(end)."
+            cause.guidance = cause.guidance.sentence + " Then put the event again."
+            return cause.offering(.sendAgain, arrival.busARN)
+        }
+        if let end = letter.keptUntil {
+            cause.diagnosis += " The event is kept in \(prose: place) until \(EventStory.text(end))."
+        } else {
+            cause.diagnosis += " The event was kept in \(prose: place)."
+        }
+        var ruleARN: String?
+        if case .bus? = queue.keptOrigin { ruleARN = arrival.arn(of: rule) }
+        // Every account and region has a kept queue of this name.
+        let command: String = "busbar dlq redrive \(letter.queue)" + (ruleARN == nil ? "" : " --rule \(rule.name)")
+        let others: String = ruleARN == nil ? "of the queue" : "of the rule"
+        cause.guidance =
+            "\(prose: cause.guidance.sentence) Then send it there, with the other letters \(others): \(command: command)"
+        return cause.offering(.redrive, letter.queue, rule: ruleARN)
+    }
+}
