@@ -242,7 +242,7 @@ expected = {
     "huge": ("SDK_CLIENT_ERROR", True, "status 503"),
     "refused": ("CONNECTION_FAILURE", True, "refused"),
     "tls": ("CONNECTION_FAILURE", True, "TLS with 127.0.0.1"),
-    "unknown": ("INVALID_PARAMETER", False, "has no address"),
+    "unknown": ("CONNECTION_FAILURE", True, "has no address"),
 }
 places = {
     "refused": f"http://127.0.0.1:{free.getsockname()[1]}/", "tls": f"https://127.0.0.1:{plain.getsockname()[1]}/",

@@ -1,6 +1,7 @@
 """A move is refused for each setting that the account uses and the new cell lacks, until that cell has it."""
 
 import json
+import os
 import subprocess
 from pathlib import Path
 
@@ -17,6 +18,7 @@ SETTINGS = {
     "quotas": {"callsPerSecond": 500, "storedMegabytes": 1000, "connections": 50},
 }
 LACKING = {
+    "endpoints": {"maximumTimeoutSeconds": 10, "maximumConcurrency": 2},
     "strictCompatibility": True,
     "quotas": {"callsPerSecond": 100, "kilobytesPerSecond": 900, "storedMegabytes": 10, "queues": 1, "connections": 10},
     "limits": {"rulesPerBus": 10, "targetsPerRule": 10},
@@ -25,6 +27,8 @@ GAPS = [
     f"`functions` lacks {FUNCTION}",
     f"`issuers` lacks {ISSUER}",
     "no `endpoints.authorities`",
+    "`endpoints.maximumTimeoutSeconds` is 10, but an API destination has 30",
+    "`endpoints.maximumConcurrency` is 2, but an API destination has 4",
     "it has `strictCompatibility`",
     "`quotas.callsPerSecond` is 100 instead of at least 500",
     "`quotas.kilobytesPerSecond` is 900 instead of unlimited",
@@ -33,8 +37,8 @@ GAPS = [
 ]
 
 
-def busbar(*words, status=0):
-    result = subprocess.run([cluster.BUSBAR, *words], capture_output=True, text=True, timeout=60, check=False)
+def busbar(*words, status=0, env=None):
+    result = subprocess.run([cluster.BUSBAR, *words], capture_output=True, text=True, timeout=60, check=False, env=env)
     equal(result.returncode, status, result)
     return result.stdout
 
@@ -65,6 +69,9 @@ iam.create_open_id_connect_provider(Url=ISSUER, ClientIDList=["c"])
 secret = {"ApiKeyAuthParameters": {"ApiKeyName": "k", "ApiKeyValue": "v"}}
 connection = events.create_connection(Name="c", AuthorizationType="API_KEY", AuthParameters=secret)["ConnectionArn"]
 events.create_api_destination(Name="d", ConnectionArn=connection, InvocationEndpoint="https://unused.invalid/", HttpMethod="POST")
+keys = session.get_credentials()
+tenant = os.environ | {"AWS_ACCESS_KEY_ID": keys.access_key, "AWS_SECRET_ACCESS_KEY": keys.secret_key, "AWS_REGION": harness.REGION}
+busbar("destination", "settings", "d", "--timeout", "30", "--concurrency", "4", "--endpoint", events.meta.endpoint_url, env=tenant)
 for name in "ab":
     sqs.create_queue(QueueName=name)
 

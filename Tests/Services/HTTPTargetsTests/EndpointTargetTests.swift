@@ -98,12 +98,13 @@ import Testing
         .lost(.reset, "CONNECTION_FAILURE", isRetried: true),
         .lost(.handshake, "CONNECTION_FAILURE", isRetried: true),
         .lost(.broken, "CONNECTION_FAILURE", isRetried: true),
-        .lost(.nameNotFound, "INVALID_PARAMETER", isRetried: false),
+        .lost(.nameNotFound, "CONNECTION_FAILURE", isRetried: true),
         .lost(.addressNotAllowed, "INVALID_PARAMETER", isRetried: false),
-        Failure("no answer", .silence, "TIMEOUT", isRetried: true),
+        Failure("no answer", .silence, "TIMEOUT", isRetried: true, text: "(timeout: 5 s)"),
         .status(302, "ERROR_FROM_TARGET", isRetried: false),
         .status(400, "ERROR_FROM_TARGET", isRetried: false),
         .status(401, "NO_PERMISSIONS", isRetried: true),
+        .status(408, "TIMEOUT", isRetried: true),
         .status(409, "RESOURCE_MODIFICATION_COLLISION", isRetried: true),
         .status(429, "THROTTLING", isRetried: true),
         .status(503, "SDK_CLIENT_ERROR", isRetried: true),
@@ -127,6 +128,21 @@ import Testing
         #expect(letters.first?.isExhausted == failure.isRetried)
         #expect(bench.requests.count == (failure.isRetried ? 2 : 1))
         #expect(letters.first?.message.hasSuffix(failure.text) == true)
+    }
+
+    @Test(arguments: [
+        Failure.lost(.nameNotFound, "INVALID_PARAMETER", isRetried: false),
+        Failure.status(408, "ERROR_FROM_TARGET", isRetried: false),
+    ])
+    func strictCompatibilityRetriesOnlyWhatAWSDoes(_ failure: Failure) {
+        var settings = RouterSettings()
+        settings.strictCompatibility = true
+        let bench = EndpointScene(settings: settings) { _ in failure.reply }
+        bench.connect()
+        bench.putRule()
+        bench.scene.put("shop")
+        bench.scene.shard.advance(by: .seconds(20))
+        #expect(bench.requests.count == 1 && bench.scene.book(bench.scene.bus()).waiting == 0)
     }
 
     @Test func aHugeAnswerAfterSuccessIsASuccess() {
