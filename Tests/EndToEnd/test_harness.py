@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from harness import until
+from prerequisites import AWS
 
 HERE = Path(__file__).parent
 # It leaves an orphan in another session, and then hangs.
@@ -33,6 +34,23 @@ def test_every_scenario_is_run_by_a_test():
         if isinstance(node, ast.Constant) and str(node.value).endswith(".py")
     }
     assert named == set(files) - tests
+
+
+def test_a_forked_aws_command_behaves_like_a_plain_one(workspace):
+    (workspace.path / "settings").write_text("[default]\nregion = here\n")
+    script = """
+        AWS_CONFIG_FILE=settings "$0" configure get region | cat
+        AWS_CONFIG_FILE=none "$0" configure get region; echo "status $?"
+        echo '{' >input; <input "$0" --region here --endpoint-url http://127.0.0.1 events list-rules --cli-input-json file:///dev/stdin; echo "status $?"
+    """
+    servers = Path(os.environ["BUSBAR_WARM_AWS"])
+    plain = workspace.run("env", "-u", "BUSBAR_WARM_AWS", "sh", "-c", script, AWS)
+    assert not list(servers.glob("*/*.log"))
+    forked = workspace.run("env", "-u", "LD_PRELOAD", "sh", "-c", script, AWS)
+    assert [log.read_text() for log in servers.glob("*/*.log")] == [""]
+    assert (forked.output, forked.errors) == (plain.output, plain.errors)
+    assert forked.output.startswith("here\nstatus 1\n")
+    assert "JSON received: {" in forked.errors
 
 
 def test_sees_the_end_of_a_process_while_others_run(workspace):

@@ -8,6 +8,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
 import fuzzing
@@ -284,10 +285,10 @@ class Run:
 
     def install_tools(self) -> None:
         """Installs the external programs of the scenarios outside the core."""
-        with self.attempt("test tools"):
+        names: list[str] = ["moto", "lambda", "cloudevents", "webhooks", "reference"] + (["celery"] if self.options.long else [])
+        with self.attempt("test tools"), ThreadPoolExecutor(len(names)) as pool:
+            environments: list[Future[bool]] = [pool.submit(self.step, "install_python_tools", name) for name in names]
             self.step("install_packages", "git", "iproute2")
-            for name in ["moto", "lambda", "cloudevents", "webhooks", "reference"] + (["celery"] if self.options.long else []):
-                self.step("install_python_tools", name)
             self.step("install_function_tools")
             self.step("install_old_aws_clients")
             self.step("install_promtool")
@@ -300,6 +301,8 @@ class Run:
                 self.step("install_kubernetes")
                 self.step("install_packages", "chromium", "valgrind", "gcc", "libc6-dev")
             self.step("install_tinyproxy")
+            for environment in environments:
+                environment.result()
 
     def build_for_long_scenarios(self, scenarios: list[str]) -> None:
         pytest: Pytest = self.pytest(self.environment)

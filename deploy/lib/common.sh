@@ -309,10 +309,17 @@ model = botocore.loaders.Loader().load_service_model("sqs", "service-2")
 assert model["metadata"]["protocol"] == "json"' 2>/dev/null
 }
 
+# Debian's Python is built with profile-guided optimization. One from pyenv, for example, takes almost half as long again.
+make_environment() {
+    local python=/usr/bin/python3
+    "$python" -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || python=python3
+    "$python" -m venv "$@"
+}
+
 # All virtual environments share one pip, because a copy of its own costs each of them several seconds.
 install_pip() {
     if [ -x "$tools/pip/bin/python3" ] && [ -e "$tools/pip/complete" ]; then return; fi
-    python3 -m venv --clear "$tools/pip" && touch "$tools/pip/complete"
+    make_environment --clear "$tools/pip" && touch "$tools/pip/complete"
 }
 
 shared_pip() {
@@ -331,7 +338,7 @@ update_python_tools() {
     local bytecode=--compile
     case $1 in moto | webhooks | lint | reference) bytecode=--no-compile ;; esac
     say "Python tools: installing ${pins#"$root"/} into ${place#"$root"/}"
-    python3 -m venv --clear --without-pip "$place" &&
+    make_environment --clear --without-pip "$place" &&
         shared_pip --python "$place/bin/python3" install --quiet --no-deps "$bytecode" --requirement "$pins" &&
         cp "$pins" "$place/requirements.txt"
 }

@@ -15,6 +15,7 @@ import family
 import harness
 import isolation
 import pytest
+import warm_aws
 from workspace import Workspace
 
 DEADLINE_SECONDS = 600
@@ -59,6 +60,8 @@ def workspace(request, record_property):
             stack.enter_context(isolation.only_loopback())
             for name in isolation.PROXIES:
                 del os.environ[name]
+        if not request.node.get_closest_marker("core"):
+            warm_aws.enable(trash)
         space = stack.enter_context(contextlib.closing(Workspace(path, request.path.parent)))
         with _deadline(request, space):
             yield space

@@ -3,6 +3,8 @@
 import _socket
 import atexit
 import gc
+import os
+import sys
 
 AWS_DOMAINS = (".amazonaws.com", ".amazonaws.com.cn", ".amazon.com", ".aws")
 METADATA_NETWORKS = ("169.254.", "fd00:ec2:")
@@ -24,3 +26,8 @@ _socket.getaddrinfo = refusing_aws(_socket.getaddrinfo)
 # Searching botocore's modules and models for garbage, above all at the exit, takes a fifth of the time of an `aws` command.
 gc.set_threshold(20_000)
 atexit.register(gc.freeze)
+
+if "BUSBAR_WARM_AWS" in os.environ and os.path.basename(sys.argv[0]) == "aws":
+    import warm_aws
+
+    warm_aws.delegate()

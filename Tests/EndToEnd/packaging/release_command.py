@@ -14,10 +14,12 @@ from harness import check, equal, part
 ROOT, WORK = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(harness.WORK)
 TREE, CALLS, OUTPUT = WORK / "tree", WORK / "calls", WORK / "output"
 VERSION = subprocess.check_output([os.environ["BUSBAR_BINARY"], "--version"], text=True).strip()
-# Every step hashes the program, which takes a second for a real one.
+# Every step hashes the program and Terraform, which takes a second for each real one.
 PROGRAM = WORK / "busbar"
 PROGRAM.write_text(f"#!/bin/sh\necho {VERSION}\n")
 PROGRAM.chmod(0o755)
+(WORK / "terraform").symlink_to(PROGRAM)
+os.environ.update(BUSBAR_BINARY=str(PROGRAM), PATH=f"{WORK}:{os.environ['PATH']}")
 RECORD = f'#!/bin/bash -e\necho "${{0##*/}} $*" >>{CALLS}\n[[ "$*" != *"${{FAIL:-nothing}}"* ]]\n'
 PACKAGE = f"""
 files=${{*: -1}} layer=$(mktemp -d -p {WORK})
