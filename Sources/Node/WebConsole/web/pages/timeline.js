@@ -4,7 +4,7 @@ import { sampleOf } from "../api/samples.js";
 import { tenant } from "../api/session.js";
 import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
-import { clock, date, count, date, sentence } from "../ui/format.js";
+import { clock, count, date, sentence } from "../ui/format.js";
 import { icon } from "../ui/icons.js";
 import { repeat } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
