@@ -83,12 +83,12 @@ groups:
           description: 'Find the client, or raise the limit.'
           page: docs/reference/security-limits.md
       - alert: BusbarEventsLost
-        expr: 'increase(busbar_deliveries_lost_total[10m]) > 0 or (busbar_deliveries_lost_total > 0 unless busbar_deliveries_lost_total == last_over_time(busbar_deliveries_lost_total[1h] offset 10m))'
+        expr: 'increase(busbar_deliveries_not_kept_total[10m]) > 0 or (busbar_deliveries_not_kept_total > 0 unless busbar_deliveries_not_kept_total == last_over_time(busbar_deliveries_not_kept_total[1h] offset 10m)) or ((increase(busbar_deliveries_lost_total[10m]) > 0 or (busbar_deliveries_lost_total > 0 unless busbar_deliveries_lost_total == last_over_time(busbar_deliveries_lost_total[1h] offset 10m))) unless last_over_time(busbar_kept_letters_enabled[10m]))'
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: 'Events were neither delivered nor dead-lettered.'
-          description: 'The log has the target and the reason. Add or fix its dead-letter queue.'
+          summary: 'Events were not delivered, dead-lettered or kept.'
+          description: 'The log has the target and the reason. Turn kept letters on, or add or fix its dead-letter queue.'
           page: docs/guides/dead-letters.md
       - alert: BusbarDeadLetters
         expr: 'increase(busbar_deliveries_dead_lettered_total[10m]) > 0 or (busbar_deliveries_dead_lettered_total > 0 unless busbar_deliveries_dead_lettered_total == last_over_time(busbar_deliveries_dead_lettered_total[1h] offset 10m))'
@@ -98,6 +98,22 @@ groups:
           summary: 'Events went to a dead-letter queue.'
           description: 'Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive`.'
           page: docs/guides/dead-letters.md
+      - alert: BusbarKeptLetters
+        expr: 'busbar_kept_letters > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Undeliverable events of an account are kept until their retention ends.'
+          description: 'Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive` or `busbar dlq purge`.'
+          page: docs/guides/dead-letters.md#kept-letters
+      - alert: BusbarKeptLettersDeleted
+        expr: 'increase(busbar_letters_evicted_total[10m]) > 0 or (busbar_letters_evicted_total > 0 unless busbar_letters_evicted_total == last_over_time(busbar_letters_evicted_total[1h] offset 10m)) or increase(busbar_letters_expired_total[10m]) > 0 or (busbar_letters_expired_total > 0 unless busbar_letters_expired_total == last_over_time(busbar_letters_expired_total[1h] offset 10m))'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Kept letters were evicted or have expired, so their events are lost.'
+          description: 'The log names the queue. Redrive the others, free disk space, or raise the limits of `keptLetters`.'
+          page: docs/reference/quotas.md#kept-letters
       - alert: BusbarDeliveriesWait
         expr: 'busbar_deliveries_waiting > busbar_deliveries_waiting offset 10m > 0'
         for: 10m
@@ -242,6 +258,22 @@ groups:
           summary: 'A connected edge has not applied its template.'
           description: '`busbar doctor` has the reason.'
           page: docs/operations/edge-health.md
+      - alert: BusbarEdgeUnrouted
+        expr: 'busbar_edge_problem{problem="unrouted"}'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A target of an edge leads to an account that no cell is known to host.'
+          description: '`busbar doctor` names the account. Correct the target.'
+          page: docs/operations/edge-health.md
+      - alert: BusbarEdgeKeepsLetters
+        expr: 'busbar_edge_kept_letters > 0'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An edge keeps events that it could not deliver.'
+          description: 'Run `busbar dlq` on the edge, correct the cause, and redrive them.'
+          page: docs/operations/edge-health.md#kept-letters
       - alert: BusbarEdgeAuthorityExpires
         expr: 'busbar_edge_authority_expires_in_seconds < 30 * 86400'
         for: 10m
