@@ -69,6 +69,12 @@ public struct CircuitBreaker: Hashable, Sendable {
         if case .open(let until) = state, limit < until { state = .open(until: limit) }
     }
 
+    /// Closes the breaker without further probes, because the target is known to work.
+    public mutating func close(now: Timestamp) {
+        openingsInRow = 0
+        begin(.closed, now)
+    }
+
     /// Asks to make one attempt.
     public mutating func admit(now: Timestamp) -> Admission {
         switch state {

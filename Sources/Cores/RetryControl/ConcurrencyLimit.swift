@@ -31,6 +31,10 @@ public struct ConcurrencyLimit: Hashable, Sendable {
     private var fastest: Double?
     /// When the limit was last halved.
     private var lastCut = Timestamp(milliseconds: .min)
+    /// Fast answers that have not been set against failures yet.
+    private var fastAnswers: Int = 0
+    private static let answersPerFailure: Int = 3
+    private static let mostExcusedFailures: Int = 64
 
     /// Creates a limit.
     public init(_ settings: Settings = Settings()) {
@@ -53,18 +57,33 @@ public struct ConcurrencyLimit: Hashable, Sendable {
             hasSeenOverload = true
             return
         }
-        // A limit that is not used says nothing about what the target bears.
-        guard underWay * 2 >= value else { return }
+        fastAnswers &+= 1
+        // A limit that is not used says nothing about what the target bears. A retry queue uses half of it, rounded down.
+        guard underWay >= value / 2 else { return }
         limit = min(Double(settings.maximum), limit + (hasSeenOverload ? 1 / limit : 1))
     }
 
-    /// Notes that the target was overloaded: it said so, or did not answer in time.
+    /// Notes that the target said that it is overloaded.
     ///
     /// - Parameters:
     ///   - began: when the call began. Calls from before the last cut tell of the same overload, and change nothing.
     ///   - now: the current time.
     public mutating func noteOverload(began: Timestamp, now: Timestamp) {
         hasSeenOverload = true
+        cut(began: began, now: now)
+    }
+
+    /// Notes a failure that the call itself may have caused, such as a timeout. It counts as overload only if the limit is in use,
+    /// and more than a quarter of the calls fail. `underWay` includes this call.
+    public mutating func noteFailure(began: Timestamp, now: Timestamp, underWay: Int) {
+        guard fastAnswers < Self.answersPerFailure else {
+            fastAnswers = min(fastAnswers, Self.answersPerFailure * Self.mostExcusedFailures) - Self.answersPerFailure
+            return
+        }
+        if underWay > 1, underWay * 2 >= value { cut(began: began, now: now) }
+    }
+
+    private mutating func cut(began: Timestamp, now: Timestamp) {
         guard began >= lastCut else { return }
         lastCut = now
         limit = max(Double(settings.minimum), limit / 2)

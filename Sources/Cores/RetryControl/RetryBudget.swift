@@ -48,10 +48,10 @@ public struct RetryBudget: Hashable, Sendable {
         )
     }
 
-    /// Counts a first attempt, whatever its outcome.
-    public mutating func noteFreshAttempt(now: Timestamp) {
+    /// Counts first attempts, whatever their outcomes.
+    public mutating func noteFreshAttempt(count: Int = 1, now: Timestamp) {
         bucket.refill(now)
-        bucket.add(earned)
+        bucket.add(earned * Int64(count))
     }
 
     /// Asks for one retry.

@@ -239,7 +239,9 @@ extension Backlog {
             awaited = 0
         }
         // Or the same deliveries would be read again and again while there is no room.
-        if isAnswered, batch?.verdict.tried == 0 { restsUntil = now + settings.heldBackDelay }
+        if isAnswered, batch?.verdict.tried == 0, batch?.verdict.excused == 0 {
+            restsUntil = now + settings.heldBackDelay
+        }
         guard !late.isEmpty else {
             ask()
             return .findNext

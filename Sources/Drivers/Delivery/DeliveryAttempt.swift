@@ -98,7 +98,7 @@ public struct DeliveryFailure: Error, Sendable, Equatable {
     public var isOwn: Bool
     /// Whether the target works, and only this event failed there. The other deliveries of the target then go on as before.
     public var isOfEvent = false
-    /// Whether the event may be the cause. Its retries then do not open the circuit breaker, and probes are frequent.
+    /// Whether the event may be the cause, because it may have reached the target. Other events then show whether that works.
     public var mayBeOfEvent: Bool = false
     /// Whether the attempt ended on the way to a target of another cell. That opens the circuit breaker, but uses up no retry.
     public var isOfLink: Bool = false

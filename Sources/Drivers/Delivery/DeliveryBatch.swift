@@ -17,16 +17,25 @@ final class DeliveryBatch {
     private(set) var remaining: Int
     /// What the outcomes so far say of the target.
     var verdict = Verdict()
-    /// Whether it takes long because of a large event, which says nothing about the target.
+    /// Whether it may take long because of a large or bad event, which says nothing about the target.
     var isLong: Bool = false
+    /// What counts its suspects, and as which kind of probe it counts there.
+    var suspicion: Suspicion?
+    var probe: Suspicion.ProbeSource?
 
     /// A batch counts as one attempt for the breaker. It succeeded with the first attempt that the target did its part in, and
     /// failed when all have ended and nothing but the target's troubles came of them.
     struct Verdict {
-        /// Attempts that were made. The others ended because this side had no room for them.
+        /// Attempts that were made, without the excused ones.
         var tried = 0
         /// Attempts that failed for the target's troubles.
         var troubles = 0
+        /// See ``Failures/excused``.
+        var excused: Int = 0
+        /// Whether the troubles have followed enough successes to be no sign of overload.
+        var isIsolated: Bool = false
+        /// Whether the troubles have held their slots for long. Each then counts for the breaker.
+        var hasHung: Bool = false
         /// Whether the breaker has heard of the batch.
         var isGiven = false
         /// When the troubles will be over, if that is known.
@@ -35,6 +44,8 @@ final class DeliveryBatch {
         mutating func add(_ part: Verdict) {
             tried += part.tried
             troubles += part.troubles
+            excused += part.excused
+            hasHung = hasHung || part.hasHung
             passesWithin = [passesWithin, part.passesWithin].compactMap(\.self).min()
         }
     }

@@ -39,6 +39,9 @@ public protocol DeliveryDispatcher: AnyObject {
     /// The hash of an event's key, for an ordered target.
     func key(of event: [UInt8], target: UInt64) -> UInt64
 
+    /// The older revisions whose events go before those of the same key of an ordered target, oldest first.
+    func precedingTargets(of target: UInt64) -> [PrecedingTarget]
+
     /// Whether an ordered target takes an event only after its ``DeliveryAttempt/predecessor``, so that a batch may have both.
     func takesChains(_ target: UInt64) -> Bool
 
@@ -78,6 +81,9 @@ extension DeliveryDispatcher {
 
     /// False.
     public func takesChains(_ target: UInt64) -> Bool { false }
+
+    /// None.
+    public func precedingTargets(of target: UInt64) -> [PrecedingTarget] { [] }
 
     /// No bounds.
     public func backlogLimits(of target: UInt64) -> BacklogLimits? { nil }

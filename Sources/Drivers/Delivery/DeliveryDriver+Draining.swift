@@ -42,8 +42,9 @@ extension DeliveryDriver {
         if dispatcher.isPaused(queue.target) { return now + .seconds(1) }
         if let end = queue.backlog.restTime(now: now, longest: settings.heldBackDelay) { return end }
         guard hasMemory(for: queue, cost: averageCost(inBacklogOf: queue)) else { return now + settings.heldBackDelay }
-        let untried = untriedKeys(of: queue)
-        if untried > 0 { queue.health.probe(by: now + .seconds(1)) }
+        guard let plan = planRead(of: queue, now: now) else {
+            return queue.suspicion?.endOfPause(now: now) ?? now + settings.patience
+        }
         switch queue.health.admit(now: now) {
         case .refused(let until), .probing(let until): return max(until, now + .milliseconds(1))
         case .admitted(let pass):
@@ -55,16 +56,15 @@ extension DeliveryDriver {
                 upTo: drainSlots(of: queue),
                 within: readGrant(settings.drainBytes)
             )
-            let probes = max(untried, probes(of: queue))
-            let limit = pass.isProbe ? min(slots, probes) : allowance(queue, slots: slots, now: now)
+            let limit = pass.isProbe ? min(slots, probes(of: queue)) : allowance(queue, slots: slots, now: now)
             guard limit > 0 else {
                 queue.health.cancel(pass)
                 return max(queue.health.nextRetry(now: now, hasRoom: slots > 0), now + .milliseconds(1))
             }
             if let order = queue.order {
-                readOrdered(queue, order, pass: pass, limit: limit)
+                readOrdered(queue, order, plan, pass: pass, limit: limit)
             } else {
-                read(queue, pass: pass, limit: limit, now: now)
+                readUnordered(queue, plan, pass: pass, limit: limit, now: now)
             }
             return nil
         }
@@ -106,9 +106,15 @@ extension DeliveryDriver {
         if change < 0 { resumeTurns() }
     }
 
-    private func read(_ queue: TargetQueue, pass: CircuitBreaker.Pass, limit: Int, now: Timestamp) {
-        let allowed = drainBytes(of: queue)
-        let bytes = beginReading(queue, bytes: allowed - min(allowed, queue.backlog.underWay.bytes))
+    /// Begins a question for deliveries to attempt beside the late ones, and tells how many bytes it may return.
+    func beginReadingForAttempts(_ queue: TargetQueue) -> UInt64 {
+        let allowed: UInt64 = drainBytes(of: queue)
+        return beginReading(queue, bytes: allowed - min(allowed, queue.backlog.underWay.bytes))
+    }
+
+    /// Attempts the deliveries of an unordered target that are due first.
+    func readHead(_ queue: TargetQueue, _ plan: ReadPlan, pass: CircuitBreaker.Pass, limit: Int, now: Timestamp) {
+        let bytes: UInt64 = beginReadingForAttempts(queue)
         let late = queue.backlog.late
         let first = queue.backlog.takeHeldBack()
         let last = first.map { min($0.upperBound, now) } ?? queue.backlog.limit(now: now)
@@ -124,14 +130,16 @@ extension DeliveryDriver {
             var isHidden = false
             switch result {
             case .success(let found):
-                parked = late.isEmpty ? found : found.without(late, limit: limit)
+                parked = select(late.isEmpty ? found : found.without(late, limit: limit), of: queue, plan)
                 let isNarrow = bytes <= queue.backlog.underWay.bytes + settings.drainBytes / 2
                 isHidden = !found.isEmpty && parked.isEmpty && isNarrow
             case .failure(let error):
                 queue.health.cancel(pass)
                 return readAgain(queue, after: error)
             }
-            if parked.isEmpty, first != nil, !isStopped { return read(queue, pass: pass, limit: limit, now: now) }
+            if parked.isEmpty, first != nil, !isStopped {
+                return readHead(queue, plan, pass: pass, limit: limit, now: now)
+            }
             guard !parked.isEmpty, !isStopped else {
                 if !pass.isProbe { queue.health.giveBackRetries(limit) }
                 queue.health.cancel(pass)
@@ -139,15 +147,32 @@ extension DeliveryDriver {
             }
             // More may be there of what was held back, or it may be once more.
             if let first { queue.backlog.holdBack(first) }
-            queue.backlog.take(parked.size)
-            let growth = dispatcher.growth(of: queue.target)
-            queue.spend(parked.reduce(0) { $0 + growth.cost(ofEvent: $1.event.count) })
-            let timely = buryOld(parked, on: queue)
-            if !pass.isProbe { queue.health.giveBackRetries(limit - timely.count) }
-            guard !timely.isEmpty else { return queue.health.cancel(pass) }
-            clock.turns.run(for: queue.line.owner, as: "retries") {
-                dispatch(timely.map(DeliveryAttempt.init(parked:)), pass: pass, growth: growth, on: queue)
-            }
+            retry(parked, on: queue, plan, pass: pass, limit: limit)
+        }
+    }
+
+    /// Attempts what was read of the retry queue of an unordered target.
+    func retry(
+        _ parked: [ParkedDelivery],
+        on queue: TargetQueue,
+        _ plan: ReadPlan,
+        pass: CircuitBreaker.Pass,
+        limit: Int
+    ) {
+        queue.backlog.take(parked.size)
+        let growth: PayloadGrowth = dispatcher.growth(of: queue.target)
+        queue.spend(parked.reduce(0) { $0 + growth.cost(ofEvent: $1.event.count) })
+        let timely: [ParkedDelivery] = buryOld(parked, on: queue)
+        if !pass.isProbe { queue.health.giveBackRetries(limit - timely.count) }
+        guard !timely.isEmpty else { return queue.health.cancel(pass) }
+        clock.turns.run(for: queue.line.owner, as: "retries") {
+            dispatch(
+                timely.map(DeliveryAttempt.init(parked:)),
+                pass: pass,
+                growth: growth,
+                on: queue,
+                probe: plan.probe
+            )
         }
     }
 

@@ -122,14 +122,18 @@ extension DeliveryDriver {
         let underWay = Int(queue.backlog.underWay.count)
         // Fresh events can use up a low limit all the time. One delivery of the retry queue is attempted beside them.
         let least = concurrency < settings.inFlightPerTarget && underWay == 0 ? 1 : 0
+        if let suspicion = queue.suspicion, suspicion.credit == 0 {
+            // Suspects and probes have bounds of their own, and must not keep the untried deliveries from being read.
+            share += queue.health.isClosed ? suspicion.suspectsInFlight : underWay
+        }
         return max(least, min(concurrency - queue.inFlight, share - underWay))
     }
 
     /// Deliveries that are tried at a time while the target's breaker is half open.
-    func probes(of queue: TargetQueue) -> Int { queue.health.isGentle ? 1 : settings.probes }
+    func probes(of queue: TargetQueue) -> Int { queue.health.isGentle || queue.suspicion != nil ? 1 : settings.probes }
 
     /// How many attempts of a target may be under way.
-    private func concurrency(of queue: TargetQueue) -> Int {
+    func concurrency(of queue: TargetQueue) -> Int {
         min(settings.inFlightPerTarget, max(1, dispatcher.concurrency(of: queue.target) ?? .max))
     }
 
@@ -207,6 +211,7 @@ extension DeliveryDriver {
             guard let queue = queues[target] else { continue }
             queue.health.comeBack(now: now)
             queue.isBack = true
+            queue.suspicion = nil
             // What failed often has a long wait before it.
             if let order = queue.order {
                 order.wake(at: now + settings.backoff.cap)

@@ -13,13 +13,6 @@ extension DeliveryDriver {
     /// A larger event travels apart from the others, so it could not keep its place in a chain.
     private static let chainedBytes: Int = 16 << 10
 
-    /// How many keys one probe tries. The failures of an external target may be those of some keys, so it is probed with the
-    /// others once a second, however long it has failed.
-    func untriedKeys(of queue: TargetQueue) -> Int {
-        guard let order = queue.order, !dispatcher.takesChains(queue.target) else { return 0 }
-        return min(order.untriedCount, Self.lanesPerRead)
-    }
-
     func slot(of event: [UInt8], target: UInt64) -> Timestamp {
         KeyLanes.slot(of: dispatcher.key(of: event, target: target))
     }
@@ -31,8 +24,10 @@ extension DeliveryDriver {
         let (now, target, chains) = (clock.now, queue.target, dispatcher.takesChains(queue.target))
         let evicts = order.blockedSince.map { now - $0 >= settings.heldBackDelay } ?? false
         order.batchNumber += 1
+        let earlier: [Precedence] = precedences(of: queue, order)
         let (begun, parked, passed) = queue.fresh.choose(limit, bytes: bytes, passing: Self.lookAhead) { attempt in
             if attempt.slot == .zero { attempt.slot = slot(of: attempt.event, target: target) }
+            for precedence in earlier where precedence.holds(attempt.ref.event, in: attempt.slot) { return .park }
             guard let lane = order.open(attempt.slot) else { return .park }
             let isSmall = chains && attempt.event.count <= Self.chainedBytes
             let follows = isSmall && lane.chain.batch == order.batchNumber
@@ -78,22 +73,32 @@ extension DeliveryDriver {
 
     /// Lets the key of an attempt go on: at once if `retryAt` is nil, because the delivery has ended.
     func releaseKey(of attempt: DeliveryAttempt, on queue: TargetQueue, retryAt: Timestamp? = nil) {
-        guard attempt.holdsKey, let order = queue.order else { return }
+        guard attempt.holdsKey, let order = queue.order, let lane = order[attempt.slot] else { return }
         let now = clock.now
-        order.release(attempt, retryAt: retryAt, now: now)
-        if order[attempt.slot]?.holds == 0 { scheduleDrain(of: queue, at: now) }
+        order.release(attempt, in: lane, retryAt: retryAt, now: now)
+        wakeFollowers(of: lane)
+        if lane.holds == 0, lane.isStored || lane.isResting { scheduleDrain(of: queue, at: now) }
     }
 
     /// Reads the next deliveries of some keys and attempts them, or scans for further keys.
-    func readOrdered(_ queue: TargetQueue, _ order: KeyLanes, pass: CircuitBreaker.Pass, limit: Int) {
+    func readOrdered(_ queue: TargetQueue, _ order: KeyLanes, _ plan: ReadPlan, pass: CircuitBreaker.Pass, limit: Int) {
         order.wake(at: clock.now)
         let scan = order.hasReadable && order.hasScannedLast ? nil : order.nextScan
         order.hasScannedLast = scan != nil
         let isWritten = order.refusedWrites.open == 0
+        // Soon after a failure, the older keys may still be those of a burst of bad events.
+        let isWary: Bool = !pass.isProbe && (queue.suspicion?.successes ?? .max) < Self.lanesPerRead
+        let prefersNewest: Bool = isWary || plan.probe == .arrival
         let lanes =
-            scan == nil && isWritten ? order.takeReadable(min(limit, Self.lanesPerRead), isProbe: pass.isProbe) : []
+            scan == nil && isWritten
+            ? order.takeReadable(
+                min(limit, Self.lanesPerRead),
+                plan,
+                isProbe: pass.isProbe,
+                prefersNewest: prefersNewest
+            ) : []
         guard !lanes.isEmpty else {
-            attempt([], on: queue, pass: pass, limit: limit)
+            attempt([], on: queue, plan, pass: pass, limit: limit)
             guard isWritten else { return pause(queue, until: clock.now + settings.storeRetryDelay) }
             return scan.map { self.scan($0, of: queue, order) } ?? findNext(queue)
         }
@@ -115,15 +120,28 @@ extension DeliveryDriver {
                 pages[index] = $0
                 guard !pages.contains(where: { $0 == nil }) else { return }
                 var found: [ParkedDelivery] = []
+                var suspects: Int = plan.suspects
+                let earlier: [Precedence] = precedences(of: queue, order)
                 for (index, lane) in lanes.enumerated() {
                     if !isStopped, refusals == order.refusedWrites.total, let page = pages[index] {
-                        found += take(page, of: lane, isCurrent: lane.writes == writes[index], on: queue, order)
+                        var first: ParkedDelivery?
+                        if case .success(let rows) = page { first = rows.first }
+                        let isSuspect: Bool = (first?.attempts ?? 0) > 0
+                        if let first, let older = earlier.first(where: { $0.holds(first.ref.event, in: lane.slot) }) {
+                            follow(older, with: lane, of: queue, order)
+                        } else if isSuspect, suspects == 0 {
+                            order.noteSuspect(in: lane)
+                        } else {
+                            if isSuspect { suspects -= 1 }
+                            found += take(page, of: lane, isCurrent: lane.writes == writes[index], on: queue, order)
+                        }
                     }
                     order.release(lane)
+                    wakeFollowers(of: lane)
                 }
                 queue.backlog.takeAsLate(found)
                 countMemory(of: queue)
-                attempt(found, on: queue, pass: pass, limit: limit)
+                attempt(found, on: queue, plan, pass: pass, limit: limit)
                 if queue.backlog.isFree { findNext(queue) }
             }
         }
@@ -151,7 +169,13 @@ extension DeliveryDriver {
         }
     }
 
-    private func attempt(_ found: [ParkedDelivery], on queue: TargetQueue, pass: CircuitBreaker.Pass, limit: Int) {
+    private func attempt(
+        _ found: [ParkedDelivery],
+        on queue: TargetQueue,
+        _ plan: ReadPlan,
+        pass: CircuitBreaker.Pass,
+        limit: Int
+    ) {
         let growth = dispatcher.growth(of: queue.target)
         queue.spend(found.reduce(0) { $0 + growth.cost(ofEvent: $1.event.count) })
         var attempts = buryOld(found, on: queue).map(DeliveryAttempt.init(parked:))
@@ -164,7 +188,7 @@ extension DeliveryDriver {
             }
         }
         clock.turns.run(for: queue.line.owner, as: "retries") {
-            dispatch(attempts, pass: pass, growth: growth, on: queue)
+            dispatch(attempts, pass: pass, growth: growth, on: queue, probe: plan.probe)
         }
     }
 
@@ -191,11 +215,13 @@ extension DeliveryDriver {
     package func blocker(of ref: DeliveryRef, completion: @escaping ([UInt8]?) -> Void) {
         guard let queue = queues[ref.target], let order = queue.order else { return completion(nil) }
         func find(in slot: Timestamp) {
-            if let first = order[slot]?.first { return completion(first.sequence == ref.event ? nil : first.event) }
+            let older: Precedence? = precedences(of: queue, order).first { $0.holds(ref.event, in: slot) }
+            let lane: KeyLanes.Lane? = (older?.order ?? order)[slot]
+            if let first = lane?.first { return completion(first.sequence == ref.event ? nil : first.event) }
             store.due(
-                target: ref.target,
+                target: older?.target ?? ref.target,
                 from: slot,
-                firstEvent: order[slot]?.firstEvent ?? 0,
+                firstEvent: lane?.firstEvent ?? 0,
                 now: slot,
                 limit: 1,
                 bytes: 0

@@ -28,7 +28,8 @@ extension DeliveryDriver {
         var aftermath = Aftermath()
         var verdict = DeliveryBatch.Verdict()
         var ended = BacklogSize.zero
-        var (cost, repeated) = (0, 0)
+        var cost: Int = 0
+        var failures: Failures = Failures()
         for result in results {
             let attempt = batch.end(result.index)
             ended += attempt.size
@@ -44,21 +45,22 @@ extension DeliveryDriver {
             case .failed(let failure) where failure.isOwn:
                 holdBack(attempt, failure, on: queue, now: now, &aftermath)
             case .failed(let failure):
-                // An event or key that keeps failing must not open the breaker for the others.
-                let isSuspect = attempt.holdsKey || failure.mayBeOfEvent
-                if isSuspect, attempt.attempts > 0, !failure.isOfLink, !batch.pass.isProbe {
-                    repeated += 1
-                } else if failure.isRetryable, !failure.isOfEvent {
-                    verdict.troubles += 1
-                }
-                if let limit = failure.retryWithin ?? (failure.mayBeOfEvent ? .seconds(1) : nil) {
+                let wasOvertaken: Bool =
+                    now - batch.began >= settings.patience && (batch.began...now).contains(queue.lastSuccessBegan)
+                failures.add(failure, of: attempt, wasOvertaken: wasOvertaken)
+                if let limit = failure.retryWithin {
                     verdict.passesWithin = min(limit, verdict.passesWithin ?? limit)
                 }
                 fail(attempt, failure, on: queue, now: now, &aftermath)
             }
         }
-        if aftermath.delivered > 0 { queue.pace.note(aftermath.delivered, now: now) }
-        verdict.tried = results.count - aftermath.heldBack - repeated
+        if aftermath.delivered > 0 {
+            queue.pace.note(aftermath.delivered, now: now)
+            queue.lastSuccessBegan = batch.began
+        }
+        verdict.troubles = failures.ofTarget + failures.unexplained
+        verdict.excused = failures.excused
+        verdict.tried = results.count - aftermath.heldBack - failures.excused
         if !batch.isRetry {
             queue.fresh.end(ended)
             pendingBytes -= Int(ended.bytes)
@@ -66,9 +68,13 @@ extension DeliveryDriver {
         countInFlight(-cost, of: queue, isLocal: batch.isLocal)
         batch.forgetEvents(of: results)
         // What failed before the target was back tells nothing of it.
-        if verdict.troubles > 0, batch.returns == queue.health.returns {
+        if verdict.troubles + verdict.excused > 0, batch.returns == queue.health.returns {
             queue.backlog.stopHurrying()
             queue.isBack = false
+        }
+        if let suspicion = batch.suspicion { release(results, of: batch, on: queue, suspicion) }
+        if queue.suspicion != nil || failures.raisesSuspicion, batch.returns == queue.health.returns {
+            weigh(failures, retried: aftermath.retried, &verdict, of: batch, on: queue)
         }
         let isKnown = queue.health.note(verdict, of: batch, now: now, using: &generator)
         if aftermath.heldBackBy?.retryAfter != nil { queue.health.notePause(now: now) }
@@ -132,7 +138,9 @@ extension DeliveryDriver {
         case .retry(let due):
             dispatcher.record(.attemptFailed(failure, willRetry: true), target: queue.target)
             dispatcher.note(attempt.ref, postponedUntil: due)
-            postpone(attempt, on: queue, until: due, attempts: attempts, failure, &aftermath)
+            let isFirst: Bool = attempts == 1 && failure.mayBeOfEvent && failure.retryAfter == nil
+            let place: Timestamp = isFirst ? placeOfFirstRetry(due: due, on: queue) : due
+            postpone(attempt, on: queue, until: place, attempts: attempts, failure, &aftermath)
             return
         case .giveUp(.attempts): exhausted = .attempts
         case .giveUp(.age): exhausted = .age
@@ -154,6 +162,7 @@ extension DeliveryDriver {
         _ aftermath: inout Aftermath
     ) {
         aftermath.heldBack += 1
+        if attempt.attempts == 0, case .parked(let row) = attempt.source { queue.suspicion?.untried.note(due: row.due) }
         if failure != .outOfOrder { aftermath.heldBackBy = failure }
         guard now + settings.heldBackDelay <= policy(of: attempt).deadline(acceptedAt: attempt.acceptedAt) else {
             let retries = max(1, attempt.attempts) - 1
@@ -263,6 +272,7 @@ extension DeliveryDriver {
             switch result {
             case .success:
                 queue.backlog.arrive(deliveries.size)
+                if let suspicion = queue.suspicion { noteParked(deliveries, on: queue, suspicion) }
                 let due = queue.order == nil ? deliveries.lazy.map(\.due).min() : nil
                 scheduleDrain(of: queue, at: due ?? clock.now)
             case .failure(let error):

@@ -67,6 +67,8 @@ public final class DeliveryDriver {
                     let queue = queue(backlog.target)
                     queue.backlog.recover(backlog.size)
                     queue.order?.forgetScan()
+                    // Why the deliveries have failed is not known any more, and such a target has few slots.
+                    if queue.health.isGentle { queue.suspicion = Suspicion() }
                     due.set(queue.order == nil ? backlog.nextDue : clock.now, for: backlog.target)
                 }
                 armTimer()
@@ -225,6 +227,10 @@ public final class DeliveryDriver {
     func pumpOnce(_ queue: TargetQueue) -> Bool {
         guard queue.fresh.count > 0 else { return false }
         shedFresh(queue)
+        if let suspicion = queue.suspicion, !queue.health.isClosed, !admitsArrival(to: queue, suspicion, now: clock.now)
+        {
+            return false
+        }
         guard let next = queue.fresh.next else { return false }
         let now = clock.now
         if queue.order != nil, dispatcher.isPaused(queue.target) {
@@ -265,14 +271,14 @@ public final class DeliveryDriver {
             }
             queue.spend(max(growth.cost(of: batch), batch.count << 10))
             queue.health.beginFresh(batch.count, now: now)
-            dispatch(batch, pass: pass, growth: growth, on: queue)
+            dispatch(batch, pass: pass, growth: growth, on: queue, probe: .arrival)
             return queue.fresh.count > 0
         }
     }
 
     /// Lets what waits go to the retry queue, unless newer deliveries evict it better in memory: nothing can be evicted from
     /// the retry queue while a batch of it is attempted.
-    private func hold(_ queue: TargetQueue, until due: Timestamp, now: Timestamp) {
+    func hold(_ queue: TargetQueue, until due: Timestamp, now: Timestamp) {
         if !queue.backlog.isFree, queue.backlog.underWay.count > 0,
             dispatcher.backlogLimits(of: queue.target)?.overflow == .dropOldest
         {
@@ -284,7 +290,7 @@ public final class DeliveryDriver {
 
     /// Keeps memory bounded while a target is slow: what exceeds the head goes to the retry queue on disk, and no more than that,
     /// because each delivery costs several times as much there.
-    private func spill(_ queue: TargetQueue, now: Timestamp) {
+    func spill(_ queue: TargetQueue, now: Timestamp) {
         // An account makes room for the others only with what it has beyond its share of the memory.
         let share = settings.pendingBytes / max(1, memorySharers.count)
         let surplus = min(pendingBytes - settings.pendingBytes, queue.line.freshBytes - share)
@@ -294,11 +300,13 @@ public final class DeliveryDriver {
         if excess > 0 { parkFresh(queue.fresh.take(excess), of: queue, due: now) }
     }
 
+    /// `probe` tells where the attempts come from, if the pass is that of a probe.
     func dispatch(
         _ attempts: [DeliveryAttempt],
         pass: CircuitBreaker.Pass,
         growth: PayloadGrowth,
-        on queue: TargetQueue
+        on queue: TargetQueue,
+        probe: Suspicion.ProbeSource?
     ) {
         let isLocal = dispatcher.isLocal(queue.target)
         queue.isLocal = isLocal
@@ -320,6 +328,7 @@ public final class DeliveryDriver {
             armTimer()
         }
         watchLongAttempts(of: batch, on: queue)
+        if let suspicion = queue.suspicion { return dispatch(batch, on: queue, suspicion, probe: probe) }
         dispatcher.dispatch(attempts, target: queue.target) { [self] results in
             clock.turns.run(for: queue.line.owner, as: "deliveries") { settle(results, of: batch, on: queue) }
         }

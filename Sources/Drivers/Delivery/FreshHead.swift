@@ -102,6 +102,9 @@ struct FreshHead {
         return last.map { $0 + 1 - first } ?? count
     }
 
+    /// How many of those that have waited longest meet a condition.
+    func number(while condition: (DeliveryAttempt) -> Bool) -> Int { attempts[first...].prefix(while: condition).count }
+
     /// Takes out what has waited longest.
     mutating func take(_ limit: Int) -> [DeliveryAttempt] {
         let number = min(limit, count)

@@ -22,6 +22,10 @@ final class KeyLanes {
         fileprivate(set) var isResting: Bool = false
         /// Whether the last attempt has failed.
         fileprivate(set) var hasFailed: Bool = false
+        /// Whether that was the first attempt of its delivery.
+        fileprivate var hasFailedOnce: Bool = false
+        /// The newer targets whose events of this key wait for those of this lane.
+        var followers: [UInt64] = []
         fileprivate var isListed: Bool = false
         /// The first delivery in flight.
         fileprivate(set) var first: (sequence: UInt64, event: [UInt8])?
@@ -49,8 +53,8 @@ final class KeyLanes {
     private var storedCount: Int = 0
     /// The lanes whose deliveries may be read, by whether their last attempt has failed.
     private var readable: (waiting: Deque<Lane>, failed: Deque<Lane>) = ([], [])
-    /// The end of the waiting lanes at which a probe begins. It changes with each failure, because a probe may have one key.
-    private var probesNewest: Bool = false
+    /// The end of the waiting lanes at which the next one is taken, where both ends take turns.
+    private var takesNewest: Bool = false
     private var resting: DueHeap = DueHeap()
     /// The slots that may have deliveries but no lane: so many from this offset on, wrapping around.
     private var unscanned: (start: Int64, count: Int64) = (0, 0)
@@ -59,6 +63,8 @@ final class KeyLanes {
     var hasScannedLast: Bool = false
     /// The writes that the store has refused: all, and those that have not been repeated yet. A read would miss their deliveries.
     var refusedWrites: (total: Int, open: Int) = (0, 0)
+    /// The sequence of the first event that was offered from memory.
+    var firstArrival: UInt64?
     var batchNumber: Int = 0
     /// Since when events in memory that wait for their keys have hidden those behind them.
     var blockedSince: Timestamp?
@@ -123,12 +129,12 @@ final class KeyLanes {
     }
 
     /// Ends the hold of an attempt. `retryAt` is nil if its delivery has ended.
-    func release(_ attempt: DeliveryAttempt, retryAt: Timestamp?, now: Timestamp) {
-        guard attempt.holdsKey, let lane = lanes[attempt.slot] else { return }
+    func release(_ attempt: DeliveryAttempt, in lane: Lane, retryAt: Timestamp?, now: Timestamp) {
         if retryAt != nil, attempt.source == .intake { noteWrite(of: attempt.ref.event, in: lane) }
         // The earliest of a chain's random delays would be nearly none.
         if let retryAt, retryAt > now, attempt.predecessor == nil || !lane.isResting {
             rest(lane, until: retryAt)
+            lane.hasFailedOnce = attempt.attempts == 0
         } else if retryAt == nil, !lane.isResting {
             lane.hasFailed = false
         }
@@ -138,8 +144,23 @@ final class KeyLanes {
     /// Keeps a lane that is held from being read before a time.
     func rest(_ lane: Lane, until time: Timestamp) {
         (lane.isResting, lane.hasFailed) = (true, true)
-        probesNewest.toggle()
         resting.set(time, for: UInt64(lane.slot.milliseconds))
+    }
+
+    /// Notes that the first delivery of a lane that is being read has failed before, as a restart forgets.
+    func noteSuspect(in lane: Lane) { lane.hasFailed = true }
+
+    /// Keeps a lane that is held from being read before a time or ``resume(_:)``, although it has not failed.
+    func suspend(_ lane: Lane, until time: Timestamp) {
+        rest(lane, until: time)
+        lane.hasFailed = false
+    }
+
+    func resume(_ slot: Timestamp) {
+        guard let lane = lanes[slot], lane.isResting, !lane.hasFailed else { return }
+        resting.set(nil, for: UInt64(slot.milliseconds))
+        lane.isResting = false
+        review(lane)
     }
 
     private func review(_ lane: Lane) {
@@ -150,7 +171,9 @@ final class KeyLanes {
             return
         }
         lane.isListed = true
-        if lane.hasFailed { readable.failed.append(lane) } else { readable.waiting.append(lane) }
+        guard lane.hasFailed else { return readable.waiting.append(lane) }
+        // Most first retries succeed.
+        if lane.hasFailedOnce { readable.failed.prepend(lane) } else { readable.failed.append(lane) }
     }
 
     /// Ends the rests that are over at a time.
@@ -163,19 +186,24 @@ final class KeyLanes {
 
     var hasReadable: Bool { !readable.waiting.isEmpty || !readable.failed.isEmpty }
 
-    /// How many keys can be read whose last attempt has not failed.
-    var untriedCount: Int { readable.waiting.count }
+    /// Whether a key can be read or found whose last attempt is not known to have failed.
+    var mayHaveUntried: Bool { !readable.waiting.isEmpty || nextScan != nil }
 
     /// Holds lanes for a read. A probe prefers keys that have not failed, because a failing key says little about its target.
-    /// It takes the oldest and the newest, so that a burst of failing keys does not hide those that come after it.
-    func takeReadable(_ limit: Int, isProbe: Bool) -> [Lane] {
+    /// While keys fail, the oldest and the newest take turns, so that a burst of them does not hide those that come after it.
+    func takeReadable(_ limit: Int, _ plan: ReadPlan, isProbe: Bool, prefersNewest: Bool) -> [Lane] {
         var taken: [Lane] = []
+        var suspects: Int = 0
         func untried() -> Lane? {
-            taken.count.isMultiple(of: 2) == probesNewest ? readable.waiting.popLast() : readable.waiting.popFirst()
+            guard !readable.waiting.isEmpty else { return nil }
+            takesNewest = prefersNewest || (!takesNewest && plan.suspects != .max)
+            return takesNewest ? readable.waiting.popLast() : readable.waiting.popFirst()
         }
-        while taken.count < limit,
-            let lane = (isProbe ? untried() : nil) ?? readable.failed.popFirst() ?? readable.waiting.popFirst()
-        {
+        func suspect() -> Lane? {
+            suspects += 1
+            return suspects <= plan.suspects ? readable.failed.popFirst() : nil
+        }
+        while taken.count < limit, let lane = isProbe ? untried() ?? suspect() : suspect() ?? untried() {
             (lane.isListed, lane.holds) = (false, 1)
             taken.append(lane)
         }

@@ -56,7 +56,7 @@ struct TargetHealth {
 
     /// Notes first attempts; they earn permissions for retries.
     mutating func beginFresh(_ count: Int, now: Timestamp) {
-        for _ in 0..<count { budget.noteFreshAttempt(now: now) }
+        budget.noteFreshAttempt(count: count, now: now)
         if isClosed { freshRate?.note(count, now: now) }
     }
 
@@ -66,6 +66,21 @@ struct TargetHealth {
         pausedSince = now
         wasCatchingUp = ramp.isActive && retriedAt.map { now - $0 < Self.caughtUp } ?? false
         freshRate?.outageBegan(now: now)
+    }
+
+    /// Notes that only suspects are attempted, and that they keep failing.
+    mutating func noteSilence() { isFailing = true }
+
+    /// Closes the breaker after one success. A second probe could be a bad event again.
+    mutating func recover(now: Timestamp) {
+        breaker.close(now: now)
+        isFailing = false
+        pausedSince = nil
+        beginRamp(now: now)
+    }
+
+    private mutating func beginRamp(now: Timestamp) {
+        ramp.begin(now: now, from: (freshRate?.former).map { max(1, $0 / 10) } ?? .infinity)
     }
 
     /// Notes that the target is known to be back.
@@ -122,7 +137,7 @@ extension TargetHealth {
     ) -> Bool {
         if part.troubles > 0 {
             isFailing = true
-            if batch.verdict.troubles == 0 { ramp.noteFailure(now: now) }
+            if batch.verdict.troubles == 0, !part.isIsolated { ramp.noteFailure(now: now) }
         }
         batch.verdict.add(part)
         let isKnown = learn(from: batch, now: now, using: &generator)
@@ -144,14 +159,19 @@ extension TargetHealth {
             return true
         }
         isFailing = verdict.troubles > 0
-        let change = breaker.record(batch.pass, succeeded: succeeded, now: now, using: &generator)
+        var change = breaker.record(batch.pass, succeeded: succeeded, now: now, using: &generator)
+        if verdict.hasHung, !succeeded {
+            for _ in 1..<verdict.troubles where change == nil {
+                change = breaker.record(batch.pass, succeeded: false, now: now, using: &generator)
+            }
+        }
         if case .open? = change, !batch.pass.isProbe { freshRate?.outageBegan(now: now) }
         guard change == .closed || (pausedSince != nil && isClosed && succeeded) else { return true }
         let isShort = change != .closed && pausedSince.map { now - $0 < Self.shortPause } ?? false
         pausedSince = nil
         // Otherwise, retries would never get beyond the beginning of the ramp.
         if isShort, wasCatchingUp { return true }
-        ramp.begin(now: now, from: (freshRate?.former).map { max(1, $0 / 10) } ?? .infinity)
+        beginRamp(now: now)
         return true
     }
 }

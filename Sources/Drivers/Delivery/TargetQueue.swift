@@ -18,6 +18,10 @@ final class TargetQueue: TurnTaker {
     var fresh = FreshHead() { didSet { tellAccount() } }
     var backlog = Backlog() { didSet { tellAccount() } }
     var health: TargetHealth
+    /// Nil unless single events may be the cause of the target's failures.
+    var suspicion: Suspicion?
+    /// When the batch with the last success began.
+    var lastSuccessBegan: Timestamp = .zero
     /// Nil unless the target gets the events of each key in order.
     var order: KeyLanes?
     var pace = DeliveryPace()

@@ -25,6 +25,8 @@ package final class MemoryBroker: BrokerPort {
     package var subscribeCode: (String) -> UInt8 = { _ in 1 }
     /// The PUBACK code for a client's message. From 0x80 it is dropped, which only MQTT 5 reports. Nil drops it without a PUBACK.
     package var publishCode: (MQTTMessage) -> UInt8? = { _ in 0 }
+    /// Whether a client's message makes the broker close the connection. Acknowledgements that the client has not read are lost.
+    package var closesFor: (MQTTMessage) -> Bool = { _ in false }
     /// The properties of CONNACK.
     package var limits: [MQTTProperties.Number: UInt32] = [:]
     /// The unacknowledged messages for a client that names no Receive Maximum.
@@ -147,6 +149,11 @@ package final class MemoryBroker: BrokerPort {
         }
         switch packet {
         case .publish(let id, let message):
+            guard !closesFor(message) else {
+                stream.discardUnread()
+                if stream.version == .v5 { stream.send(.disconnect(code: 0x87, MQTTProperties())) }
+                return drop(stream)
+            }
             guard let code = publishCode(message) else { return }
             stream.send(.step(.pubAck, id: id, code: code, MQTTProperties()))
             guard code < 0x80 else { return }

@@ -43,4 +43,14 @@ import Testing
         for _ in 0..<100 { limit.noteAnswer(after: .milliseconds(200), underWay: 16) }
         #expect(limit.value == 17)
     }
+
+    @Test func failuresCountOnlyIfTheyAreFrequentAndTheLimitIsInUse() {
+        var limit = ConcurrencyLimit()
+        limit.noteFailure(began: .zero, now: .zero, underWay: 7)
+        for _ in 0..<3 { limit.noteAnswer(after: .milliseconds(1), underWay: 1) }
+        limit.noteFailure(began: .zero, now: .zero, underWay: 16)
+        #expect(limit.value == 16)
+        limit.noteFailure(began: .zero, now: .zero, underWay: 16)
+        #expect(limit.value == 8)
+    }
 }

@@ -47,6 +47,7 @@ extension DeliveryFailure {
             isOwn: failure.isOwn,
             retryWithin: failure.retryWithin
         )
+        mayBeOfEvent = failure.code == .timedOut
     }
 
     /// The failure for a remote cell's verdict; nil for a verdict that ends the delivery.
@@ -126,6 +127,7 @@ extension DeliveryFailure {
             isOfEvent = true
         case .running, .resend:
             self.init(code: "TIMEOUT", message: "The other cell did not report an outcome in time.", isRetryable: true)
+            mayBeOfEvent = true
         }
     }
 }

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import RuleCatalog
+import StorePorts
 
 /// A rule's target at which the order of events ends.
 package struct OrderBreak: Hashable {
@@ -20,20 +21,57 @@ extension TargetDispatcher {
 
     package func takesChains(_ key: UInt64) -> Bool { target(key)?.takesChains ?? false }
 
-    /// Whether an ordered target waits until everything is delivered that was accepted before it or its rule's order was changed.
+    /// Whether all keys of an ordered target wait for the events that were accepted before its rule's order was set or changed.
+    /// Those are not filed by the present key.
     package func awaitsEarlierRevision(_ key: UInt64) -> Bool {
-        guard let target = target(key)?.target, target.order != nil, !isMoving(key) else { return false }
-        let (state, own) = (context.catalog.state, target.revision)
-        let earlier =
-            target.earlierRevisions
-            ?? state.index.retired.filter { other in
-                guard other < key, let revision = state.revision(other) else { return false }
-                return (revision.bus, revision.rule, revision.target.id, revision.target.arn) == (
-                    own.bus, own.rule, own.target.id, own.target.arn
-                )
-            }.sorted()
-        target.earlierRevisions = earlier.filter { !delivery.isDrained($0) }
-        return target.earlierRevisions?.isEmpty == false
+        earlierRevisions(of: key).contains { !hasSameOrder($0, as: key) }
+    }
+
+    package func precedingTargets(of key: UInt64) -> [PrecedingTarget] {
+        earlierRevisions(of: key).compactMap { other in
+            guard hasSameOrder(other, as: key) else { return nil }
+            return PrecedingTarget(other, isRetired: context.catalog.state.index.retired.contains(other))
+        }
+    }
+
+    private func hasSameOrder(_ other: UInt64, as key: UInt64) -> Bool {
+        context.catalog.state.revision(other)?.target.orderBy == context.catalog.state.revision(key)?.target.orderBy
+    }
+
+    /// The revisions that an ordered target may have replaced, until each has been without deliveries once.
+    private func earlierRevisions(of key: UInt64) -> [UInt64] {
+        guard let target = target(key)?.target, target.order != nil, target.earlierRevisions?.isEmpty != true,
+            !isMoving(key)
+        else { return [] }
+        let known: [UInt64] = target.earlierRevisions ?? findEarlierRevisions(of: target.revision, key: key)
+        let waiting: [UInt64] = known.filter(hasDeliveries)
+        target.earlierRevisions = waiting
+        return waiting
+    }
+
+    private func hasDeliveries(_ key: UInt64) -> Bool { !delivery.isDrained(key) || context.appending[key].count > 0 }
+
+    /// Makes the targets that may replace a retired revision look for it. They may have seen it without deliveries before.
+    func alertSuccessors(of key: UInt64) {
+        let state: CatalogState = context.catalog.state
+        guard let revision = state.revision(key), revision.target.orderBy != nil, hasDeliveries(key) else { return }
+        let successors: Set<UInt64> = state.index.revisions(of: revision.bus.account).filter {
+            $0 > key && state.revision($0)?.target.arn == revision.target.arn
+        }
+        for successor in successors.sorted() { target(successor)?.target.earlierRevisions = nil }
+    }
+
+    private func findEarlierRevisions(of own: TargetRevision, key: UInt64) -> [UInt64] {
+        let state: CatalogState = context.catalog.state
+        return state.index.revisions(of: own.bus.account).filter { other in
+            guard other < key, hasDeliveries(other), let revision = state.revision(other),
+                revision.bus == own.bus, revision.target.arn == own.target.arn
+            else { return false }
+            let isSameOrder: Bool = revision.target.orderBy == own.target.orderBy
+            // A rule is renamed by creating the new one before the old one is deleted.
+            guard revision.rule == own.rule else { return isSameOrder }
+            return state.index.retired.contains(other) && (isSameOrder || revision.target.id == own.target.id)
+        }.sorted()
     }
 
     /// Counts the deliveries that an ordered target will never get.

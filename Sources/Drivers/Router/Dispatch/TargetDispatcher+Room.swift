@@ -33,7 +33,10 @@ extension TargetDispatcher {
     /// looks at a few earlier ones, so that the cost does not grow with their number.
     package func retireUnused() {
         let state = context.catalog.state
-        for key in context.catalog.takeNewlyRetired() { retired.add(key, refusesNew ? state.revision(key) : nil) }
+        for key in context.catalog.takeNewlyRetired() {
+            retired.add(key, refusesNew ? state.revision(key) : nil)
+            alertSuccessors(of: key)
+        }
         for key in retired.next() { forgetIfRetired(key) }
     }
 

@@ -12,6 +12,7 @@ import SansIO
 public final class BrokerConnection {
     private struct Publish {
         var message: MQTTMessage
+        var isSuspect: Bool
         var completion: (BrokerProblem?) -> Void
     }
 
@@ -45,6 +46,7 @@ public final class BrokerConnection {
     private var maximumHeldBytes: Int = 0
     private var waiting: Deque<Publish> = []
     private var inFlight: [UInt16: (BrokerProblem?) -> Void] = [:]
+    private var isolation: PublishIsolation = PublishIsolation()
     /// Attempts that failed since the last connection.
     private var failures: Int = 0
     /// Connections in a row that ended early.
@@ -138,7 +140,10 @@ public final class BrokerConnection {
 
     /// Publishes with QoS 1, in the order of the calls. The completion gets nil after a successful PUBACK; only the kind
     /// `publishRejected` is permanent. The message waits during an attempt to connect, and fails between attempts.
-    public func publish(_ message: MQTTMessage, completion: @escaping (BrokerProblem?) -> Void) {
+    ///
+    /// A suspect is a message that was in flight when a connection ended. It is sent alone, and others may overtake it.
+    public func publish(_ message: MQTTMessage, isSuspect: Bool = false, completion: @escaping (BrokerProblem?) -> Void)
+    {
         guard status.state == .connecting || status.state == .connected else {
             let stopped = BrokerProblem(.closed, "the connection to the broker is stopped")
             return fail([completion], status.state == .waiting ? status.lastProblem ?? stopped : stopped)
@@ -146,7 +151,7 @@ public final class BrokerConnection {
         guard waiting.count < Self.maximumWaiting else {
             return fail([completion], BrokerProblem(.overloaded, "too many messages wait for the broker"))
         }
-        waiting.append(Publish(message: message, completion: completion))
+        waiting.append(Publish(message: message, isSuspect: isSuspect, completion: completion))
         takeTurn()
     }
 
@@ -212,7 +217,9 @@ public final class BrokerConnection {
                 noteKnownFilters()
             case .received(let message, let number):
                 messages.append(ReceivedMessage(message: message, receipt: .init(attempt: attempt, number: number)))
-            case .published(let id, let problem): inFlight.removeValue(forKey: id)?(problem)
+            case .published(let id, let problem):
+                isolation.acknowledgements += 1
+                inFlight.removeValue(forKey: id)?(problem)
             case .failed(let problem): failure = problem
             }
         }
@@ -229,6 +236,9 @@ public final class BrokerConnection {
         (status.state, status.since, failures) = (.connected, clock.now, 0)
         status.keepsSession = keepsSession || !isPersistent
         status.connections += 1
+        isolation.acknowledgements = 0
+        isolation.suspectSentAt = nil
+        if isolation.defersSuspects { waiting = waiting.filter { !$0.isSuspect } + waiting.filter(\.isSuspect) }
         if isLost { status.sessionLostAt = clock.now }
         onEvent(.connected(lostSession: isLost))
         if isLost { noteKnownFilters() }
@@ -245,7 +255,9 @@ public final class BrokerConnection {
     private func sendWaiting() {
         guard !waiting.isEmpty else { return }
         let now = uptime
-        while session?.canPublish == true, let next = waiting.popFirst() {
+        while session?.canPublish == true, let isSuspect = waiting.first?.isSuspect,
+            isolation.admit(isSuspect: isSuspect, inFlight: inFlight.count, now: now), let next = waiting.popFirst()
+        {
             switch session?.publish(next.message, now: now) {
             case .success(let id): inFlight[id] = next.completion
             case .failure(let problem): fail([next.completion], problem)
@@ -271,13 +283,16 @@ public final class BrokerConnection {
 
     private func lose(_ cause: BrokerProblem) {
         guard status.state != .stopped else { return }
+        if !inFlight.isEmpty, cause.kind == .closed || cause.kind == .disconnected, !isolation.isOverdue(now: uptime) {
+            return isolate(after: cause)
+        }
         var problem = cause
         if status.state == .connected {
             if clock.now - status.since >= BrokerStatus.stableTime {
                 (shortConnections, unexplainedCloses, status.recurring) = (0, 0, nil)
             }
             shortConnections += 1
-            // MQTT 3.1.1 has no way to say why. A broker also closes the connection for a message that it dislikes.
+            // MQTT 3.1.1 has no way to say why.
             unexplainedCloses = cause.kind == .closed && inFlight.isEmpty ? unexplainedCloses + 1 : 0
             if unexplainedCloses >= 3 {
                 let text = "the broker keeps closing the connection; another client may be using the same client id"
@@ -298,12 +313,38 @@ public final class BrokerConnection {
         onEvent(.disconnected(problem))
     }
 
-    private func close(_ problem: BrokerProblem) {
+    /// Dials again without backoff, because the broker may have closed the connection for one message. Waiting messages stay.
+    private func isolate(after cause: BrokerProblem) {
+        let completions: [(BrokerProblem?) -> Void] = inFlight.sorted { $0.key < $1.key }.map(\.value)
+        inFlight = [:]
+        closeStream()
+        status.state = .connecting
+        status.since = clock.now
+        unexplainedCloses = 0
+        setTimer(after: isolation.noteClose()) { $0.dial() }
+        if completions.count == 1, isolation.suspectSentAt != nil {
+            fail(completions, .closingMessage(cause))
+            // The cause is found, unless bad messages follow each other.
+            if !isolation.defersSuspects { for index in waiting.indices { waiting[index].isSuspect = false } }
+        } else {
+            // What the owner publishes again keeps its place before the messages that were not sent.
+            let unsent: Int = waiting.count
+            for completion in completions { completion(.unacknowledged) }
+            waiting = Deque(waiting.dropFirst(unsent)) + waiting.prefix(unsent)
+        }
+        onEvent(.disconnected(cause))
+    }
+
+    private func closeStream() {
         if let output = session?.takeOutput(), !output.isEmpty { stream?.write(output) }
         stream?.close()
         cancelTimer()
         attempt += 1
         (stream, session, reservation, isReading) = (nil, nil, nil, true)
+    }
+
+    private func close(_ problem: BrokerProblem) {
+        closeStream()
         fail(inFlight.sorted { $0.key < $1.key }.map(\.value) + waiting.map(\.completion), problem)
         (inFlight, waiting) = ([:], [])
     }

@@ -110,8 +110,8 @@ final class BrokerTarget: TargetKind {
                 if last?.hops != hops || last?.trace != trace {
                     last = (hops, trace, MessageTrail(hops: hops + bus, traceHeader: trace))
                 }
-                let sender = target.isPiped ? nil : payload.attempt.ref.target
-                outlet.publish(Array(payload.body), to: topic, trail: last?.trail ?? MessageTrail(), from: sender) {
+                let delivery: DeliveryRef? = target.isPiped ? nil : payload.attempt.ref
+                outlet.publish(Array(payload.body), to: topic, trail: last?.trail ?? MessageTrail(), for: delivery) {
                     results.add(DeliveryResult(index, $0))
                 }
                 return nil

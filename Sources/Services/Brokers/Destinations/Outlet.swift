@@ -3,6 +3,7 @@ import MQTT
 import Router
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// What became of the messages for a destination, since this node began to serve it.
 package struct DestinationActivity {
@@ -38,6 +39,7 @@ final class Outlet {
     /// The keys of the target revisions whose deliveries failed for lack of a connection.
     private var stalled: Set<UInt64> = []
     private static let maximumStalled: Int = 1_024
+    private var closing: ClosingMessages = ClosingMessages()
 
     /// `retry` attempts the waiting deliveries of target revisions at once.
     init(
@@ -80,12 +82,13 @@ final class Outlet {
         activity.lastFailure = (failure, clock.wall)
     }
 
-    /// `target` is the key of the target revision; nil for a pipe, which retries by itself.
+    /// `delivery` is nil for a pipe, which retries by itself.
     func publish(
         _ payload: [UInt8],
         to topic: String,
         trail: MessageTrail,
-        from target: UInt64?,
+        for delivery: DeliveryRef?,
+        isRepeated: Bool = false,
         completion: @escaping (DeliveryOutcome) -> Void
     ) {
         connection.start()
@@ -93,7 +96,8 @@ final class Outlet {
         if record.access.version == .v5, !trail.isEmpty { message.properties = [trail.property(topic: topic)] }
         let expected = echoes.expect(message, trail: trail, at: record.access.url, from: key)
         let connections = connection.status.connections - (isConnected ? 1 : 0)
-        connection.publish(message) { [self, stops] problem in
+        let isSuspect: Bool = isRepeated || delivery.map { closing.contains($0) } ?? false
+        connection.publish(message, isSuspect: isSuspect) { [self, stops] problem in
             defer { stopIfIdle() }
             guard let problem else {
                 activity.published += 1
@@ -102,14 +106,30 @@ final class Outlet {
             }
             let isRefusal = [.publishRejected, .publishFailed, .qosLowered, .overloaded].contains(problem.kind)
             // The broker may have the message, although it has not acknowledged it.
-            let mayHaveArrived = !isRefusal && connection.status.connections != connections
+            let mayHaveArrived =
+                (!isRefusal || problem.isClosingMessage) && connection.status.connections != connections
             echoes.settle(expected, isPublished: false, mayHaveArrived: mayHaveArrived)
             guard problem.kind != .closed || stops == self.stops else { return completion(.failed(.interrupted)) }
-            if !isRefusal, let target, stalled.count < Self.maximumStalled { stalled.insert(target) }
+            guard problem != .unacknowledged else {
+                return publish(
+                    payload,
+                    to: topic,
+                    trail: trail,
+                    for: delivery,
+                    isRepeated: true,
+                    completion: completion
+                )
+            }
+            if !isRefusal, let target = delivery?.target, stalled.count < Self.maximumStalled { stalled.insert(target) }
             // The broker's own words follow in parentheses, and may quote an event that is under a tenant's key.
             let plain = isRefusal ? problem.message.split(separator: " (").first.map(String.init) : nil
             if problem.kind != .overloaded { note(plain ?? problem.message) }
-            completion(.failed(DeliveryFailure(problem, at: record.access.url)))
+            var failure: DeliveryFailure = DeliveryFailure(problem, at: record.access.url)
+            failure.mayBeOfEvent = problem.kind == .publishFailed || (problem.kind == .timedOut && mayHaveArrived)
+            if problem.isClosingMessage, let delivery, closing.noteClose(for: delivery, published: activity.published) {
+                failure.isRetryable = false
+            }
+            completion(.failed(failure))
         }
     }
 }
