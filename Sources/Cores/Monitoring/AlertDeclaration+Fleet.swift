@@ -48,6 +48,24 @@ extension AlertDeclaration {
             page: "operations/edge-health.md"
         ),
         .init(
+            "BusbarEdgeUnrouted",
+            .warning,
+            when: #"busbar_edge_problem{problem="unrouted"}"#,
+            for: "10m",
+            "A target of an edge leads to an account that no cell is known to host.",
+            "`busbar doctor` names the account. Correct the target.",
+            page: "operations/edge-health.md"
+        ),
+        .init(
+            "BusbarEdgeKeepsLetters",
+            .warning,
+            when: "busbar_edge_kept_letters > 0",
+            for: "10m",
+            "An edge keeps events that it could not deliver.",
+            "Run `busbar dlq` on the edge, correct the cause, and redrive them.",
+            page: "operations/edge-health.md#kept-letters"
+        ),
+        .init(
             "BusbarEdgeAuthorityExpires",
             .warning,
             when: "busbar_edge_authority_expires_in_seconds < 30 * 86400",

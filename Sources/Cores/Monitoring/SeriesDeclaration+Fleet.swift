@@ -23,6 +23,12 @@ extension SeriesDeclaration {
             labels: ["edge", "problem"],
             "1 while an edge has a problem; up to 1,000 edges for each problem."
         ),
+        .init(
+            "busbar_edge_kept_letters",
+            .gauge,
+            labels: ["edge"],
+            "Kept letters on an edge at its last contact; up to 1,000 edges that have any."
+        ),
         .init("busbar_edges_cloned", .gauge, "Edges that dial this node from several machines at once."),
         .init(
             "busbar_edges_trust_outdated",

@@ -80,7 +80,7 @@ struct EdgeCommand: AsyncParsableCommand {
             commandName: "list",
             abstract: "List the edges that a cell has enrolled or that dial it.",
             discussion: CommandScope.cell.help(
-                "BACKLOG counts the events that waited on the edge at its last contact, and WAITING those that wait in this cell for it."
+                "BACKLOG counts the events that waited on the edge at its last contact, and WAITING those that wait in this cell for it. KEPT counts its kept letters."
             )
         )
 
@@ -89,7 +89,7 @@ struct EdgeCommand: AsyncParsableCommand {
         @Flag(help: "Print everything as JSON.")
         var json: Bool = false
 
-        @Flag(help: "List only the edges that are absent, full, skewed, expiring or behind their template.")
+        @Flag(help: "List only the edges that are absent, full, skewed, expiring, unrouted or behind their template.")
         var unhealthy: Bool = false
 
         func run() async throws {
@@ -100,7 +100,7 @@ struct EdgeCommand: AsyncParsableCommand {
                         description: "the leader runs an earlier release, which does not judge edges"
                     )
                 }
-                listing.edges.removeAll { $0.problems?.isEmpty == true }
+                listing.edges.removeAll { $0.allProblems.isEmpty }
             }
             if json { return print(try JSONValue(parsing: listing.jsonBytes).text) }
             guard !listing.edges.isEmpty else {
@@ -111,18 +111,19 @@ struct EdgeCommand: AsyncParsableCommand {
                 let contact = edge.lastContact.map { ShortText.age(Int($0), now: now) + " ago" }
                 let expiry = edge.expires.map { CivilTime(Timestamp(milliseconds: $0)).iso8601 }
                 let state = edge.clones == nil || edge.state == .revoked ? edge.state.rawValue : "cloned"
+                let problems: String = edge.allProblems.map(\.kind.rawValue).joined(separator: ",")
                 let fields: [String?] = [
                     edge.name, state, edge.version, edge.backlog.map { "\($0)" }, "\(edge.waiting)",
                     contact, expiry,
                     edge.isEnrolled ? "this cell" : "other",
                     ShortText.cut(edge.accounts.joined(separator: " "), to: 40), edge.trust?.rawValue,
-                    edge.problems.flatMap { $0.isEmpty ? nil : $0.map(\.kind.rawValue).joined(separator: ",") },
+                    edge.keptLetters?.description, problems.isEmpty ? nil : problems,
                 ]
                 return fields.map { $0 ?? "-" }
             }
             let head = [
                 "EDGE", "STATE", "VERSION", "BACKLOG", "WAITING", "LAST CONTACT", "EXPIRES", "CA", "ACCOUNTS", "TRUST",
-                "PROBLEMS",
+                "KEPT", "PROBLEMS",
             ]
             for line in TextTable.lines([head] + rows) { print(line) }
         }

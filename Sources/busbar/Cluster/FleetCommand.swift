@@ -139,7 +139,8 @@ struct FleetCommand: AsyncParsableCommand {
             }
             guard name != nil else { return }
             let edges = view.templates.flatMap(\.edges).map { edge -> [String] in
-                let notes = [edge.error].compactMap { $0 } + edge.kept.map { "kept \($0)" }
+                let letters: String? = edge.keptLetters.flatMap { $0 > 0 ? ShortText.count($0, "kept letter") : nil }
+                let notes: [String] = [edge.error, letters].compactMap { $0 } + edge.kept.map { "kept \($0)" }
                 return [
                     edge.name, edge.state.rawValue, edge.isConnected ? "connected" : "offline",
                     edge.revision.map { "\($0)" } ?? "-", edge.labels.joined(separator: ","),

@@ -29,6 +29,9 @@ struct FleetConsent: ParsableArguments {
         if !preview.ahead.isEmpty {
             print("This replaces a later state than the cell knows, as after a restore: \(Self.list(preview.ahead)).")
         }
+        for account in preview.unhostedAccounts?.prefix(10) ?? [] {
+            StandardStreams.say("warning: a target leads to account \(account), which no cell is known to host")
+        }
         guard !dryRun, !yes else { return !dryRun }
         guard isatty(STDIN_FILENO) == 1 else { throw ValidationError("Nobody can be asked here: add --yes.") }
         print("\(question) [y/N] ", terminator: "")

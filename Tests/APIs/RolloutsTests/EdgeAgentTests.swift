@@ -12,6 +12,8 @@ private final class AgentScene {
     var manage: Set<String> = ["buses", "link"]
     var answersFetches = true
     var isConnected = false
+    var hasBacklog: Bool? { didSet { report() } }
+    private(set) var awaitsBacklog = false
     private(set) var agent: EdgeAgent?
     private(set) var saved = EdgeAgent.Memory()
     private(set) var reported: [FleetStatus] = []
@@ -45,6 +47,7 @@ private final class AgentScene {
         ports.save = { [unowned self] in saved = $0 }
         ports.isConnected = { [unowned self] in isConnected }
         ports.holdBacklog = { [unowned self] in isHeld = $0 }
+        ports.awaitBacklog = { [unowned self] in awaitsBacklog = $0 }
         ports.expect = { [unowned self] in expected = $0.map(\.name) }
         ports.useLink = { [unowned self] in link = $0 }
         ports.reconnect = { [unowned self] in
@@ -73,7 +76,11 @@ private final class AgentScene {
     private func report() {
         guard isConnected, let agent else { return }
         reported.append(agent.status)
-        later { agent.heard(self.wanted.map { FleetOffer(serial: $0.serial, digest: $0.state?.digest ?? "") }) }
+        later {
+            var offer = self.wanted.map { FleetOffer(serial: $0.serial, digest: $0.state?.digest ?? "") }
+            offer?.hasBacklog = self.hasBacklog
+            agent.heard(offer)
+        }
     }
 }
 
@@ -175,6 +182,36 @@ private final class AgentScene {
         scene.result = Reconciliation()
         scene.run(260)
         #expect(scene.reported.last?.kept == [])
+    }
+
+    @Test func removalsFollowAsSoonAsTheEarlierBacklogHasArrived() throws {
+        try scene.offer(5)
+        scene.hasBacklog = true
+        scene.result = Reconciliation(kept: ["queue q: it waits"])
+        scene.start()
+        #expect(scene.awaitsBacklog && !scene.isHeld && scene.reported.last?.outcome == .applied)
+        scene.run(900)
+        scene.result = Reconciliation()
+        scene.hasBacklog = nil
+        scene.run(1)
+        #expect(!scene.awaitsBacklog && scene.reported.last?.kept == [] && scene.saved.backlogSeconds == nil)
+    }
+
+    @Test func theDeadlineCountsConnectedTimeAcrossRestarts() throws {
+        try scene.offer(5)
+        scene.hasBacklog = true
+        scene.start(for: 12 * 3_600 + 1)
+        scene.isConnected = false
+        scene.run(3 * 86_400)
+        scene.start(for: 12 * 3_600 - 1)
+        #expect(scene.awaitsBacklog)
+        scene.run(2)
+        #expect(!scene.awaitsBacklog)
+        scene.start()
+        #expect(!scene.awaitsBacklog)
+        try scene.offer(6)
+        scene.run(3_600)
+        #expect(scene.awaitsBacklog)
     }
 
     @Test func whatOnlyALaterReleaseKnowsIsRefused() throws {

@@ -53,6 +53,7 @@ final class SiteScene: AuditLog {
     }
 
     var node: AssembledNode { parts.node }
+    var reconciler: Reconciler { parts.reconciler }
 
     func write(_ line: [UInt8], completion: (() -> Void)?) {
         audit.append((try? JSONValue(parsing: line))?.object ?? [:])

@@ -51,6 +51,11 @@ def test_an_edge_takes_its_template_before_its_backlog(workspace):
     workspace.script("edge_agent.py", nodes=members())
 
 
+@pytest.mark.parametrize("scenario", ["removal", pytest.param("typo", marks=pytest.mark.long)])
+def test_a_template_loses_no_waiting_event(workspace, scenario):
+    workspace.script("fleet_losses.py", scenario, nodes=members())
+
+
 @pytest.mark.deadline(1_800)
 def test_a_rollout_converges_through_a_failover(workspace):
     workspace.script("fleet_rollout.py", 30 if LONG else 3, nodes=members())

@@ -50,19 +50,23 @@ import Testing
         survey.clocks[Self.uri("skewed")] = ClockSample(lead: .seconds(-40))
         survey.clocks[Self.uri("healthy")] = ClockSample(lead: .seconds(11), error: .seconds(2))
         survey.contacts[Self.uri("expiring")]?.expires = Self.now.milliseconds + 8 * Self.day
+        survey.contacts[Self.uri("unrouted")]?.unhostedAccounts = ["111122223334"]
+        for name in ["healthy", "revoked"] { survey.contacts[Self.uri(name)]?.keptLetters = 7 }
         survey.standings[Self.uri("behind")] = EdgeStanding(template: "shops", state: .failed, error: "\u{1B}[2J")
         survey.standings[Self.uri("healthy")] = EdgeStanding(template: "shops", state: .current)
 
         for edge in survey.listing.edges {
-            #expect(edge.problems?.map(\.kind.rawValue) == kinds.filter { $0 == edge.name }, "\(edge.name)")
+            #expect(edge.problems?.contains { $0.kind == .unrouted } == false, "release 0.3.0 could not read it")
+            #expect(edge.allProblems.map(\.kind.rawValue) == kinds.filter { $0 == edge.name }, "\(edge.name)")
         }
         let findings = survey.findings(of: "hub")
         #expect(findings.map(\.subject) == kinds.map { "edge.example.com/\($0)/\($0)" })
-        #expect(findings.map(\.check) == ["edge", "intake", "clock", "enrollment", "template"])
-        #expect(findings.map(\.severity) == [.warning, .error, .error, .warning, .warning])
+        #expect(findings.map(\.check) == ["edge", "intake", "clock", "enrollment", "edge", "template"])
+        #expect(findings.map(\.severity) == [.warning, .error, .error, .warning, .warning, .warning])
         #expect(findings.contains { $0.problem == "its clock is 40 s behind this cell's" })
         #expect(findings.last?.problem == #"it is behind the template shops: \u001b[2J"#)
-        #expect(series(survey).suffix(5) == kinds.map { "busbar_edge_problem{edge=\"\($0)\",problem=\"\($0)\"} 1" })
+        #expect(series(survey).filter { $0.contains("kept") } == [#"busbar_edge_kept_letters{edge="healthy"} 7"#])
+        #expect(series(survey).suffix(6) == kinds.map { "busbar_edge_problem{edge=\"\($0)\",problem=\"\($0)\"} 1" })
     }
 
     @Test func aNewLeaderKnowsTheProblemsUntilTheEdgeTellsOtherwise() throws {

@@ -111,7 +111,7 @@ extension FleetPlan.Edge {
             .object([
                 "serial": .integer($0.serial), "digest": .string($0.digest), "outcome": .string($0.outcome.rawValue),
                 "error": $0.error.map(JSONValue.string) ?? .null, "line": $0.line.map { .integer($0) } ?? .null,
-                "kept": JSONValue($0.kept),
+                "kept": JSONValue($0.kept), "unknownAccounts": $0.unknownAccounts.map { JSONValue($0) } ?? .null,
             ])
         }
         return row
@@ -145,6 +145,7 @@ extension FleetPlan.Edge {
             // The initializer would shorten them again.
             status?.error = part["error"]?.string
             status?.kept = part.texts("kept")
+            status?.unknownAccounts = part["unknownAccounts"]?.array?.compactMap(\.string)
         }
     }
 }

@@ -52,7 +52,9 @@ extension FleetPlan {
 
 extension FleetStatus {
     fileprivate var failure: String? {
-        guard outcome != .applied else { return nil }
+        guard outcome != .applied else {
+            return unknownAccounts?.first.map { "a target leads to account \($0), which no cell is known to host" }
+        }
         let cause = outcome == .failed && error != nil ? nil : outcome.rawValue
         return [cause, line.map { "line \($0)" }, error].compactMap { $0 }.joined(separator: ": ")
     }

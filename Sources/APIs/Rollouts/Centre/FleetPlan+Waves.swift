@@ -53,6 +53,8 @@ extension FleetPlan {
         if names.allSatisfy(rollout.unaffected.contains) { rollout.unaffected = [] }
         var (reached, succeeded, awaited, absent) = (0, 0, 0, 0)
         var (suspects, others): ([String], [String]) = ([], [])
+        // To resume says that these accounts are still to come. Otherwise, no canary could ever succeed.
+        let expected: Set<String> = Set(rollout.excused.flatMap { edges[$0]?.status?.unknownAccounts ?? [] })
         for name in names {
             let (standing, assignment) = (standing(of: name, in: template), edges[name]?.assignment)
             switch standing.state {
@@ -66,6 +68,8 @@ extension FleetPlan {
                 let isLong = rollout.quota == 0 || roster.connected.contains(name)
                 let age = abs(roster.now - (assignment?.time ?? 0))
                 if age < (isLong ? Self.patience.long : Self.patience.short) { awaited += 1 }
+            case .failed where assignment?.problem == nil && edges[name]?.status?.lacksOnly(expected) == true:
+                succeeded += 1
             case .failed where assignment?.problem != nil || rollout.excused.contains(name): break
             case .failed:
                 rollout.error = "\(name): \(standing.error ?? "")"
@@ -121,5 +125,11 @@ extension FleetPlan {
             (edge.assignment, stamp) = (assignment, max(stamp, serial))
         }
         edges[name] = edge
+    }
+}
+
+extension FleetStatus {
+    fileprivate func lacksOnly(_ accounts: Set<String>) -> Bool {
+        outcome == .applied && accounts.isSuperset(of: unknownAccounts ?? [])
     }
 }

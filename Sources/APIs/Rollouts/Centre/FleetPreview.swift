@@ -24,6 +24,8 @@ package struct FleetPreview: Sendable {
     package var unchecked: Int = 0
     /// The ARNs of some targets, with the lines of their rules.
     var destinations: [String: Int?] = [:]
+    /// The ARNs of the same targets and of their dead-letter queues.
+    package var targetARNs: Set<String> = []
 
     /// The bytes of templates that one preview renders.
     private static let budget: Int = 8 << 20
@@ -61,6 +63,7 @@ package struct FleetPreview: Sendable {
                 throw FleetRefusal("template \(revision.template.name), \(error) (for the edge \(name))", status: 400)
             }
             for rule in state.resources where destinations.count < Self.maximumDestinations {
+                if targetARNs.count < Self.maximumDestinations { targetARNs.formUnion(rule.targetARNs) }
                 for arn in (rule.fields["Targets"]?.array ?? []).compactMap({ $0.object?["Arn"]?.string }) {
                     destinations[arn] = rule.line
                 }

@@ -1,4 +1,5 @@
 import EventModel
+import Router
 import SansIO
 
 /// Keeps an edge at the state that its enrolling cell offers. It belongs to one shard, and sends nothing while nothing changes.
@@ -10,6 +11,12 @@ package final class EdgeAgent {
         package var link: String = "{}"
         /// The `manage` under which the status came about.
         package var manage: Set<String> = []
+        /// The accounts to which the targets of the last applied state lead.
+        package var targetAccounts: Set<String>?
+        /// For how many seconds the edge has been connected while it awaited the earlier backlog.
+        package var backlogSeconds: Int64?
+        /// The serial for which that wait has reached its deadline.
+        package var overdueSerial: Int64?
 
         package init() {}
     }
@@ -25,6 +32,8 @@ package final class EdgeAgent {
         package var isConnected: () -> Bool = { true }
         /// Closes or opens the gate of the backlog.
         package var holdBacklog: (Bool) -> Void = { _ in }
+        /// Says whether states must leave what the cell's earlier backlog may need. It is never called while one is applied.
+        package var awaitBacklog: (Bool) -> Void = { _ in }
         /// Names the resources for which events must wait, because they may be incomplete.
         package var expect: ([DesiredResource]) -> Void = { _ in }
         /// Lays link settings over those of the edge's file.
@@ -52,12 +61,16 @@ package final class EdgeAgent {
     package static let holdTime: Duration = .seconds(60)
     /// The time in which the edge must reconnect with new link settings. It outlasts a failover of the cell.
     package static let trialTime: Duration = .seconds(120)
+    /// How long removals wait for the earlier backlog. Only time with an uplink counts, because a shop may close meanwhile.
+    package static let backlogTime: Duration = .seconds(86_400)
+    private static let backlogStep: Duration = .seconds(600)
     /// A passing failure, such as throttling, stops a rollout only after so many retries.
     private static let silentRetries: Int = 5
     /// The other keys can discard waiting events, so they apply only after the trial.
     private static let connectionKeys: [String] = ["seeds", "metered", "bytesPerSecond", "compression"]
 
     package var status: FleetStatus { memory.status }
+    package var targetAccounts: Set<String> { memory.targetAccounts ?? [] }
 
     private let ports: Ports
     private let clock: any ClockPort
@@ -76,6 +89,8 @@ package final class EdgeAgent {
     private var failures: Int = 0
     private var retryTimer: TimerToken?
     private var holdTimer: TimerToken?
+    /// Runs while the earlier backlog is awaited.
+    private var backlogTimer: TimerToken?
 
     /// Puts the remembered link settings in force, unless `manage` has lost `link`.
     package init(_ memory: Memory = Memory(), manage: Set<String>, ports: Ports, clock: any ClockPort) {
@@ -108,12 +123,13 @@ package final class EdgeAgent {
 
     package func stop() {
         isStopped = true
-        for timer in [retryTimer, holdTimer, trial?.timer] { timer.map(clock.cancel) }
+        for timer in [retryTimer, holdTimer, backlogTimer, trial?.timer] { timer.map(clock.cancel) }
         trial = nil
     }
 
     private func advance() {
         guard !isBusy, !isStopped else { return }
+        followBacklog()
         if let offer, lacks(offer.serial) { return fetch() }
         if offer == nil, unfinished != nil {
             unfinished = nil
@@ -122,6 +138,33 @@ package final class EdgeAgent {
         if isRetryDue, let unfinished { return apply(unfinished) }
         // The backlog also waits for the retries of a passing failure.
         if hasResponse, unfinished.map({ $0.serial == status.serial }) != false { release() }
+    }
+
+    private func followBacklog() {
+        let isAwaited: Bool = offer?.hasBacklog == true && offer?.serial != memory.overdueSerial
+        ports.awaitBacklog(isAwaited)
+        guard !isAwaited else { return backlogTimer == nil ? countBacklogTime() : () }
+        if let timer = backlogTimer.take() {
+            clock.cancel(timer)
+            if !status.kept.isEmpty {
+                isRetryDue = true
+                failures = 0
+            }
+        }
+        if memory.backlogSeconds.take() != nil { ports.save(memory) }
+    }
+
+    private func countBacklogTime() {
+        backlogTimer = clock.schedule(after: Self.backlogStep) { [weak self] in
+            guard let self else { return }
+            countBacklogTime()
+            guard ports.isConnected() else { return }
+            let seconds: Int64 = (memory.backlogSeconds ?? 0) + Self.backlogStep.components.seconds
+            memory.backlogSeconds = seconds
+            if .seconds(seconds) >= Self.backlogTime { memory.overdueSerial = offer?.serial }
+            ports.save(memory)
+            advance()
+        }
     }
 
     private func lacks(_ serial: Int64) -> Bool {
@@ -161,6 +204,8 @@ package final class EdgeAgent {
             guard let self, !isStopped else { return }
             guard let failure = result.failure else {
                 ports.expect([])
+                let arns: [String] = state.resources.flatMap(\.targetARNs)
+                memory.targetAccounts = Set(arns.compactMap { AccountID(owning: $0)?.description })
                 return change(to: state.link, then: stamped(FleetStatus(outcome: .applied, kept: result.kept)))
             }
             if failure.cause == .passing, failures < Self.silentRetries || status.serial == assignment.serial {

@@ -28,6 +28,8 @@ package struct FleetStatus: Codable, Equatable, Sendable {
     package var line: Int?
     /// The resources that left the template but were not deleted, each with the reason.
     package var kept: [String]
+    /// The accounts of the state's targets whose cells are unknown. The enrolling cell removes those that it knows.
+    package var unknownAccounts: [String]?
 
     package static let unmanaged: FleetStatus = FleetStatus(outcome: .unmanaged)
 
@@ -60,6 +62,8 @@ package struct FleetStatus: Codable, Equatable, Sendable {
 package struct FleetOffer: Codable, Equatable, Sendable {
     package var serial: Int64
     package var digest: String
+    /// True while events wait for the edge that may need what this state removes.
+    package var hasBacklog: Bool?
 
     package static let path: String = "/peer/v1/edge-state"
 

@@ -2,6 +2,7 @@ import AWSWire
 import EventModel
 import Router
 import SansIO
+import StorePorts
 import WebhookSources
 
 /// What an edge can let its cell manage: the words of `uplink.fleet.manage`.
@@ -49,9 +50,25 @@ package final class Reconciler {
     private let front: APIFront
     /// The first one runs.
     private var runs: [() -> Void] = []
+    private var awaitsBacklog: Bool = false
 
     package init(_ router: EventRouter, front: APIFront, sources: SourceCatalog, brokers: SiteBrokers) {
         (site, self.front) = (EdgeSite(router: router, sources: sources, brokers: brokers), front)
+    }
+
+    /// Says whether the earlier backlog of the enrolling cell is still to arrive. States meanwhile leave what it may need.
+    package func awaitBacklog(_ isAwaited: Bool) {
+        awaitsBacklog = isAwaited
+        guard !isAwaited, !site.formerTargetsForBacklog.isEmpty else { return }
+        runs.append { [self] in
+            site.router.setFormerTargets(site.formerTargetsThatLeave) { [self] result in
+                // The next call or state repeats it.
+                if case .failure(let error) = result { site.router.notice(.storeFailed(error)) }
+                runs.removeFirst()
+                runs.first?()
+            }
+        }
+        if runs.count == 1 { runs[0]() }
     }
 
     /// Applies the resources of a state after all earlier calls. Of its link settings, it only checks that they are allowed.
@@ -71,7 +88,13 @@ package final class Reconciler {
     ) {
         runs.append { [self] in
             let caller = FleetCaller(front: front, origin: "fleet:\(cell)")
-            ReconcilerRun(site: site, caller: caller, manage: manage).apply(state, secrets: secrets) { [self] outcome in
+            let run: ReconcilerRun = ReconcilerRun(
+                site: site,
+                caller: caller,
+                manage: manage,
+                awaitsBacklog: awaitsBacklog
+            )
+            run.apply(state, secrets: secrets) { [self] outcome in
                 runs.removeFirst()
                 runs.first?()
                 completion(outcome)

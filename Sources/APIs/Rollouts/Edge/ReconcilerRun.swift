@@ -15,6 +15,7 @@ final class ReconcilerRun {
     private let site: EdgeSite
     private let caller: FleetCaller
     private let manage: Set<ManagedPart>
+    private let awaitsBacklog: Bool
     private var owned: [Piece: Ownership] = [:]
     /// What was made for an earlier state only, in the order of deletion.
     private var obsolete: [Piece] = []
@@ -27,7 +28,8 @@ final class ReconcilerRun {
 
     private var clock: any ClockPort { site.router.clock }
 
-    init(site: EdgeSite, caller: FleetCaller, manage: Set<ManagedPart>) {
+    init(site: EdgeSite, caller: FleetCaller, manage: Set<ManagedPart>, awaitsBacklog: Bool) {
+        self.awaitsBacklog = awaitsBacklog
         (self.site, self.caller, self.manage) = (site, caller, manage)
     }
 
@@ -37,7 +39,9 @@ final class ReconcilerRun {
         completion: @escaping (Reconciliation) -> Void
     ) {
         let finish: Done = { [self] result in
+            site.router.context.formerTargets.switching = []
             var outcome = Reconciliation(kept: kept.map { "\($0.key.title): \($0.value)" }.sorted())
+            outcome.kept = site.rulesAwaitingBacklog.sorted() + outcome.kept
             if case .failure(let failure) = result { outcome.failure = failure }
             completion(outcome)
         }
@@ -61,10 +65,44 @@ final class ReconcilerRun {
                 each(
                     wanted.filter { $0.piece.kind == .target },
                     checkPermission,
-                    then: unlessFailed(finish) { [self] in prune(finish) }
+                    then: unlessFailed(finish) { [self] in endSwitch(finish) }
                 )
             }
-            each(wanted, converge, then: verify)
+            beginSwitch(to: wanted, unlessFailed(finish) { [self] in each(wanted, converge, then: verify) })
+        }
+    }
+
+    /// Stores the targets that will lose events, before any rule changes.
+    private func beginSwitch(to wanted: [WantedPiece], _ done: @escaping Done) {
+        let pieces: [Piece] = owned.keys.filter { manage.contains(.rules) && !site.router.context.isPaused($0.account) }
+        let change: RuleSwitch = RuleSwitch(
+            site: site,
+            owned: Set(pieces),
+            wanted: wanted,
+            awaitsBacklog: awaitsBacklog
+        )
+        site.router.context.formerTargets.switching = change.switching
+        site.router.setFormerTargets(change.during) { done($0.mapError(Self.failure)) }
+    }
+
+    /// The removal of a target hands its events to its successor in one step. Then what it has used can go.
+    private func endSwitch(_ done: @escaping Done) {
+        site.router.context.formerTargets.switching = []
+        let settle: Done = unlessFailed(done) { [self] in
+            let next: Done = unlessFailed(done) { [self] in prune(done) }
+            site.router.setFormerTargets(awaitsBacklog ? site.formerTargetsForBacklog : []) {
+                next($0.mapError(Self.failure))
+            }
+        }
+        each(obsolete.filter { $0.kind == .source || $0.kind == .target }, delete, then: settle)
+    }
+
+    /// A policy stays only with its bus. If the bus remains in the state, the permission was withdrawn.
+    private func mayServeBacklog(_ piece: Piece) -> Bool {
+        switch piece.kind {
+        case .bus, .queue, .destination: !piece.isDefaultBus
+        case .policy: obsolete.contains { $0.kind == .bus && !$0.isDefaultBus && $0.busAddress == piece.busAddress }
+        case .rule, .target, .source: false
         }
     }
 
@@ -275,6 +313,7 @@ final class ReconcilerRun {
         }
         kept[piece] = manage.contains(row.part) ? nil : Self.lack(of: row.part)
         if piece.kind == .policy, site.hasDeny(on: piece, beyond: made.claims) { kept[piece] = EdgeSite.foreignDeny }
+        if kept[piece] == nil, awaitsBacklog, mayServeBacklog(piece) { kept[piece] = EdgeSite.awaitedBacklog }
         if kept[piece] == nil, !piece.isDefaultBus { kept[piece] = row.obstacle(toDeleting: piece, at: site) }
         guard kept[piece] == nil else { return done(.success(())) }
         let forget = unlessFailed(done) { [self] in kept[piece] == nil ? note(nil, of: piece, done) : done(.success(()))

@@ -30,6 +30,12 @@ package struct DesiredResource: Equatable, Sendable {
     /// What tells this resource from all others of an edge.
     package var id: String { "\(kind.rawValue)/\(account)/\(region)/\(path)" }
 
+    /// The ARNs of a rule's targets and of their dead-letter queues.
+    var targetARNs: [String] {
+        let targets: [JSONObject] = fields["Targets"]?.array?.compactMap(\.object) ?? []
+        return (targets + targets.compactMap { $0["DeadLetterConfig"]?.object }).compactMap { $0["Arn"]?.string }
+    }
+
     /// The NAME of each credential that is `${secret.NAME}`. It is safe as the name of a file.
     package var secretNames: [String] {
         ResourceShape.files.compactMap { fields[$0]?.string.flatMap(Placeholders.secretName) }

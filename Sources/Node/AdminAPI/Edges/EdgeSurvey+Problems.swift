@@ -20,6 +20,7 @@ extension EdgeSurvey {
         case .expiring:
             let notice = records[uri] == nil ? RemoteChecks.certificateNotice : lifetime * 3 / 10
             return expiry(of: uri) ?? .max < (now + notice).milliseconds
+        case .unrouted: return contact(of: uri)?.unhostedAccounts?.isEmpty == false
         case .behind: return standings[uri]?.isBehind == true
         }
     }
@@ -44,6 +45,9 @@ extension EdgeSurvey {
             let end = expiry(of: uri) ?? 0
             detail =
                 "it has not renewed its certificate, which \(end < now.milliseconds ? "expired" : "expires") at \(text(end))"
+        case .unrouted:
+            let accounts: String = contact(of: uri)?.unhostedAccounts?.joined(separator: ", ") ?? ""
+            detail = earlier + "its targets lead to accounts that no cell is known to host: \(accounts)"
         case .behind:
             detail = standings[uri]?.lag.harmless(bytes: 1_024) ?? ""
         }
@@ -83,6 +87,12 @@ extension EdgeSurvey {
     }
 
     func addMetrics(to page: inout MetricsPage) {
+        page.family("busbar_edge_kept_letters")
+        let keeping: [String] = uris.filter { records[$0]?.revoked == nil && contact(of: $0)?.keptLetters ?? 0 > 0 }
+            .sorted()
+        for uri in keeping.prefix(Self.maximumNames) {
+            page.sample("busbar_edge_kept_letters", [("edge", name(of: uri))], contact(of: uri)?.keptLetters ?? 0)
+        }
         let afflicted = afflicted
         page.family("busbar_edges_unhealthy")
         for (kind, uris) in afflicted {
@@ -104,6 +114,7 @@ extension EdgeProblem.Kind {
         case .full: "intake"
         case .skewed: "clock"
         case .expiring: isEnrolled ? "enrollment" : "certificate"
+        case .unrouted: "edge"
         case .behind: "template"
         }
     }
@@ -119,6 +130,7 @@ extension EdgeProblem.Kind {
         case .expiring where edge == nil: "Renew it (docs/operations/certificates.md)."
         case .expiring:
             "Bring it online within enrollment.graceDays after the expiry, or revoke it. If it is online, run \(doctor)."
+        case .unrouted: "Correct the account in its template or its rules, and then redrive its kept letters."
         case .behind: "See `busbar fleet status` (docs/operations/fleet.md)."
         }
     }

@@ -75,7 +75,11 @@ struct EdgeSurvey: Sendable {
                 trust: record.flatMap { signer?.trust(of: $0) },
                 clones: clones[uri]?.others,
                 keptAddress: clones[uri]?.kept,
-                problems: EdgeProblem.Kind.allCases.filter { has($0, uri) }.map { problem($0, of: uri) }
+                problems: EdgeProblem.Kind.allCases.filter { $0 != .unrouted && has($0, uri) }.map {
+                    problem($0, of: uri)
+                },
+                unrouted: has(.unrouted, uri) ? problem(.unrouted, of: uri) : nil,
+                keptLetters: contact?.keptLetters
             )
         }
         return EdgeListing(time: now.milliseconds, edges: edges)

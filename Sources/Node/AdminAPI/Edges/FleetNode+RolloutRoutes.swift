@@ -1,7 +1,9 @@
 import Enrollment
 import EventModel
+import NodeCluster
 import NodeSupport
 import Rollouts
+import Router
 import SansIO
 
 /// `/fleet` and `/edges/labels` of the admin API.
@@ -28,7 +30,11 @@ extension FleetNode {
         let (service, plan) = try requireRollouts()
         do { _ = try name.map(plan.rollout) } catch { throw Self.refusal(error) }
         let (roster, problem) = (service.snapshot(), service.problem)
-        reply.send(on: side) { FleetView(plan, roster(), only: name, problem: problem) }
+        let records: [String: EdgeRecord] = enrollment?.registry.records ?? [:]
+        reply.send(on: side) { [contacts] in
+            let letters: [String: Int] = records.compactMapValues { (contacts[$0.uri] ?? $0.contact)?.keptLetters }
+            return FleetView(plan, roster(), only: name, problem: problem, keptLetters: letters)
+        }
     }
 
     private func change(_ input: FleetInput, isPreview: Bool, _ reply: AdminReply<FleetChangeView>) throws {
@@ -39,7 +45,9 @@ extension FleetNode {
             let finish = { (result: Result<FleetPreview, any Error>) in
                 do {
                     let preview = try result.get()
-                    reply.send(on: side) { FleetChangeView(preview, isMade: !isPreview) }
+                    let arns: Set<String> = preview.targetARNs.filter(self.cluster.router.isInAnotherCell)
+                    let unhosted: [AccountID] = self.unhosted(among: Set(arns.compactMap { AccountID(owning: $0) }))
+                    reply.send(on: side) { FleetChangeView(preview, isMade: !isPreview, unhosted: unhosted) }
                 } catch {
                     reply.refuse(Self.refusal(error))
                 }
@@ -91,7 +99,8 @@ extension FleetInput {
 }
 
 extension FleetChangeView {
-    fileprivate init(_ preview: FleetPreview, isMade: Bool) {
+    fileprivate init(_ preview: FleetPreview, isMade: Bool, unhosted: [AccountID]) {
+        unhostedAccounts = unhosted.isEmpty ? nil : unhosted.sorted().map(\.description)
         (revision, startsRollout) = (isMade ? preview.revision : nil, preview.revision != nil)
         (edges, unchecked, released, ahead) = (preview.edges, preview.unchecked, preview.released, preview.ahead)
         groups = preview.groups.map { Group(edges: $0.edges, lines: $0.lines) }
@@ -99,7 +108,13 @@ extension FleetChangeView {
 }
 
 extension FleetView {
-    fileprivate init(_ plan: FleetPlan, _ roster: FleetRoster, only: String?, problem: String?) {
+    fileprivate init(
+        _ plan: FleetPlan,
+        _ roster: FleetRoster,
+        only: String?,
+        problem: String?,
+        keptLetters: [String: Int]
+    ) {
         var edges: [String: [Edge]] = [:]
         for name in roster.accounts.keys.sorted() {
             guard let standing = plan.standing(of: name) else { continue }
@@ -110,7 +125,8 @@ extension FleetView {
                 revision: standing.revision,
                 error: standing.error,
                 kept: standing.kept,
-                labels: FleetPairs.texts(plan.edges[name]?.labels ?? [:])
+                labels: FleetPairs.texts(plan.edges[name]?.labels ?? [:]),
+                keptLetters: keptLetters[name]
             )
             edges[standing.template, default: []].append(edge)
         }

@@ -27,6 +27,12 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         package var keptAddress: String?
         /// Nil from an earlier release.
         package var problems: [EdgeProblem]?
+        /// The problem `unrouted`. The commands of release 0.3.0 cannot read it among the others.
+        package var unrouted: EdgeProblem?
+        /// The kept letters on the edge at its last contact; nil if it runs an earlier release.
+        package var keptLetters: Int?
+
+        package var allProblems: [EdgeProblem] { (problems ?? []) + (unrouted.map { [$0] } ?? []) }
     }
 
     package var time: Int64
@@ -36,7 +42,7 @@ package struct EdgeListing: AdminOutput, JSONRecord {
 /// Why an edge needs attention.
 package struct EdgeProblem: Codable, Sendable {
     package enum Kind: String, Codable, CaseIterable, Sendable {
-        case absent, full, skewed, expiring, behind
+        case absent, full, skewed, expiring, unrouted, behind
     }
 
     package var kind: Kind

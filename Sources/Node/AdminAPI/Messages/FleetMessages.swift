@@ -43,6 +43,8 @@ package struct FleetChangeView: AdminView {
     package var edges, unchecked: Int
     package var groups: [Group]
     package var released, ahead: [String]
+    /// The accounts of targets that no cell is known to host; absent without any.
+    package var unhostedAccounts: [String]?
 }
 
 /// The response to `GET /fleet`, and with the content of one template to `GET /fleet/templates/NAME`.
@@ -54,6 +56,7 @@ package struct FleetView: AdminOutput, JSONRecord {
         package var revision: Int64?
         package var error: String?
         package var kept, labels: [String]
+        package var keptLetters: Int?
     }
 
     package struct Template: Codable, Sendable {

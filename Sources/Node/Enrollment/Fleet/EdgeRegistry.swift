@@ -18,6 +18,9 @@ package struct EdgeContact: Codable, Equatable, Sendable {
     package var health: EdgeHealth?
     /// Its texts are the edge's own, and limited only by the size of a report.
     package var fleet: FleetStatus?
+    package var keptLetters: Int?
+    /// The accounts of its targets that no cell is known to host.
+    package var unhostedAccounts: [String]?
 }
 
 /// An enrolled edge, as its cell stores it. Times are milliseconds since 1970.
@@ -76,6 +79,7 @@ package struct EdgeRecord: JSONRecord, Sendable {
         // Otherwise once an hour, and when the edge has fallen silent.
         isNews =
             isNews || latest.health != contact?.health || latest.fleet != contact?.fleet
+            || latest.keptLetters != contact?.keptLetters || latest.unhostedAccounts != contact?.unhostedAccounts
             || latest.time - (contact?.time ?? 0) > 3_600_000
             || now.milliseconds - latest.time > 60_000
         if isNews { contact = latest }

@@ -18,6 +18,8 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
         var fleet: FleetOffer?
         /// The digest of the successions that the cell passes on, if it has any.
         var successions: String?
+        /// Those of ``EdgeReport/unknownAccounts`` that the cell does not know either; nil if it cannot tell.
+        var unhostedAccounts: [String]?
     }
 
     var version: String = Release.version
@@ -34,11 +36,18 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
     /// Nil from an earlier release, which sends no diagnosis either.
     var health: EdgeHealth?
     var fleet: FleetStatus?
+    /// Nil from an earlier release.
+    var keptLetters: Int?
+    /// Accounts of its targets whose cells it has never heard of; nil without any.
+    var unknownAccounts: [String]?
 
     static let path: String = "/peer/v1/edge-report"
     static let maximumBytes: Int = 4_096
+    static let maximumAccounts: Int = 12
 
-    var isPlausible: Bool { version.utf8.count <= 64 && backlog >= 0 && (0..<1 << 48).contains(expires) }
+    var isPlausible: Bool {
+        version.utf8.count <= 64 && backlog >= 0 && keptLetters ?? 0 >= 0 && (0..<1 << 48).contains(expires)
+    }
 
     /// The ``trust`` of an edge.
     static func trust(of certificates: CertificateStore) -> String {

@@ -28,7 +28,8 @@ extension EdgeReporter {
                     report: { [weak self] in self?.reportToRegistrar() }
                 )
                 ports.isConnected = { [weak self] in self?.registrar != nil }
-                cluster.connect(&ports, savingAt: key)
+                ports.awaitBacklog = reconciler.awaitBacklog
+                cluster.connect(&ports, savingAt: key, after: memory)
                 agent = EdgeAgent(memory ?? .init(), manage: fleet.manage, ports: ports, clock: cluster.router.clock)
             }
             completion(result.map { _ in })
@@ -81,7 +82,7 @@ extension NodeConfiguration.Fleet {
 }
 
 extension ClusterNode {
-    fileprivate func connect(_ ports: inout EdgeAgent.Ports, savingAt key: String) {
+    fileprivate func connect(_ ports: inout EdgeAgent.Ports, savingAt key: String, after stored: EdgeAgent.Memory?) {
         let context = router.context
         ports.holdBacklog = { [gate = forwarder.gate] in gate.isClosed = $0 }
         ports.expect = { context.unfinished = $0.destinations }
@@ -90,12 +91,19 @@ extension ClusterNode {
             log.notice("the edge reconnects with other link settings")
             keeper?.reconnect()
         }
+        var logged: EdgeAgent.Memory? = stored
         ports.save = { [log] memory in
             let status = memory.status
             var metadata: Logger.Metadata = ["serial": "\(status.serial)", "outcome": "\(status.outcome)"]
             metadata["error"] = status.error.map { "\($0)" }
             let text = status.outcome == .applied ? "the template is applied" : "the template is not applied"
-            log.log(level: status.outcome == .applied ? .notice : .warning, "\(text)", metadata: metadata)
+            if status != logged?.status {
+                log.log(level: status.outcome == .applied ? .notice : .warning, "\(text)", metadata: metadata)
+            }
+            if memory.overdueSerial != logged?.overdueSerial {
+                log.warning("the earlier backlog has not arrived in time, and the template's removals apply now")
+            }
+            logged = memory
             context.store.configure([ConfigurationChange(key: key, value: memory.jsonBytes)]) { result in
                 guard case .failure(let error) = result else { return }
                 log.error("the template will be applied again after a restart", metadata: ["error": "\(error)"])

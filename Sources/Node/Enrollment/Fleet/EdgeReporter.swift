@@ -1,4 +1,5 @@
 import Cluster
+import EventModel
 import Logging
 import Membership
 import NodeCluster
@@ -7,6 +8,7 @@ import NodeSupport
 import Rollouts
 import Router
 import SansIO
+import StorePorts
 import TLS
 import Transport
 
@@ -30,6 +32,8 @@ package final class EdgeReporter {
     /// The number of the last report to each cell, until its response is handled.
     private var busy: [CellIdentity: Int] = [:]
     private var count: Int = 0
+    /// The ``EdgeReport/Response/unhostedAccounts`` of the last response of each cell.
+    private var unhosted: [CellIdentity: [String]] = [:]
     private var synchronizing: Set<CellIdentity> = []
     /// The ticks to skip for a cell with which the lists did not converge, because each attempt transfers one.
     private var pauses: [CellIdentity: Int] = [:]
@@ -55,6 +59,14 @@ package final class EdgeReporter {
         leaders.first { isRegistrar($0.key) }.map { ($0.key, $0.value) }
     }
 
+    /// The accounts that none of the connected cells knows. Without an uplink, there are none.
+    var unhostedAccounts: [AccountID] {
+        let lists: [[String]] = leaders.keys.map { unhosted[$0] ?? [] }
+        return (lists.first ?? []).filter { text in lists.allSatisfy { $0.contains(text) } }.compactMap {
+            AccountID($0)
+        }
+    }
+
     private func isRegistrar(_ cell: CellIdentity) -> Bool { "\(cell)" == renewal?.registrar.cell }
 
     /// Does not wait for an earlier report, which may be stuck on a connection that is lost.
@@ -64,6 +76,12 @@ package final class EdgeReporter {
 
     func tick() {
         cluster.restFollower()
+        if agent == nil {
+            // The edge may have opted out while it awaited a backlog.
+            cluster.router.setFormerTargets([]) { [router = cluster.router] result in
+                if case .failure(let error) = result { router.notice(.storeFailed(error)) }
+            }
+        }
         let leaders = leaders
         pauses = pauses.mapValues { $0 - 1 }.filter { $0.value > 0 }
         renewal?.tick(isConnected: leaders.keys.contains(where: isRegistrar))
@@ -81,6 +99,9 @@ package final class EdgeReporter {
         var report = makeReport(for: cell)
         // The backlog changes with every event in flight.
         if last.age < ticks.backlog { report.backlog = last.report.backlog }
+        if last.age < ticks.backlog, report.keptLetters != 0, last.report.keptLetters != 0 {
+            report.keptLetters = last.report.keptLetters
+        }
         return report != last.report || last.age >= ticks.unchanged
     }
 
@@ -101,6 +122,11 @@ package final class EdgeReporter {
                 cellsWithClones.remove(cell)
             } else if cellsWithClones.insert(cell).inserted {
                 cluster.log.error("a clone runs as this edge too", metadata: ["cell": "\(cell)"])
+            }
+            unhosted[cell] = response.unhostedAccounts
+            if let unknown = response.unhostedAccounts {
+                let known: [String] = (report.unknownAccounts ?? []).filter { !unknown.contains($0) }
+                cluster.router.context.knownAccounts.note(known.compactMap { AccountID($0) })
             }
             settled[cell] = (report, response.revocations, 0)
             // The next report repeats an exchange that fails.
@@ -157,6 +183,22 @@ package final class EdgeReporter {
         report.health = selfCheck.health
         if isRegistrar(cell) { report.fleet = agent?.status ?? .unmanaged }
         report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))
+        report.keptLetters = cluster.router.keptLetterTotal
+        addUnknownAccounts(to: &report)
         return report
+    }
+
+    /// Those of the template come first, because a rollout depends on them.
+    private func addUnknownAccounts(to report: inout EdgeReport) {
+        let router: EventRouter = cluster.router
+        let unknown: Set<String> = Set(
+            router.unknownAccounts(ofRevisions: router.catalog.state.revisions.keys).map(\.description)
+        )
+        guard !unknown.isEmpty else { return }
+        let declared: [String] = unknown.intersection(agent?.targetAccounts ?? []).sorted()
+        report.unknownAccounts = Array(
+            (declared + unknown.subtracting(declared).sorted()).prefix(EdgeReport.maximumAccounts)
+        )
+        if !declared.isEmpty { report.fleet?.unknownAccounts = Array(declared.prefix(EdgeReport.maximumAccounts)) }
     }
 }

@@ -47,11 +47,19 @@ extension FleetNode {
 
     /// Completes with whether the edge can be told what it shall have. If not, it asks again and holds its backlog.
     func consultRollouts(_ report: EdgeReport, of node: NodeIdentity, completion: @escaping (Bool) -> Void) {
-        let status = report.fleet ?? .unmanaged
+        var status: FleetStatus = report.fleet ?? .unmanaged
+        status.unknownAccounts = unhosted(reported: status.unknownAccounts).flatMap { $0.isEmpty ? nil : $0 }
         let isManaged = status.outcome != .unmanaged
         guard let rollouts, let name = enrolledName(of: node) else { return completion(!isLoading || !isManaged) }
         // A plan that cannot be read or stored must not hold up renewals and revocations.
         rollouts.take(status, from: name) { completion($0 || !isManaged || rollouts.problem != nil) }
+    }
+
+    /// A report can overtake the greeting in which the edge names its accounts, so they come from the registry.
+    func watchBacklog(_ report: EdgeReport, of node: NodeIdentity) {
+        guard let name = enrolledName(of: node), let status = report.fleet else { return }
+        let accounts: [AccountID] = enrollment?.registry.records[name]?.accounts.compactMap { AccountID($0) } ?? []
+        backlogs.take(status, offer: rollouts?.offer(to: name), of: node, hosting: accounts)
     }
 
     /// Responds at ``FleetOffer/path``.

@@ -30,6 +30,9 @@ package final class FleetNode {
     package internal(set) var rollouts: RolloutService?
     /// True until the first attempt to load the registry and the plan has ended.
     package private(set) var isLoading: Bool
+    let backlogs: BacklogWatch
+    /// Since when each account of a target has been found unhosted.
+    var unhostedSince: [AccountID: Timestamp] = [:]
     /// The edges whose state is being rendered.
     var fetching: Set<String> = []
     /// Nil without `enrollment.nodes`, and until the records are loaded.
@@ -77,6 +80,8 @@ package final class FleetNode {
         spreader = RevocationSpreader(cluster, relay, links: links)
         successions = try SuccessionKeeper(cluster, store: store, side: side, proxy: selector)
         prompter = ReportPrompter(cluster.uplinks)
+        backlogs = BacklogWatch(cluster.router) { cluster.uplinks.accounts(of: $0) != nil }
+        backlogs.onEnd = { cluster.uplinks.requestReport(from: $0) }
         isLoading = cluster.configuration.enrollment != nil
         examinations = EdgeExaminations(clock: cluster.router.clock, prompt: cluster.uplinks.requestReport)
         var renewal: CertificateRenewal?
@@ -207,6 +212,7 @@ package final class FleetNode {
 
     private func tick() {
         schedule(after: min(cluster.configuration.peers.reloadInterval, Self.longestInterval))
+        reviewAccounts()
         reporter?.selfCheck.tick()
         reporter?.tick()
         // Each comparison without a change would cost a metered edge a TLS handshake.
@@ -236,7 +242,9 @@ package final class FleetNode {
                 backlog: report.backlog,
                 expires: report.expires,
                 health: report.health,
-                fleet: report.fleet
+                fleet: report.fleet,
+                keptLetters: report.keptLetters,
+                unhostedAccounts: unhosted(reported: report.unknownAccounts)
             )
         }
         let accounts = cluster.uplinks.accounts(of: node) ?? []
@@ -244,6 +252,7 @@ package final class FleetNode {
         enrollment?.take(report, from: node)
         consultRollouts(report, of: node) { [self] isDecided in
             guard isDecided else { return reply.send(HTTPResponse(status: 503)) }
+            watchBacklog(report, of: node)
             var response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
             if examinations.awaits(node) { response.wantsDiagnosis = true }
             reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
@@ -258,6 +267,8 @@ package final class FleetNode {
         response.successions = successions.relay.digest
         if cloned.contains(node) { response.isCloned = true }
         response.fleet = enrolledName(of: node).flatMap { rollouts?.offer(to: $0) }
+        if backlogs.hasBacklog(for: node) { response.fleet?.hasBacklog = true }
+        response.unhostedAccounts = unhosted(reported: report.unknownAccounts)
         return response
     }
 

@@ -51,6 +51,20 @@ struct RolloutTests {
         }
     }
 
+    @Test func anUnhostedAccountStopsTheRolloutUntilItIsAccepted() throws {
+        let fleet = SimulatedFleet(edges: 6)
+        try fleet.apply("mistyped")
+        fleet.run(30)
+        #expect(fleet.rollout?.error?.contains("account 111122223334") == true && fleet.having("mistyped") == ["e0"])
+        fleet.disconnect("e0")
+        fleet.failOver()
+        fleet.run(30)
+        #expect(fleet.state("e0") == .failed)
+        try fleet.make(.resume("shops"))
+        fleet.run(30)
+        #expect(fleet.rollout?.phase == .complete && fleet.having("mistyped").count == 6)
+    }
+
     @Test func theFirstEdgeBecomesTheCanaryBeforeItReleasesItsBacklog() throws {
         let fleet = SimulatedFleet(edges: 2) { _ in true }
         try fleet.apply("one", canaries: 3)

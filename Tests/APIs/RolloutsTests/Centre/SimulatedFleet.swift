@@ -59,7 +59,7 @@ final class SimulatedFleet {
         run(2)
     }
 
-    /// A template with one queue. Edges fail at a queue named `bad`.
+    /// A template with one queue. Edges fail at a queue named `bad`, and report an unknown account with `mistyped`.
     static func template(_ queue: String, name: String = "shops", priority: Int = 0) throws
         -> FleetTemplate
     {
@@ -162,7 +162,9 @@ final class SimulatedFleet {
     private func report(_ name: String) {
         guard let edge = edges[name], edge.isConnected else { return }
         exchange(edge, lost: {}) { [self] respond in
-            service.take(edge.agent?.status ?? .unmanaged, from: name) { [self] isDecided in
+            var status = edge.agent?.status ?? .unmanaged
+            if edge.history.last == "mistyped" { status.unknownAccounts = ["111122223334"] }
+            service.take(status, from: name) { [self] isDecided in
                 let offer = service.offer(to: name)
                 respond { [self] in isDecided ? edge.agent?.heard(offer) : later(1_000...1_000) { self.report(name) } }
             }

@@ -46,6 +46,7 @@ export async function tenantsPage({ signal }) {
       { title: "Memory", isNumber: true, cell: (row) => bytes(row.usage.memoryBytes) },
       { title: "Stored", cell: (row) => usage(row.storedBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
       { title: "Archived", cell: (row) => usage(row.archivedBytes, row.limits.archivedMegabytes * 2 ** 20, bytes) },
+      { title: "Kept", isNumber: true, cell: (row) => bytes(row.keptBytes ?? 0) },
       { title: "Queues", cell: (row) => usage(row.queues, row.limits.queues) },
       { title: "Connections", cell: (row) => usage(row.connections, row.limits.connections) },
       { title: "Refusals", cell: refusals },
@@ -69,6 +70,7 @@ export async function edgesPage(view) {
       /** @type {Fields[]} */
       const all = settings.hasCluster ? (await admin("/edges")).edges : [];
       const edges = all.filter((edge) => edge.name.startsWith(prefix));
+      for (const edge of edges) if (edge.unrouted) edge.problems.push(edge.unrouted);
       edges.sort((left, right) => Number(!left.problems?.length) - Number(!right.problems?.length));
       const end = (Number(after) || 0) + pageSize;
       const rows = table(edges.slice(end - pageSize, end), [
@@ -77,6 +79,7 @@ export async function edgesPage(view) {
         { title: "Problems", cell: (row) => (row.problems?.length ? row.problems.map(edgeProblem) : "–") },
         { title: "Backlog there", isNumber: true, cell: (row) => number(row.backlog) },
         { title: "Waiting here", isNumber: true, cell: (row) => number(row.waiting) },
+        { title: "Kept letters", isNumber: true, cell: (row) => number(row.keptLetters) },
         { title: "Last contact", isNumber: true, cell: (row) => relative(row.lastContact) },
         { title: "Certificate expires", isNumber: true, cell: (row) => relative(row.expires) },
       ]);
