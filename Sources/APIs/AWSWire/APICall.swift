@@ -82,6 +82,8 @@ public final class APICall {
     package var cloudAttributes: [[UInt8]] = []
     /// What the attempts of the call have in common, for the operations that take effect once.
     package var token: CallToken?
+    /// Whether PutEvents refuses the events that it would accept and discard, because the caller deletes its only copy afterwards.
+    package var refusesDiscard: Bool = false
     /// Shared by all decisions, compilations and continuations of the call.
     package let work: WorkBudget
     package internal(set) var output: CallOutput = CallOutput()
@@ -143,6 +145,7 @@ public final class APICall {
             onClientEnd: onClientEnd
         )
         (call.cloudAttributes, call.token, call.output) = (cloudAttributes, token, output)
+        call.refusesDiscard = refusesDiscard
         return call
     }
 }

@@ -90,7 +90,8 @@ extension AssembledNode {
             explainer: node.explainer,
             archives: node.archives,
             functions: node.functions,
-            zones: environment.zones
+            zones: environment.zones,
+            front: node.front
         )
     }
 

@@ -180,6 +180,7 @@ extension APICall {
     fileprivate var putter: EventPutter {
         var putter = EventPutter(account: caller.account, arn: caller.arn, region: region, now: now, from: origin)
         (putter.work, putter.token) = (work, token)
+        putter.refusesDiscard = refusesDiscard
         if let session = caller.subject.roleSession {
             (putter.arn, putter.session, putter.subject) = (session.role, session.name, caller.subject)
         }

@@ -6,19 +6,35 @@ import KeyManagement
 import Queues
 import Router
 import SansIO
+import StorePorts
 
-/// The dead letters of an account's own rules and schedules, in its own queues.
+/// The dead letters of an account's own rules, schedules, functions and MQTT sources, in its own queues.
 extension InspectionService {
     var letterOperations: [DeclaredOperation] {
-        let fields = ["queue", "reason", "rule", "target", "before", "after", "end", "limit"]
-        return [listing("ListDeadLetterQueues", fields: []).run(listDeadLetterQueues)]
-            + [LetterRequest.Action.count, .peek, .plan, .redrive, .purge].map { action in
-                let needed = action == .plan || action == .redrive ? Self.redriveActions : []
-                let declared = onQueue(action.operation, action.audit, fields: fields, needing: action.queueActions)
-                return needed.reduce(declared) { $0.checking($1) }.run { request, respond throws(AWSError) in
-                    try self.pageOfLetters(action, request, respond: respond)
-                }
-            }
+        let list: AWSOperation<AccountID, Void> = listing("ListDeadLetterQueues", fields: [])
+        let actions: [LetterRequest.Action] = [.count, .peek, .export, .plan, .redrive, .send, .purge]
+        return [LetterAccess.actions.reduce(list) { $0.checking($1) }.run(listDeadLetterQueues)] + actions.map(declare)
+    }
+
+    private func declare(_ action: LetterRequest.Action) -> DeclaredOperation {
+        var fields: [String] = ["queue", "reason", "rule", "target", "before", "after", "end", "limit"]
+        if action == .plan || action == .send { fields += LetterDestination.fields }
+        var declared: AWSOperation<QueueKey, Void> = operation(
+            action.operation,
+            action.audit,
+            on: queueResolver(includingKept: true),
+            fields: fields
+        )
+        for name in action.queueActions.map({ "sqs:\($0)" }) + action.ownActions.dropFirst() {
+            declared = declared.requiring(name, on: "queue") { $0.resource }
+        }
+        var further: [DeclaredAction] = action == .plan || action == .redrive ? Self.redriveActions : []
+        further += action.ownActions.map { DeclaredAction($0, on: LetterAccess.originTypes + ["schedule"]) }
+        return (further + LetterAccess.actions).reduce(declared) { $0.checking($1) }.run {
+            request,
+            respond throws(AWSError) in
+            try self.pageOfLetters(action, request, respond: respond)
+        }
     }
 
     private static let redrive: String = "busbar:RedriveDeadLetters"
@@ -38,15 +54,24 @@ extension InspectionService {
             ("aws:SourceArn", [route.sourceARN]), ("aws:SourceAccount", [account.description]),
         ]
         if let event = route.event { return policies.denial(of: event, on: target, conditions: source) }
-        let sources = [BusAddress.rule(arn: route.source)?.bus.arn, route.source].compactMap { $0 }
-        for source in sources.map(access.resource) {
-            if let text = policies.refusal(of: Self.redrive, on: source, needsAllow: false) { return text }
-        }
+        // The target of an MQTT source is its bus.
+        let isSource: Bool = ARN(route.source)?.resource.hasPrefix("mqtt-source/") == true
+        let bus: String? = isSource ? route.target : BusAddress.rule(arn: route.source)?.bus.arn
+        if let text = Self.denialOfRedrive(on: [bus, route.source], access) { return text }
         guard let action = route.action else {
             return route.role.flatMap { policies.refusal(of: "iam:PassRole", on: access.resource($0)) }
         }
         return policies.refusal(of: action, on: target.forIdentityPolicies(of: account))
             ?? policies.refusal(of: action, on: target, conditions: source, needsAllow: false)
+    }
+
+    private static func denialOfRedrive(on origins: [String?], _ access: CallerAccess) -> String? {
+        for case let arn? in origins {
+            if let text = access.policies.refusal(of: redrive, on: access.resource(arn), needsAllow: false) {
+                return text
+            }
+        }
+        return nil
     }
 
     private func listDeadLetterQueues(_ request: Call<AccountID>, respond: @escaping Respond) {
@@ -56,46 +81,102 @@ extension InspectionService {
             var queues: [JSONValue] = []
             router.clock.inPieces(found.prefix(DeadLetters.mostQueues), for: .account(account), of: 64) { [self] in
                 if $0.queue.region == call.region { queues.append(size(of: $0.queue, access)) }
-            } then: {
+            } then: { [self] in
                 let isCut = found.count > DeadLetters.mostQueues
-                respond(.success(["queues": .array(queues), "isCut": .bool(isCut), "end": .string(end.text)]))
+                addKeptQueues(
+                    to: ["queues": .array(queues), "isCut": .bool(isCut), "end": .string(end.text)],
+                    access,
+                    respond: respond
+                )
             }
+        }
+    }
+
+    /// They have a list of their own, because clients may pass the other queues to SQS.
+    private func addKeptQueues(to list: JSONObject, _ access: CallerAccess, respond: @escaping Respond) {
+        let call: APICall = access.call
+        let found: [KeptQueue] = router.deadLetters.keptQueues(of: call.caller.account, in: call.region)
+        var isCut: Bool = found.count > DeadLetters.mostQueues
+        var queues: [JSONValue] = []
+        router.clock.inPieces(found.prefix(DeadLetters.mostQueues), for: .account(call.caller.account), of: 32) {
+            [self] queue in
+            if call.work.isRunningLow {
+                isCut = true
+            } else if LetterAccess(to: queue.key, of: access).refusal == nil {
+                queues.append(size(of: queue.key, access))
+            }
+        } then: {
+            var output: JSONObject = list
+            output["keptQueues"] = .array(queues)
+            output["isKeptCut"] = .bool(isCut)
+            respond(.success(output))
+        }
+    }
+
+    private func request(to action: LetterRequest.Action, _ asked: Call<QueueKey>) throws(AWSError) -> LetterRequest {
+        let queue: QueueKey = asked.address
+        guard queue.isKept || router.queues.queue(queue) != nil else {
+            throw AWSError(.resourceNotFound, "Queue \(queue.name) does not exist.")
+        }
+        var input = ConstraintChecker(asked.call.input)
+        var request = LetterRequest(action, of: queue, limit: input.integer("limit", range: 1...100) ?? 100)
+        request.owner = queue.account
+        request.before = try input.cursor("end") ?? router.deadLetters.end
+        request.after = try input.cursor("after")
+        request.choice.reason = input.string("reason", length: 0...256)
+        request.choice.target = input.string("target", length: 1...1_600)
+        request.choice.rule = input.string("rule", length: 1...1_600)
+        request.choice.before = input.time("before")
+        try input.finish()
+        return request
+    }
+
+    /// The way to another bus or queue; nil if the request names none.
+    private func detour(of request: LetterRequest, _ access: CallerAccess) throws(AWSError) -> LetterHandover.Plan? {
+        guard request.action == .plan || request.action == .send,
+            let destination = try LetterDestination(
+                access.call.input,
+                isRequired: request.action == .send,
+                from: request.queue,
+                router: router
+            )
+        else { return nil }
+        let sender: LetterSender = LetterSender(destination: destination, origin: access.call, front: front)
+        return { letter, work in
+            guard let text = Self.denialOfRedrive(on: [letter.bus?.arn, letter.rule], access) else {
+                return sender.plan(letter, work)
+            }
+            return .failure(LetterFault(text: text))
         }
     }
 
     private func pageOfLetters(_ action: LetterRequest.Action, _ asked: Call<QueueKey>, respond: @escaping Respond)
         throws(AWSError)
     {
-        let (queue, call, access) = (asked.address, asked.call, access(of: asked))
-        var input = ConstraintChecker(call.input)
-        var request = LetterRequest(action, of: queue, limit: input.integer("limit", range: 1...100) ?? 100)
-        let end = try input.cursor("end") ?? router.deadLetters.end
-        request.owner = queue.account
-        request.after = try input.cursor("after")
-        request.before = end
-        request.choice.reason = input.string("reason", length: 0...256)
-        request.choice.target = input.string("target", length: 1...1_600)
-        request.choice.rule = input.string("rule", length: 1...1_600)
-        request.choice.before = input.time("before")
-        try input.finish()
-        if action == .peek { try access.requireWholeEvents(on: call.anyResource) }
-        if action == .peek || action == .redrive {
-            try access.requireKey(of: KeyedResource(queue), for: .queue(queue.description))
-        }
+        let access: CallerAccess = access(of: asked)
+        let letters: LetterAccess = LetterAccess(to: asked.address, of: access, ownActions: action.ownActions)
+        if let text = letters.refusal { throw AWSError(.accessDenied, text) }
+        let request: LetterRequest = try request(to: action, asked)
+        let detour: LetterHandover.Plan? = try detour(of: request, access)
+        let copies: Bool = action == .export || detour != nil
+        if action == .peek || copies { try access.requireWholeEvents(on: asked.call.anyResource) }
+        if action == .peek || action == .redrive || copies { try letters.requireKey() }
         // A caller who cannot redrive at all sees what would happen for one who can.
         let isChecked = action == .redrive || action == .plan && access.allows(Self.redrive, on: asked.resource)
-        router.deadLetters.page(request, refusal: { [self] in isChecked ? refusal(of: $0, access) : nil }) {
-            result in
+        router.deadLetters.page(
+            request,
+            refusal: { [self] in isChecked ? refusal(of: $0, access) : nil },
+            withholds: { !letters.reaches($0) || copies && !letters.seesAll(of: $0) },
+            detour: detour
+        ) { result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(.illegalStatus, fault.text)))
             case .success(var page):
                 if let failure = page.waitFailure {
                     page.waitFailure = access.viewer.visible(failure, from: page.waitBus)
                 }
-                var output = page.json { letter in
-                    BusAddress.rule(arn: letter.rule).map { access.viewer.seesEvents(of: $0.bus) } ?? true
-                }
-                output.put("end", end.text)
+                var output = page.json(showsData: letters.seesAll)
+                output.put("end", request.before?.text)
                 // A tenant's queue is in this cell, and requests have no such field.
                 output["remoteEnd"] = nil
                 respond(.success(output))
@@ -112,6 +193,8 @@ extension LetterRequest.Action {
         case .peek: "PeekDeadLetters"
         case .plan: "TestRedrive"
         case .redrive: "RedriveDeadLetters"
+        case .export: "ExportDeadLetters"
+        case .send: "SendDeadLetters"
         case .purge: "PurgeDeadLetters"
         }
     }
@@ -119,17 +202,24 @@ extension LetterRequest.Action {
     var audit: AuditRule {
         switch self {
         case .count, .plan: .read
-        case .peek: .data
+        case .peek, .export: .data
+        case .send: .change("queue reason target rule before after end limit to source detailType messageGroup")
         case .redrive, .purge: .change("queue reason target rule before after end limit")
         }
+    }
+
+    /// The action of the operation, and those of the operations that it includes, so that a Deny of them holds.
+    fileprivate var ownActions: [String] {
+        let included: [LetterRequest.Action] = self == .export ? [.peek] : self == .send ? [.peek, .redrive] : []
+        return ([self] + included).map { "busbar:\($0.operation)" }
     }
 
     /// The actions of SQS that the caller needs too.
     fileprivate var queueActions: [String] {
         switch self {
         case .count, .plan: ["GetQueueAttributes"]
-        case .peek: ["ReceiveMessage"]
-        case .redrive: ["ReceiveMessage", "DeleteMessage"]
+        case .peek, .export: ["ReceiveMessage"]
+        case .redrive, .send: ["ReceiveMessage", "DeleteMessage"]
         case .purge: ["DeleteMessage"]
         }
     }

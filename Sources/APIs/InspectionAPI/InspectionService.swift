@@ -26,6 +26,8 @@ package final class InspectionService: APIService {
     let archives: ArchiveCatalog
     let functions: FunctionCatalog
     let zones: any TimeZones
+    /// Serves this service, and those to which it sends letters.
+    unowned let front: APIFront
     /// The searches of the history that each account has in flight.
     var searches: [AccountID: Int] = [:]
     /// The same for searches of archives.
@@ -36,8 +38,10 @@ package final class InspectionService: APIService {
         explainer: Explainer,
         archives: ArchiveCatalog,
         functions: FunctionCatalog,
-        zones: any TimeZones
+        zones: any TimeZones,
+        front: APIFront
     ) {
+        self.front = front
         self.functions = functions
         (self.router, self.explainer, self.archives, self.zones) = (router, explainer, archives, zones)
     }
@@ -45,7 +49,7 @@ package final class InspectionService: APIService {
     package var model: ServiceModel {
         let groups: [[DeclaredOperation]] = [
             [mapOperation, linkOperation, scheduleOperation, pollerOperation], queueOperations, draftOperations,
-            eventOperations, archiveOperations, letterOperations, functionOperations,
+            eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }
@@ -82,11 +86,14 @@ package final class InspectionService: APIService {
     }
 
     /// A queue of the caller's account and region, by name or ARN.
-    var queue: Resolver<QueueKey> {
-        Resolver(["queue"], field: "queue", length: 1...256) { [router] text, call throws(AWSError) in
+    var queue: Resolver<QueueKey> { queueResolver(includingKept: false) }
+
+    func queueResolver(includingKept: Bool) -> Resolver<QueueKey> {
+        Resolver(["queue"], field: "queue", length: 1...(includingKept ? 512 : 256)) {
+            [router] text, call throws(AWSError) in
             let given = ARN(text).flatMap { QueueKey($0) }
             let key = QueueKey(region: call.region, account: call.caller.account, name: given?.name ?? text)
-            guard given == nil || given == key, TextPattern.name.matches(key.name) else {
+            guard given == nil || given == key, TextPattern.name.matches(key.name) || includingKept && key.isKept else {
                 throw .validation("Name a queue of your account in \(call.region).")
             }
             return Resolved(key, in: router.queues)

@@ -100,6 +100,8 @@ public struct EventPutter {
     package var work: WorkBudget?
     /// Lets the attempts of the call take effect once; nil if each one counts.
     package var token: CallToken?
+    /// Whether to refuse an event that would be accepted and discarded: its bus is missing, or is the caller's own and has no target for it.
+    package var refusesDiscard: Bool = false
     /// The region of the call.
     public let region: String
     /// The time of the call.

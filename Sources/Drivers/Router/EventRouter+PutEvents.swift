@@ -193,10 +193,14 @@ extension EventRouter {
             let (text, fingerprint) = (bytes[head.count...], HistoryKey.fingerprint(id))
             context.history?.note(.unknownBus, text, fingerprint, bus: entry.bus ?? "", sender: putter.name)
             context.notice(.unknownBus(bus: entry.bus ?? "", caller: putter.arn, eventID: id))
-            return .accepted(id: id)
+            return putter.refusesDiscard ? .missingBus : .accepted(id: id)
         }
         let event = ArrivingEvent(bytes: bytes, start: head.count, id: id)
         switch intake.take(event, by: path, into: &batch) {
+        case .refused(.unknownBus) where putter.refusesDiscard, .refused(.notHosted) where putter.refusesDiscard:
+            return .missingBus
+        case .unmatched where putter.refusesDiscard && path.destination.account == putter.account:
+            return .refused(code: "InvalidArgument", message: "No rule of the bus has a target for the event.")
         // An event for an unknown bus is answered as accepted, and discarded (spec: patterns §1.9).
         case .taken, .unmatched, .duplicate, .refused(.unknownBus), .refused(.notHosted): return .accepted(id: id)
         case .refused(.queueFull(let target)):

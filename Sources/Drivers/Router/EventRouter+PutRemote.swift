@@ -152,7 +152,7 @@ extension EventRouter {
             note(.unknownBus)
             context.statistics.unknownBus += 1
             context.notice(.unknownBus(bus: address.arn, caller: putter.arn, eventID: id))
-            return .accepted(id: id)
+            return putter.refusesDiscard ? .missingBus : .accepted(id: id)
         case .success(.denied(let text)):
             context.notice(.denied(bus: address.arn, reason: text))
             return .refused(code: PutEventsResult.denialCode, message: text)
@@ -176,6 +176,9 @@ extension EventRouter {
 
 extension PutEventsResult {
     static let denialCode = "AccessDeniedException"
+    static var missingBus: PutEventsResult {
+        .refused(code: "ResourceNotFoundException", message: "The bus does not exist.")
+    }
 
     static func internalFailure(_ message: String) -> PutEventsResult {
         .refused(code: "InternalFailure", message: message)

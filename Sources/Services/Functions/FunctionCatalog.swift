@@ -34,6 +34,17 @@ public struct FunctionCatalog {
         router.inboxes["lambda"] = FunctionInbox(resources: router.resources, workers: workers)
         router.register(RemoteFunctionTarget.self, backend: router.context)
         router.register(FunctionTarget.self, backend: workers)
+        // A copy of this value would keep the router alive.
+        router.deadLetters.plans[.invocation] = { [unowned router, workers, code, port] letter, _ in
+            FunctionCatalog(router, workers: workers, code: code, port: port).handover(of: letter)
+        }
+    }
+
+    private init(_ router: EventRouter, workers: FunctionWorkers, code: CodeStore, port: any FunctionPort) {
+        self.router = router
+        self.workers = workers
+        self.code = code
+        self.port = port
     }
 
     /// The policies of all functions and their qualifiers.

@@ -8,28 +8,30 @@ import SansIO
 struct DeadLetterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dlq",
-        abstract: "Show, redrive and purge dead letters.",
+        abstract: "Show, redrive, export and purge dead letters.",
         discussion: """
             A dead letter is an event that could not be delivered. It waits in the dead-letter queue of its target until somebody \
-            fixes the cause and redrives it:
+            fixes the cause and redrives it. If no such queue takes it, it waits in a kept queue, such as kept:bus/default:
 
               busbar dlq list                          # what went wrong, and how often
               busbar dlq peek orders-dead              # the letters with their events and errors
               busbar dlq redrive orders-dead --dry-run
               busbar dlq redrive orders-dead
             """,
-        subcommands: [List.self, Peek.self, Redrive.self, Purge.self]
+        subcommands: [List.self, Peek.self, Redrive.self, Export.self, Purge.self, Keep.self]
     )
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the dead-letter queues with the reasons and targets of their letters.",
+            abstract: "Show the dead-letter and kept queues with the reasons and targets of their letters.",
             discussion: CommandScope.cell.help()
         )
 
         @Option(help: "Only queues of this account.")
         var account: String?
-        @Flag(help: "Print one JSON object for each queue.")
+        @Flag(help: "Only kept queues.")
+        var kept: Bool = false
+        @Flag(help: "Print one JSON object for each SQS queue or, with --kept, for each kept queue.")
         var json = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
@@ -40,7 +42,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
         func run() async throws {
             let client = try LetterClient(node, tenant)
             let answer = try client.queues(of: account)
-            let (queues, remote) = (answer.queues, answer.remoteQueues)
+            let showsKept: Bool = kept || !json
+            let queues: [LetterQueues.Queue] = (kept ? [] : answer.queues) + (showsKept ? answer.keptQueues : [])
+            let remote: [String] = kept ? [] : answer.remoteQueues
             for (index, queue) in queues.enumerated() {
                 let (arn, count) = (queue.queue, queue.messages)
                 let walk = try LetterWalk(client, queue: arn, end: answer.end)
@@ -54,9 +58,15 @@ struct DeadLetterCommand: AsyncParsableCommand {
             }
             for arn in remote where !json { print("\(arn): in another cell; `busbar dlq peek` shows its letters") }
             if queues.isEmpty, remote.isEmpty, !json {
-                print("No target has a dead-letter queue. Events that cannot be delivered are lost: give targets one.")
+                print(
+                    kept
+                        ? "There are no kept letters."
+                        : "No target has a dead-letter queue, and there are no kept letters."
+                )
             }
-            if answer.isCut { StandardStreams.say("There are further queues: name an --account.") }
+            if answer.isCut && !kept || answer.isKeptCut && showsKept {
+                StandardStreams.say("There are further queues: name an --account.")
+            }
         }
 
         private static func object(_ arn: String, _ count: Int, _ sum: LetterSum) -> JSONObject {
@@ -70,9 +80,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
             let arn = ARN(text)
             let place = "\(arn?.resource ?? text) (\(arn?.account ?? ""), \(arn?.region ?? ""))"
             guard count > 0 else { return ["\(place): empty"] }
-            var lines = ["\(place): \(ShortText.count(count, "message"))"]
+            var lines = ["\(place): \(ShortText.count(count, LetterWalk.isKept(text) ? "letter" : "message"))"]
             if sum.isCut { lines.append("The first \(sum.seen) of them:") }
-            lines += sum.lines(account: arn?.account, now: now)
+            lines += sum.lines(account: arn?.account, now: now) + sum.withheldLines
             if sum.others > 0 {
                 lines.append(
                     "\(ShortText.count(sum.others, "message")) came from elsewhere, such as from another queue"
@@ -105,6 +115,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         func run() async throws {
             let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
             var left = limit
+            var sum: LetterSum = LetterSum()
             var cursor: JSONValue?
             while left > 0 {
                 let page = try walk.page("peek", after: cursor, limit: min(left, 100))
@@ -116,10 +127,12 @@ struct DeadLetterCommand: AsyncParsableCommand {
                         for line in Self.lines(letter, account: ARN(walk.queue)?.account) { print(line) }
                     }
                 }
+                sum.add(page)
                 cursor = page["cursor"]
                 if page["isLast"]?.bool != false { break }
             }
-            if left == limit, !json { print("There are no such letters.") }
+            for line in sum.withheldLines { StandardStreams.say("not shown: \(line)") }
+            if left == limit, sum.withheld == 0, !json { print("There are no such letters.") }
         }
 
         static func lines(_ letter: JSONObject, account: String?) -> [String] {
@@ -127,9 +140,12 @@ struct DeadLetterCommand: AsyncParsableCommand {
             let retries = letter["retries"]?.integer.map { " (after \($0) retries)" } ?? ""
             let target = ShortText.name(text("target"), in: account)
             var lines = [
-                "\(text("time"))  \(target), rule \(ShortText.name(text("rule"), in: account))",
+                "\(text("time"))  \(target), rule \(LetterSum.origin(text("rule"), in: account))",
                 "  \(text("reason")): \(text("message"))\(retries)",
             ]
+            if letter["deadLetterQueueError"] != nil {
+                lines.append("  DEAD_LETTER_QUEUE_ERROR: \(text("deadLetterQueueError"))")
+            }
             if letter["event"] != nil { lines.append("  event    \(text("event"))") }
             if letter["payload"] != nil { lines.append("  payload  \(text("payload"))") }
             return lines
@@ -156,7 +172,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
             let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
             let sum = try walk.sum("count")
             let account = ARN(walk.queue)?.account
-            guard sum.free > 0 else { return print("There are no such letters.") }
+            guard sum.free > 0 else {
+                return print(sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters.")
+            }
             for line in sum.lines(account: account, now: .system) { print(line) }
             if !yes {
                 guard isatty(STDIN_FILENO) == 1 else {

@@ -3,6 +3,7 @@ import ArgumentParser
 import EventModel
 import NodeSettings
 import NodeSupport
+import Queues
 import SansIO
 
 /// Chooses the dead letters of a command.
@@ -11,7 +12,7 @@ struct LetterOptions: ParsableArguments {
     var reason: String?
     @Option(help: "Only letters for this target: its ARN, or a name in it.")
     var target: String?
-    @Option(help: "Only letters of this rule or schedule: its ARN, or its name.")
+    @Option(help: "Only letters of this rule, schedule, function or MQTT source: its ARN, or its name.")
     var rule: String?
     @Option(help: "Only letters that are older than this, such as 30m, 12h or 7d.")
     var olderThan: String?
@@ -33,10 +34,13 @@ struct LetterOptions: ParsableArguments {
 /// Goes through the dead letters of a queue, a page at a time.
 struct LetterWalk {
     let client: LetterClient
-    /// The ARN of the queue.
+    /// The ARN of the queue, or the name of a kept queue that the node does not list.
     let queue: String
     /// The members of each request: which letters, and up to where.
-    private var choice: LetterInput
+    var choice: LetterInput
+    var isKept: Bool { Self.isKept(queue) }
+
+    static func isKept(_ queue: String) -> Bool { KeptOrigin(queueName: ARN(queue)?.resource ?? queue) != nil }
 
     /// Finds a dead-letter queue by its ARN, or by a name that only one has.
     init(_ client: LetterClient, _ name: String, _ options: LetterOptions) throws {
@@ -45,7 +49,7 @@ struct LetterWalk {
         queue = try Self.queue(name, in: answer)
         choice = try options.input(now: .system)
         choice.end = answer.end
-        guard !answer.queues.map(\.queue).contains(queue) else { return }
+        guard !isKept, !answer.queues.map(\.queue).contains(queue) else { return }
         let first = try LetterWalk(client, queue: queue, end: nil).page("peek", after: nil, limit: 1)
         choice.remoteEnd = first["remoteEnd"]?.string
     }
@@ -54,14 +58,15 @@ struct LetterWalk {
     static func queue(_ name: String, in answer: LetterQueues) throws -> String {
         // A cell can have more queues than the list. Another account may have one with the same name behind its end.
         if name.hasPrefix("arn:") { return name }
-        if answer.isCut {
+        if isKept(name) ? answer.isKeptCut : answer.isCut {
             throw ValidationError(
                 "This cell has too many dead-letter queues to find one by its name: give the ARN of \(name)."
             )
         }
-        var found = answer.queues.map(\.queue).filter { ARN($0)?.resource == name }
+        var found = (answer.queues + answer.keptQueues).map(\.queue).filter { ARN($0)?.resource == name }
         if found.isEmpty { found = answer.remoteQueues.filter { ARN($0)?.resource == name } }
         guard let first = found.first else {
+            if isKept(name) { return name }
             let way = "`busbar dlq list` shows the dead-letter queues"
             throw ValidationError("There is no dead-letter queue \(name): \(way).")
         }
@@ -80,6 +85,8 @@ struct LetterWalk {
 
     /// Does something with the letters behind a cursor.
     func page(_ action: String, after cursor: JSONValue?, limit: Int = 100) throws -> JSONObject {
+        // An operator sees every kept queue that has letters. A tenant may lack a permission, and should learn which.
+        if case .admin = client, !queue.hasPrefix("arn:") { return ["isLast": true] }
         var body = choice
         (body.queue, body.action, body.limit, body.after) = (queue, action, limit, cursor?.string)
         return try client.send(body)
@@ -110,6 +117,7 @@ struct LetterSum {
     private var places: [[String?]: Int] = [:]
     private(set) var received = 0
     private(set) var others = 0
+    private(set) var withheld: Int = 0
     /// Whether there are further letters.
     var isCut = false
 
@@ -118,7 +126,7 @@ struct LetterSum {
     /// The letters that stay, whatever the command does.
     var held: Int { count { $0["obstacle"] != nil } }
     /// All letters that were looked at.
-    var seen: Int { free + held + received + others }
+    var seen: Int { free + held + received + others + withheld }
     var oldest: Int? { groups.compactMap { $0["oldest"]?.integer }.min() }
 
     private func count(_ isMeant: (JSONObject) -> Bool) -> Int {
@@ -127,6 +135,7 @@ struct LetterSum {
 
     mutating func add(_ page: JSONObject) {
         received += page["received"]?.integer ?? 0
+        withheld += page["withheld"]?.integer ?? 0
         others += page["others"]?.integer ?? 0
         for group in (page["groups"]?.array ?? []).compactMap(\.object) {
             let common = ["reason", "target", "rule", "obstacle"].map { group[$0]?.string }
@@ -149,7 +158,7 @@ struct LetterSum {
                 "\(group["count"]?.integer ?? 0)", ShortText.age(group["oldest"]?.integer, now: now),
                 ShortText.cut(group["reason"]?.string ?? "", to: 28),
                 ShortText.cut(ShortText.name(group["target"]?.string ?? "", in: account), to: 32),
-                ShortText.cut(ShortText.name(group["rule"]?.string ?? "", in: account), to: 20),
+                ShortText.cut(Self.origin(group["rule"]?.string ?? "", in: account), to: 20),
             ]
         }
         var lines = rows.isEmpty ? [] : TextTable.lines([["LETTERS", "OLDEST", "REASON", "TARGET", "RULE"]] + rows)
@@ -164,10 +173,20 @@ struct LetterSum {
             guard let obstacle = group["obstacle"]?.string else { continue }
             let count = ShortText.count(group["count"]?.integer ?? 0, "letter")
             let target = ShortText.name(group["target"]?.string ?? "", in: account)
-            let rule = ShortText.name(group["rule"]?.string ?? "", in: account)
+            let rule = Self.origin(group["rule"]?.string ?? "", in: account)
             lines.append(ShortText.cut("\(count) for \(target), rule \(rule): \(obstacle)", to: .max))
         }
         if received > 0 { lines.append("\(ShortText.count(received, "letter")): a consumer has received them") }
-        return lines
+        return lines + withheldLines
+    }
+
+    var withheldLines: [String] {
+        withheld > 0
+            ? ["\(ShortText.count(withheld, "letter")): you may not read their schedule or their whole event"] : []
+    }
+
+    /// The short name of a letter's rule. An asynchronous invocation has none.
+    static func origin(_ arn: String, in account: String?) -> String {
+        ARN(arn)?.service == "lambda" ? "(async invocation)" : ShortText.name(arn, in: account)
     }
 }

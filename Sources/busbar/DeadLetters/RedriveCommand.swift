@@ -8,12 +8,13 @@ import NodeSupport
 extension DeadLetterCommand {
     struct Redrive: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Send letters to their targets again.",
+            abstract: "Send letters to their targets again, or to another bus or queue.",
             discussion: CommandScope.cell.help(
                 """
                 Each event goes only to the target that failed, with its current ARN, input, role and retry policy. A \
                 letter leaves the queue once its delivery is durable, and returns if that fails. The exit status is 1 \
-                if selected letters remain.
+                if selected letters remain. With --to, each letter is your own PutEvents or SendMessage call; an operator \
+                acts as the root of the queue's account.
                 """
             )
         )
@@ -21,6 +22,14 @@ extension DeadLetterCommand {
         @Argument(help: "The dead-letter queue: its name, or its ARN.")
         var queue: String
         @OptionGroup var choice: LetterOptions
+        @Option(help: "The ARN of a bus or a queue that gets the letters instead of their targets.")
+        var to: String?
+        @Option(help: "With --to and a bus: the source of the new events.")
+        var source: String?
+        @Option(help: "With --to and a bus: their detail type.")
+        var detailType: String?
+        @Option(help: "With --to and a queue: the message group. A FIFO queue needs one.")
+        var messageGroup: String?
         @Option(help: "Maximum letters per second.")
         var rate: Int?
         @Flag(help: "Only tell what would happen.")
@@ -30,26 +39,37 @@ extension DeadLetterCommand {
 
         func validate() throws {
             if let rate, rate < 1 { throw ValidationError("--rate takes a number of letters from 1 on.") }
+            if to == nil, source != nil || detailType != nil || messageGroup != nil {
+                throw ValidationError("--source, --detail-type and --message-group need --to.")
+            }
         }
 
         func run() async throws {
-            let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            var walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            walk.choice.to = to
+            walk.choice.source = source
+            walk.choice.detailType = detailType
+            walk.choice.messageGroup = messageGroup
             let account = ARN(walk.queue)?.account
             let plan = try walk.sum("plan")
-            guard plan.free + plan.held + plan.received > 0 else {
+            guard plan.free + plan.held + plan.received + plan.withheld > 0 else {
                 print("There are no such letters.")
-                guard plan.others > 0 else { return }
+                guard plan.others > 0, !walk.isKept else { return }
                 let command =
                     "aws --endpoint-url \"$AWS_ENDPOINT_URL\" sqs start-message-move-task --source-arn \(walk.queue)"
                 let messages = ShortText.count(plan.others, "message")
                 return print("\(messages) came from other queues: `\(command)` moves them back.")
             }
             for line in plan.lines(account: account, now: .system) { print(line) }
-            print("\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "go") to their targets again.")
+            print(
+                "\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "go") to \(to ?? "their targets again")."
+            )
+            if dryRun, to != nil { print("Its policies, limits and rules are checked when the letters are sent.") }
             guard !dryRun, plan.free > 0 else { return try end(plan.obstacles(account: account)) }
             var run = LetterRun(walk, total: plan.free, rate: rate)
-            try await run.go("redrive")
-            print("\(ShortText.count(run.done, "letter")) sent. One that fails again comes back to the queue.")
+            try await run.go(to == nil ? "redrive" : "send")
+            let advice: String = to == nil ? " One that fails again comes back to the queue." : ""
+            print("\(ShortText.count(run.done, "letter")) sent.\(advice)")
             try end(run.sum.obstacles(account: account))
         }
 

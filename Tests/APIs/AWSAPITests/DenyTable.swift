@@ -266,7 +266,7 @@ struct DenyTable {
         // Each needs its own action, and some an action of the ordinary API too.
         let table: [(String, Resource, String, String?)] = [
             ("GetMap ExplainEvent TestPattern TestSchedule TestTransformer", none, "", nil),
-            ("ListQueueSizes ListDeadLetterQueues ListPollers", none, "", nil),
+            ("ListQueueSizes ListDeadLetterQueues ListPollers GetLetterKeeping SetLetterKeeping", none, "", nil),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
             (
                 "ListFunctionWorkers PeekFunctionFailures",
@@ -276,10 +276,16 @@ struct DenyTable {
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
             ("SampleArchive SearchArchive", archive, "'archive':'@'", "events:DescribeArchive"),
             ("GetDeadLetterCauses TestRedrive", queue, "'queue':'@'", "sqs:GetQueueAttributes"),
-            ("PeekMessages PeekDeadLetters", queue, "'queue':'@'", "sqs:ReceiveMessage"),
-            ("RedriveDeadLetters PurgeDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),
+            ("PeekMessages PeekDeadLetters ExportDeadLetters", queue, "'queue':'@'", "sqs:ReceiveMessage"),
+            ("RedriveDeadLetters PurgeDeadLetters SendDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),
         ]
-        add("RedriveDeadLetters", queue, "'queue':'@'", action: "sqs:ReceiveMessage")
+        add("ExportDeadLetters SendDeadLetters", queue, "'queue':'@'", action: "busbar:PeekDeadLetters")
+        add("SendDeadLetters", queue, "'queue':'@'", action: "busbar:RedriveDeadLetters")
+        let kept = Resource(arn: bus.arn, spellings: ["kept:bus/b", scene.arn("sqs", "kept:bus/b")], isTagged: true)
+        for name in LetterScene.operations {
+            for action in [name, "TailEvents"] { add(name, kept, "'queue':'@'", action: "busbar:\(action)") }
+        }
+        add("RedriveDeadLetters SendDeadLetters", queue, "'queue':'@'", action: "sqs:ReceiveMessage")
         add("ListQueueSizes ListDeadLetterQueues", Resource(arn: scene.arn("sqs", "*")), action: "sqs:ListQueues")
         for (names, resource, fields, other) in table {
             for name in names.split(separator: " ") { add(String(name), resource, fields, action: "busbar:\(name)") }

@@ -92,6 +92,7 @@ import Testing
     }
 
     @Test func whatCannotGoAnywhereStaysAndIsNamed() throws {
+        scene.router.keptLetters.setOptOut(true, of: RouterScene.a) { _ in }
         scene.createQueue("dead")
         route(rule: "gone")
         route(rule: "bare")
@@ -109,8 +110,9 @@ import Testing
         )
     }
 
-    /// A second failure would lose the event.
+    /// Without kept letters, a second failure would lose the event.
     @Test func aLetterStaysWhileItsQueueWouldNotTakeItBack() throws {
+        scene.router.keptLetters.setOptOut(true, of: RouterScene.a) { _ in }
         scene.createQueue("dead")
         route()
         scene.put("shop")
@@ -235,6 +237,7 @@ import Testing
     }
 
     @Test func theLetterOfAScheduleStaysWhileItsQueueWouldNotTakeItBack() throws {
+        scene.router.keptLetters.setOptOut(true, of: RouterScene.a) { _ in }
         let letters: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(scene.createQueue("dead"))])]
         scene.createSchedule("once", arn("work"), letters)
         scene.shard.advance(by: RouterScene.untilOne)

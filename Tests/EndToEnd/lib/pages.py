@@ -90,6 +90,6 @@ def follow(blocks, directory, environment):
         # Whatever ends the shell, also the end of this script, ends what the shell runs in the background.
         run("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT")
         for commands, expected in blocks:
-            if re.fullmatch(r"(cat|busbar explain) .*\n", commands):
+            if re.fullmatch(r"(cat|busbar explain|busbar dlq list) .*\n", commands):
                 wait_for(commands, expected)
             check_output(commands, expected, run(commands))

@@ -74,7 +74,7 @@ import Testing
             #expect(post("/dead-letters", body) == 0)
         }
         #expect(post("/dead-letters", #"{"action":"redrive"}"#, answer: #"{"done":0,"wait":"much to do"}"#) == 0)
-        for action in ["redrive", "purge"] {
+        for action in ["redrive", "send", "purge"] {
             #expect(post("/dead-letters", #"{"action":"\#(action)","queue":"q"}"#, answer: #"{"done":3}"#) == 1)
             #expect(lines.records.last?["requestParameters"] == .object(["action": .string(action), "queue": "q"]))
         }

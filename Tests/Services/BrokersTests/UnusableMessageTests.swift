@@ -33,7 +33,7 @@ import Testing
             page = try? $0.get()
         }
         source.wait()
-        #expect("\(page as Any)".contains("never entered its bus"))
+        #expect(page?.groups.first?.obstacle?.contains("was truncated") == true)
         let letter = try #require(source.scene.drain("dead").first)
         #expect(letter.attribute("ERROR_CODE") == "MESSAGE_TOO_LARGE")
         #expect(letter.attribute("RULE_ARN") == BrokerSourceScene.sourceARN)

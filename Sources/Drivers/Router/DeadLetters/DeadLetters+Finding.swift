@@ -14,13 +14,12 @@ extension DeadLetters {
     /// delivery lead to the target with the same ARN.
     func delivery(of letter: StoredLetter, _ work: inout LetterWork) -> Result<RepeatedDelivery, LetterFault> {
         let refuse = { (text: String) in Result<RepeatedDelivery, LetterFault>.failure(LetterFault(text: text)) }
+        if let detour = work.detour { return detour(letter, work.budget).map(RepeatedDelivery.handover) }
         if let account = ARN(letter.rule).flatMap({ AccountID($0.account) }), context.isRemote(account) {
             return refuse("another cell hosts account \(account): run the command there, with the ARN of this queue")
         }
         if letter.isScheduled { return occurrence(of: letter, &work) }
-        if ARN(letter.rule)?.resource.hasPrefix("mqtt-source/") == true {
-            return refuse("the MQTT message never entered its bus: publish it again, or put the event yourself")
-        }
+        guard letter.kind == .rule else { return handover(of: letter, work).map(RepeatedDelivery.handover) }
         let state = context.catalog.state
         guard let (bus, name) = BusAddress.rule(arn: letter.rule), state.accounts.contains(bus.account) else {
             return refuse("this cell does not host the account of the rule")
@@ -80,7 +79,9 @@ extension DeadLetters {
             return "the queue is in another cell, and is not the dead-letter queue of the target"
         }
         if let obstacle = targets.deadLetterObstacle(of: target) { return obstacle }
-        if targets.letterSender(of: target) != nil { work.remoteTargets.append((schedule, target)) }
+        if !targets.keptLetters.isEnabled(for: target.account), targets.letterSender(of: target) != nil {
+            work.remoteTargets.append((schedule, target))
+        }
         return nil
     }
 
@@ -88,7 +89,7 @@ extension DeadLetters {
     func askRemoteQueues(of letters: [StoredLetter], _ work: LetterWork, completion: @escaping (LetterWork) -> Void) {
         guard let forwarder = context.forwarder else { return completion(work) }
         var (work, trial) = (work, work)
-        for letter in letters { _ = delivery(of: letter, &trial) }
+        for letter in letters where letter.kind == .rule || letter.isScheduled { _ = delivery(of: letter, &trial) }
         var missing = 1
         let answered = {
             missing -= 1

@@ -16,6 +16,8 @@ public final class DeadLetters {
     var context: RouterContext { intake.context }
     /// The queues whose letters are being redriven or removed by a page.
     private var busy: Set<QueueKey> = []
+    /// How the services of functions and MQTT sources take their letters back.
+    package var plans: [StoredLetter.Kind: LetterHandover.Plan] = [:]
     /// The most queues that ``queues(of:completion:)`` finds.
     public static let mostQueues = 1_000
     private static let pageBytes: UInt64 = 512 << 10
@@ -63,6 +65,18 @@ public final class DeadLetters {
         }
     }
 
+    /// The first kept queues that have letters, by account and age. There is one more than ``mostQueues`` if the list is cut.
+    package func keptQueues(of account: AccountID?, in region: String? = nil) -> [KeptQueue] {
+        var found: [KeptQueue] = []
+        for owner in account.map({ [$0] }) ?? context.queues.accountsWithKeptQueues where found.count <= Self.mostQueues
+        {
+            found += context.queues.keptQueues(of: owner).filter {
+                $0.size.count > 0 && (region == nil || $0.key.region == region)
+            }
+        }
+        return Array(found.prefix(Self.mostQueues + 1))
+    }
+
     /// Keeps the first queues that a target names, or whose first message is a dead letter.
     private func choose(among queues: [QueueKey], _ named: Set<QueueKey>, completion: @escaping ([QueueKey]) -> Void) {
         var rest = queues[...]
@@ -85,12 +99,16 @@ public final class DeadLetters {
     }
 
     /// Does something with the next letters of a queue. `refusal` says why the caller may not send a letter its way.
-    public func page(
+    /// `withholds` tells which letters it may not read, and `detour` replaces the way to their targets.
+    package func page(
         _ request: LetterRequest,
         refusal: @escaping (LetterRoute) -> String? = { _ in nil },
+        withholds: @escaping (StoredLetter) -> Bool = { _ in false },
+        detour: LetterHandover.Plan? = nil,
         completion: @escaping (Result<LetterPage, LetterFault>) -> Void
     ) {
-        let changes = request.action == .redrive || request.action == .purge
+        precondition(request.action != .send || detour != nil, "letters need a destination")
+        let changes = request.action.isChange
         // Otherwise, deliveries would begin whose letters cannot be removed.
         guard !changes || !context.queues.paused.contains(request.queue.account) else {
             return completion(.failure(LetterFault(.busy, request.queue)))
@@ -115,14 +133,17 @@ public final class DeadLetters {
                     return (message.key, isOwn ? letter : nil)
                 }
                 let isPlan = request.action == .plan || request.action == .redrive
-                let planned = isPlan ? letters.compactMap(\.1) : []
+                let planned = isPlan && detour == nil ? letters.compactMap(\.1) : []
                 readSchedules(of: planned) { [self] schedules in
-                    let work = LetterWork(
+                    var work = LetterWork(
                         queue: request.queue,
                         schedules: schedules,
                         now: context.clock.now,
+                        budget: context.work(of: request.queue.account),
                         refusal: refusal
                     )
+                    work.withholds = withholds
+                    work.detour = detour
                     askRemoteQueues(of: planned, work) { [self] work in
                         take(letters, work, request, end: end, completion: finish)
                     }
@@ -137,6 +158,12 @@ public final class DeadLetters {
         completion: @escaping (Result<[QueuedMessage], LetterFault>, _ end: MessageKey?) -> Void
     ) {
         let queue = request.queue
+        if queue.isKept, context.queues.size(of: queue) == nil {
+            // A kept queue exists only while it is needed.
+            if context.catalog.state.accounts.contains(queue.account) { return completion(.success([]), nil) }
+            let text: String = "This cell does not host account \(queue.account): ask its cell for its kept letters."
+            return completion(.failure(LetterFault(text: text)), nil)
+        }
         guard !isRemote(queue) else {
             return RemoteLetters(context: context).look(request) { completion($0.map(\.messages), try? $0.get().end) }
         }
@@ -161,6 +188,7 @@ public final class DeadLetters {
         page.cursor = request.after
         page.isLast = letters.isEmpty
         page.end = end
+        page.isExport = request.action == .export
         var work = work
         for (key, letter) in letters {
             if let end = request.before, key >= end {
@@ -168,7 +196,7 @@ public final class DeadLetters {
                 break
             }
             guard let letter else {
-                page.others += 1
+                page.skipped[key] = .other
                 page.cursor = key
                 continue
             }
@@ -178,7 +206,10 @@ public final class DeadLetters {
             }
             page.cursor = key
         }
-        carryOut(work, page, request, completion: completion)
+        carryOut(work, page, request) { [self, work] result in
+            guard case .success(let page) = result else { return completion(result) }
+            handOver(work, page, request, completion: completion)
+        }
     }
 
     /// Notes what to do with a letter; false if it has to wait.
@@ -188,20 +219,26 @@ public final class DeadLetters {
         _ page: inout LetterPage,
         _ work: inout LetterWork
     ) -> Bool {
-        if letter.isReceived, action != .count, action != .peek {
-            page.received += 1
+        if work.withholds(letter) {
+            page.skipped[letter.key] = .withheld
+            return true
+        }
+        if letter.isReceived, !action.isView {
+            page.skipped[letter.key] = .received
             return true
         }
         switch action {
         case .count: page.add(letter)
-        case .peek: page.letters.append(letter)
+        case .peek, .export: page.letters.append(letter)
         case .purge:
             page.add(letter)
             work.keys.append(letter.key)
-        case .plan, .redrive:
+        case .plan, .redrive, .send:
             switch delivery(of: letter, &work).flatMap(checkingKeys) {
             case .failure(let obstacle): page.add(letter, obstacle: obstacle.text)
             case .success where action == .plan: page.add(letter)
+            case .success(.handover(let handover)):
+                work.handovers.append(.init(letter: letter, handover: handover, cursor: page.cursor))
             case .success(.occurrence(let occurrence)): work.occurrences.append((occurrence, letter))
             case .success(.event(let event, let target, let bus)):
                 page.wait = reasonToWait(event, bus, beside: work)
@@ -266,7 +303,7 @@ public final class DeadLetters {
             return RemoteLetters(context: context).remove(keys, from: request.queue, completion: finish)
         }
         context.queues.remove(keys, from: request.queue) { [context] result in
-            if request.action == .purge, case .success = result {
+            if request.action != .redrive, case .success = result {
                 context.history?.note(QueueConsumption(.removed, keys, in: request.queue.description))
             }
             finish(result.mapError { LetterFault($0, request.queue) })
@@ -288,51 +325,6 @@ public final class DeadLetters {
         page.wait = "\(waiting) deliveries wait for \(arn)"
         page.waitFailure = context.troubles[target]?.failure
         page.waitBus = bus
-    }
-}
-
-/// A delivery that a dead letter leads to.
-enum RepeatedDelivery {
-    /// The event for the store, and the key of the target's present revision.
-    case event([UInt8], target: UInt64, bus: BusAddress)
-    case occurrence(Occurrence)
-}
-
-/// What a page changes.
-struct LetterWork {
-    let queue: QueueKey
-    let refusal: (LetterRoute) -> String?
-    /// The targets of the letters whose dead-letter queues other cells have, by key or by the ARN of their schedule.
-    var remoteTargets: [(schedule: String?, target: RuleTarget)] = []
-    /// The schedules of letters, by ARN.
-    let schedules: [String: Schedule]
-    /// The occurrences of schedules that happen again.
-    var occurrences: [(occurrence: Occurrence, letter: StoredLetter)] = []
-    var batch: IntakeBatch
-    /// Why the dead-letter queues of targets would not take a delivery that fails again, by the keys of the targets.
-    var obstacles: [UInt64: String?] = [:]
-    /// The same for schedules, by ARN.
-    var obstaclesOfSchedules: [String: String?] = [:]
-    /// The other letters that change.
-    var keys: [MessageKey] = []
-    /// The bus of each delivery.
-    var buses: [BusAddress] = []
-    var bytes = 0
-
-    var count: Int { keys.count + occurrences.count }
-
-    init(queue: QueueKey, schedules: [String: Schedule], now: Timestamp, refusal: @escaping (LetterRoute) -> String?) {
-        self.queue = queue
-        self.refusal = refusal
-        self.schedules = schedules
-        batch = IntakeBatch(now: now, capacity: 0)
-    }
-
-    mutating func add(_ event: [UInt8], _ target: UInt64, _ bus: BusAddress, _ key: MessageKey) {
-        batch.repeatDelivery(of: event, to: target, for: key)
-        keys.append(key)
-        buses.append(bus)
-        bytes += event.count
     }
 }
 

@@ -1,6 +1,8 @@
 import Delivery
 import EventModel
+import Queues
 import SansIO
+import StorePorts
 
 extension LetterPage {
     /// The page as the admin API and the signed operations return it.
@@ -13,8 +15,11 @@ extension LetterPage {
             "others": .integer(others), "isLast": .bool(isLast),
         ]
         if !letters.isEmpty {
-            members["letters"] = .array(letters.map { .object(showsData($0) ? $0.json : $0.summary) })
+            members["letters"] = .array(
+                letters.map { .object(!showsData($0) ? $0.summary : isExport ? $0.exported : $0.json) }
+            )
         }
+        if withheld > 0 { members["withheld"] = .integer(withheld) }
         members["remoteEnd"] = end.map { .string($0.text) }
         let response: String = waitFailure.map { ", which responds: \($0.message)" } ?? ""
         members["wait"] = wait.map { .string($0 + response) }
@@ -45,9 +50,27 @@ extension StoredLetter {
         return members
     }
 
+    fileprivate var exported: JSONObject {
+        var members: JSONObject = json
+        members["id"] = .string(content.id.description)
+        members["time"] = .string(CivilTime(sentAt).iso8601Milliseconds)
+        members["traceHeader"] = content.traceHeader.map(JSONValue.string)
+        if String(validating: body, as: UTF8.self) == nil { members["payloadBase64"] = .string(Base64.encode(body)) }
+        members["accepted"] = kept.map { .string(CivilTime($0.acceptedAt).iso8601Milliseconds) }
+        if let kept, kind == .rule {
+            members["targetId"] = .string(kept.targetID)
+            members["hops"] = .array(kept.event.hops.map(JSONValue.string))
+        }
+        var attributes: JSONObject = [:]
+        for name in content.attributes.map(\.name) { attributes[name] = attribute(name).map(JSONValue.string) }
+        members["attributes"] = .object(attributes)
+        return members
+    }
+
     fileprivate var json: JSONObject {
         var members = summary
         members["message"] = .string(message)
+        members["deadLetterQueueError"] = attribute("DEAD_LETTER_QUEUE_ERROR").map(JSONValue.string)
         members["event"] = event.map { .string(String(decoding: $0, as: UTF8.self)) }
         if event != body { members["payload"] = .string(String(decoding: body, as: UTF8.self)) }
         return members

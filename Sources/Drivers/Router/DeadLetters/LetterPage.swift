@@ -19,6 +19,15 @@ public struct LetterRequest: Sendable {
         case redrive
         /// They are removed.
         case purge
+        /// They are shown with all that they contain.
+        case export
+        /// They go to another bus or queue.
+        case send
+
+        /// Whether letters leave their queue.
+        package var isChange: Bool { self == .redrive || self == .purge || self == .send }
+        /// Whether the letters are only looked at.
+        var isView: Bool { self == .count || self == .peek || self == .export }
     }
 
     /// The queue.
@@ -80,15 +89,31 @@ public struct LetterGroup: Sendable, Equatable {
 /// What has become of some dead letters of a queue.
 public struct LetterPage: Sendable {
     /// The letters that were chosen, by reason, target and rule.
-    public var groups: [LetterGroup] = []
+    public var groups: [LetterGroup] {
+        var groups: [LetterGroup] = []
+        var places: [[String?]: Int] = [:]
+        for one in chosen.lazy.map(\.group) {
+            let common: [String?] = [one.reason, one.target, one.rule, one.obstacle]
+            if let place = places[common] {
+                groups[place].count += 1
+                groups[place].oldest = min(groups[place].oldest, one.oldest)
+            } else {
+                places[common] = groups.count
+                groups.append(one)
+            }
+        }
+        return groups
+    }
     /// The letters, if they are to be shown.
     public var letters: [StoredLetter] = []
     /// Letters that were redriven or removed.
     public var done = 0
     /// Letters that were left because a consumer has received them.
-    public var received = 0
+    public var received: Int { skipped.values.count { $0 == .received } }
     /// Messages that are no dead letters of deliveries.
-    public var others = 0
+    public var others: Int { skipped.values.count { $0 == .other } }
+    /// Letters that the caller may not read.
+    package var withheld: Int { skipped.values.count { $0 == .withheld } }
     /// Why the next page has to wait.
     public var wait: String?
     /// The last failure of the target for which it waits.
@@ -102,27 +127,40 @@ public struct LetterPage: Sendable {
     /// Whether there is nothing behind the cursor.
     public var isLast = false
 
-    /// Where the groups are, by what their letters have in common.
-    private var places: [[String?]: Int] = [:]
+    /// Whether the letters are shown with all that they contain.
+    var isExport: Bool = false
+    var skipped: [MessageKey: Skip] = [:]
+    private var chosen: [Chosen] = []
+
+    enum Skip {
+        case received
+        case other
+        case withheld
+    }
+
+    private struct Chosen {
+        let key: MessageKey
+        let group: LetterGroup
+    }
 
     mutating func add(_ letter: StoredLetter, obstacle: String? = nil) {
-        let common = [letter.code, letter.target, letter.rule, obstacle]
-        if let place = places[common] {
-            groups[place].count += 1
-            groups[place].oldest = min(groups[place].oldest, letter.sentAt)
-        } else {
-            places[common] = groups.count
-            groups.append(
-                LetterGroup(
-                    reason: letter.code,
-                    target: letter.target,
-                    rule: letter.rule,
-                    obstacle: obstacle,
-                    count: 1,
-                    oldest: letter.sentAt
-                )
-            )
-        }
+        let group: LetterGroup = LetterGroup(
+            reason: letter.code,
+            target: letter.target,
+            rule: letter.rule,
+            obstacle: obstacle,
+            count: 1,
+            oldest: letter.sentAt
+        )
+        chosen.append(Chosen(key: letter.key, group: group))
+    }
+
+    /// Lets the next page begin with a letter. That page counts the later ones that stay.
+    mutating func rewind(to key: MessageKey, cursor: MessageKey?) {
+        chosen.removeAll { $0.key > key && $0.group.obstacle != nil }
+        skipped = skipped.filter { $0.key < key }
+        self.cursor = cursor
+        isLast = false
     }
 }
 
@@ -130,4 +168,6 @@ public struct LetterPage: Sendable {
 public struct LetterFault: Error, Sendable, Equatable {
     /// What is wrong.
     public var text: String
+
+    package init(text: String) { self.text = text }
 }

@@ -25,7 +25,7 @@ struct RemoteLetters {
     let context: RouterContext
 
     func look(_ request: LetterRequest, completion: @escaping (Result<Page, LetterFault>) -> Void) {
-        var fields: JSONObject = ["limit": .integer(request.mostRead), "changes": .bool(request.action.needsDelete)]
+        var fields: JSONObject = ["limit": .integer(request.mostRead), "changes": .bool(!request.action.isView)]
         fields["after"] = request.after.map(Self.json)
         call(request.queue, fields) { result in
             let unreadable = LetterFault(text: "The cell of \(request.queue) sent letters that cannot be read.")
@@ -150,8 +150,4 @@ extension RemoteLetters.Page {
             messages.append(message)
         }
     }
-}
-
-extension LetterRequest.Action {
-    fileprivate var needsDelete: Bool { self != .count && self != .peek }
 }

@@ -5,13 +5,26 @@ import StorePorts
 
 /// A dead letter in its queue.
 public struct StoredLetter: Sendable {
+    /// What has failed.
+    package enum Kind: Sendable {
+        case rule
+        case schedule
+        /// An asynchronous invocation of a function.
+        case invocation
+        /// A message of an MQTT source, which never entered its bus.
+        case sourceMessage
+    }
+
+    package let kind: Kind
+    /// The message as its queue has it.
+    package let content: QueueMessageContent
     /// Names the letter in its queue.
     public var key: MessageKey
     /// When the delivery was given up, by the wall clock.
     public var sentAt: Timestamp
     /// Whether a consumer has received the letter and may still be working on it.
     public var isReceived: Bool
-    /// The ARN of the rule, or of the schedule.
+    /// The ARN of the rule, the schedule, the MQTT source, or the function of an invocation.
     public var rule: String
     /// The ARN of the target.
     public var target: String
@@ -52,6 +65,8 @@ public struct StoredLetter: Sendable {
         }
         guard !rule.isEmpty, !target.isEmpty else { return nil }
         attributeCode = code
+        self.content = content
+        kind = Kind(rule: rule)
         if time != nil, let failure = content.keptDelivery.flatMap({ KeptFailure($0) }) {
             (target, code) = (failure.target, failure.code)
         }
@@ -61,10 +76,35 @@ public struct StoredLetter: Sendable {
         body = content.body
         kept = content.keptDelivery.flatMap { [body] in KeptDelivery($0, beside: body) }
         event = kept?.event.envelope ?? (EnvelopeFacts(body) == nil ? nil : body)
+        guard kind == .invocation else { return }
+        // The payload of an invocation is no event, and its only hop is its qualifier.
+        body = event ?? body
+        event = nil
+        self.rule = target
+        if let qualifier = kept?.event.hops.first { self.target += ":\(qualifier)" }
     }
 
     /// Whether the letter is of a schedule and not of a rule.
-    var isScheduled: Bool { ARN(rule)?.service == "scheduler" }
+    var isScheduled: Bool { kind == .schedule }
+
+    /// The bus whose policy protects the event; nil for schedules and invocations.
+    package var bus: BusAddress? { kind == .sourceMessage ? BusAddress(arn: target) : BusAddress.rule(arn: rule)?.bus }
+
+    func attribute(_ name: String) -> String? {
+        guard case .text(let text)? = content.attributes.first(where: { $0.name == name })?.value else { return nil }
+        return text
+    }
+}
+
+extension StoredLetter.Kind {
+    fileprivate init(rule text: String) {
+        switch ARN(text) {
+        case let arn? where arn.service == "scheduler": self = .schedule
+        case let arn? where arn.resource.hasPrefix("mqtt-source/"): self = .sourceMessage
+        case let arn? where arn.resource == "rule/\(TargetRevision.invocationRule)": self = .invocation
+        default: self = .rule
+        }
+    }
 }
 
 /// Chooses dead letters. A member that is nil chooses all.

@@ -1,4 +1,6 @@
+import AWSWire
 import EventModel
+import InspectionAPI
 import NodeSupport
 import Queues
 import Router
@@ -9,12 +11,17 @@ import StorePorts
 /// answer has the dead-letter queues.
 struct DeadLetterEndpoints {
     let router: EventRouter
+    let front: APIFront
 
     func answer(_ input: LetterInput, _ reply: AdminReply<JSONObject>) throws {
         guard let text = input.action else { return list(try AccountEndpoints.filter(input.account), reply) }
         guard let action = LetterRequest.Action(rawValue: text),
             let queue = input.queue.flatMap({ ARN($0) }).flatMap({ QueueKey($0) })
-        else { return reply.refuse("the action must be count, peek, plan, redrive or purge, and the queue an ARN") }
+        else {
+            return reply.refuse(
+                "the action must be count, peek, export, plan, redrive, send or purge, and the queue an ARN"
+            )
+        }
         var page = LetterRequest(action, of: queue, limit: min(max(1, input.limit ?? 100), 100))
         page.after = input.cursor
         // The keys of another cell have their own end.
@@ -23,12 +30,30 @@ struct DeadLetterEndpoints {
         }
         (page.choice.reason, page.choice.target, page.choice.rule) = (input.reason, input.target, input.rule)
         page.choice.before = input.before.map { Timestamp(milliseconds: Int64($0)) }
-        router.deadLetters.page(page) { result in
+        let sender: LetterSender?
+        do throws(AWSError) { sender = try self.sender(of: page, input) } catch { return reply.refuse(error.message) }
+        router.deadLetters.page(page, detour: sender?.plan) { result in
             switch result {
             case .failure(let fault): reply.refuse(fault.text, status: 409)
             case .success(let page): reply.send(page.json)
             }
         }
+    }
+
+    /// Nil unless the letters go to another bus or queue.
+    private func sender(of page: LetterRequest, _ input: LetterInput) throws(AWSError) -> LetterSender? {
+        if input.to != nil {
+            guard page.action == .send || page.action == .plan else {
+                throw .validation("only the actions send and plan take a destination")
+            }
+            guard router.catalog.state.accounts.contains(page.queue.account) else {
+                throw .validation(
+                    "this cell does not host account \(page.queue.account): send the letters from the cell of their queue, or export them"
+                )
+            }
+        }
+        return try LetterDestination(input.json, isRequired: page.action == .send, from: page.queue, router: router)
+            .map { .root(of: page.queue, to: $0, front: front) }
     }
 
     private func list(_ account: AccountID?, _ reply: AdminReply<JSONObject>) {
@@ -42,7 +67,18 @@ struct DeadLetterEndpoints {
                 LetterQueues.Queue(queue: queue.description, messages: Int(clamping: size.count))
             }
             let isCut = queues.count > DeadLetters.mostQueues
-            reply.send(LetterQueues(queues: list, remoteQueues: remote, isCut: isCut, end: end.text).json)
+            let kept: [LetterQueues.Queue] = router.deadLetters.keptQueues(of: account).map {
+                LetterQueues.Queue(queue: $0.key.description, messages: Int(clamping: $0.size.count))
+            }
+            let response: LetterQueues = LetterQueues(
+                queues: list,
+                remoteQueues: remote,
+                isCut: isCut,
+                end: end.text,
+                keptQueues: Array(kept.prefix(DeadLetters.mostQueues)),
+                isKeptCut: kept.count > DeadLetters.mostQueues
+            )
+            reply.send(response.json)
         }
     }
 }

@@ -77,11 +77,12 @@ package struct TailView: AdminView {
 
 package struct LetterInput: AdminBody {
     package var account, action, queue, reason, target, rule, after, end, remoteEnd: String?
+    package var to, source, detailType, messageGroup: String?
     package var before, limit: Int?
 
     var cursor: MessageKey? { after.flatMap { MessageKey(text: $0) } }
-    var isChange: Bool { action == "redrive" || action == "purge" }
-    var beginsToPeek: Bool { action == "peek" && cursor == nil }
+    var isChange: Bool { action.flatMap(LetterRequest.Action.init)?.isChange == true }
+    var beginsToPeek: Bool { (action == "peek" || action == "export") && cursor == nil }
 }
 
 /// The response to a request without an action.
@@ -95,4 +96,7 @@ package struct LetterQueues: JSONFields {
     package var remoteQueues: [String]
     package var isCut: Bool
     package var end: String
+    /// The kept queues that have letters.
+    package var keptQueues: [Queue]
+    package var isKeptCut: Bool
 }

@@ -32,6 +32,7 @@ package final class BrokerSourceActivity {
     package private(set) var accepted: UInt64 = 0
     package private(set) var echoes: UInt64 = 0
     package private(set) var deadLettered: UInt64 = 0
+    /// The messages that no dead-letter queue took, including those that were kept.
     package private(set) var dropped: UInt64 = 0
     package private(set) var lostSessions: UInt64 = 0
     package private(set) var lastEvent: (id: String, time: Timestamp)?
@@ -57,15 +58,15 @@ package final class BrokerSourceActivity {
         total?.noteLostSession()
     }
 
-    func note(_ rejection: MessageRejection, topic: String, isKept: Bool, at time: Timestamp) {
-        if isKept { deadLettered += 1 } else { dropped += 1 }
+    func note(_ rejection: MessageRejection, topic: String, isDeadLettered: Bool, at time: Timestamp) {
+        if isDeadLettered { deadLettered += 1 } else { dropped += 1 }
         refusals[rejection.cause] = Refusals(
             count: (refusals[rejection.cause]?.count ?? 0) + 1,
             message: rejection.message.cut(toBytes: 1_024),
             topic: topic.cut(toBytes: 256),
             time: time
         )
-        total?.note(rejection, topic: topic, isKept: isKept, at: time)
+        total?.note(rejection, topic: topic, isDeadLettered: isDeadLettered, at: time)
     }
 }
 

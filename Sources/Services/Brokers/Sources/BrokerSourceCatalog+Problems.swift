@@ -60,7 +60,7 @@ extension BrokerSourceCatalog: OutsideSourceProvider {
         guard !work.isRunningLow else { return problems }
         switch SourceLetters(route: route, ports: ports).obstacle(work: work) {
         case .refused(let reason)?, .delayed(let reason)?: if !work.isExhausted { problems.append(reason) }
-        case .written?, nil: break
+        case .written?, .kept?, .unkept?, nil: break
         }
         return problems
     }

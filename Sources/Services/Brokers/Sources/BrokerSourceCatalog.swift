@@ -52,6 +52,9 @@ package final class BrokerSourceCatalog {
         table.onChange = { [weak self] in self?.changed($0) }
         links.track(table) { $0.access }
         router.durableServices.add(table, self)
+        router.deadLetters.plans[.sourceMessage] = { [weak self] in
+            self?.handover(of: $0, work: $1) ?? .failure(LetterFault(text: "the node is stopping"))
+        }
     }
 
     /// Creates a source, or changes the one for which the call was authorized.

@@ -23,7 +23,7 @@ final class SourceIntake {
     private typealias Rejected = (arrival: Arrival, rejection: MessageRejection)
 
     /// Why nothing can be written now. `time` is when to try again, if that is known.
-    private struct Delay: Error {
+    struct Delay: Error {
         let reason: String
         var time: Duration?
     }
@@ -33,6 +33,8 @@ final class SourceIntake {
     private static let pauses: ClosedRange<Duration> = .milliseconds(10)...(.seconds(1))
     /// A shorter delay is ordinary flow control.
     private static let noticeableDelay: Duration = .seconds(1)
+    /// How long messages that cannot be kept may hold up the others.
+    private static let keepingPatience: Duration = .seconds(10)
     /// How long a loop, or an overflow of the echo memory, counts as a problem.
     private static let loopNotice: Duration = .seconds(3_600)
 
@@ -58,6 +60,8 @@ final class SourceIntake {
     /// When a message last arrived, or a write ended.
     private var activeAt: Timestamp = .zero
     private var loopedAt: Timestamp?
+    /// Since when no message could be kept; nil after a success.
+    private var unkeptSince: Timestamp?
 
     init(_ route: SourceRoute, ports: SourcePorts, echoes: EchoMemory, total: BrokerSourceActivity) {
         (self.route, self.ports, self.echoes) = (route, ports, echoes)
@@ -116,7 +120,7 @@ final class SourceIntake {
             "The message has QoS 0, and its connection ended while it waited."
         )
         for arrival in arrivals where arrival.received.message.qos == 0 {
-            activity.note(rejection, topic: arrival.received.message.topic, isKept: false, at: clock.wall)
+            activity.note(rejection, topic: arrival.received.message.topic, isDeadLettered: false, at: clock.wall)
         }
     }
 
@@ -212,13 +216,27 @@ final class SourceIntake {
             var refusal: String?
             switch outcome {
             case .written: break
+            case .kept:
+                unkeptSince = nil
+                ports.log(
+                    .warning,
+                    "an MQTT source kept unusable messages",
+                    of: route,
+                    reason: letters.last?.rejection.message ?? ""
+                )
             case .refused(let reason): refusal = reason
-            case .delayed(let reason):
+            case .unkept(let reason) where hasWaitedToKeep(): refusal = reason
+            case .unkept(let reason), .delayed(let reason):
                 if isCurrent { rejected = letters } else { noteLosses(among: letters.map(\.arrival)) }
                 return endWrite(isCurrent ? Delay(reason: reason) : nil)
             }
             for (arrival, rejection) in letters {
-                activity.note(rejection, topic: arrival.received.message.topic, isKept: refusal == nil, at: clock.wall)
+                activity.note(
+                    rejection,
+                    topic: arrival.received.message.topic,
+                    isDeadLettered: outcome == .written,
+                    at: clock.wall
+                )
             }
             if let refusal, let last = letters.last {
                 let reason = "\(last.rejection.message) \(refusal)."
@@ -227,6 +245,13 @@ final class SourceIntake {
             if isCurrent { acknowledge(letters.map(\.arrival.received.receipt)) }
             endWrite(nil)
         }
+    }
+
+    /// Notes a failure to keep messages, and returns whether such failures have lasted too long.
+    private func hasWaitedToKeep() -> Bool {
+        let since: Timestamp = unkeptSince ?? clock.now
+        unkeptSince = since
+        return clock.now - since >= Self.keepingPatience
     }
 
     private func endWrite(_ delay: Delay?) {
@@ -256,7 +281,7 @@ final class SourceIntake {
     private static func missingBus(_ route: SourceRoute) -> Delay { Delay(reason: route.missingBus) }
 
     /// Throws if the message would be refused again whenever it came.
-    private static func delay(for refusal: IntakeRefusal, on route: SourceRoute) throws(MessageRejection) -> Delay {
+    static func delay(for refusal: IntakeRefusal, on route: SourceRoute) throws(MessageRejection) -> Delay {
         switch refusal {
         case .unknownBus: missingBus(route)
         case .notHosted, .pending, .underWay: Delay(reason: "The account is moving")

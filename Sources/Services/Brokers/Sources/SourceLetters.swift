@@ -9,12 +9,16 @@ import SansIO
 import ServiceKit
 import StorePorts
 
-/// Writes the unusable messages of a source to its dead-letter queue.
+/// Writes the unusable messages of a source to its dead-letter queue, or keeps them.
 struct SourceLetters {
-    enum Outcome {
+    enum Outcome: Equatable {
         case written
         /// No queue takes them, for this reason.
         case refused(String)
+        /// No dead-letter queue took them, so they are kept letters.
+        case kept
+        /// They should be kept, and cannot be now. Other messages may still be able to enter the bus.
+        case unkept(String)
         /// The queue may take them later.
         case delayed(String)
     }
@@ -61,8 +65,37 @@ struct SourceLetters {
         return fault.isFinal ? .refused(text) : .delayed(text)
     }
 
-    /// Completes with `written` only when all letters are durable.
+    /// Completes with `written` or `kept` only when all letters are durable.
     func write(_ letters: [Letter], completion: @escaping (Outcome) -> Void) {
+        send(letters) { outcome in
+            guard case .refused(let reason) = outcome, ports.keptLetters.isEnabled(for: route.key.account) else {
+                return completion(outcome)
+            }
+            keep(letters, after: reason, completion: completion)
+        }
+    }
+
+    private func keep(_ letters: [Letter], after refusal: String, completion: @escaping (Outcome) -> Void) {
+        let context: RouterContext = ports.context
+        if let fault = context.keys.fault(of: route.bus.keyed, onBus: route.busARN) {
+            let text: String = "The key of the bus \(fault.summary)"
+            return completion(fault.isFinal ? .refused(text) : .delayed(text))
+        }
+        let deliveries: [QueueDelivery] = letters.map { letter in
+            var kept: QueueDelivery = delivery(of: letter, limit: .max)
+            if queue != nil { kept.attributes.append(("DEAD_LETTER_QUEUE_ERROR", refusal)) }
+            return kept
+        }
+        let write: Int = context.writes.begin()
+        ports.keptLetters.keep(deliveries, in: route.keptQueue) { result in
+            context.writes.end(write)
+            guard case .failure(let error) = result else { return completion(.kept) }
+            let text: String = "An unusable message cannot be kept: \(error.reason)"
+            completion(error.code == .full ? .delayed(text) : .unkept(text))
+        }
+    }
+
+    private func send(_ letters: [Letter], completion: @escaping (Outcome) -> Void) {
         let context = ports.context
         if let obstacle = obstacle(work: context.work(of: route.key.account)) { return completion(obstacle) }
         guard let queue, let arn = ARN(queue.description), let attributes = ports.queues.queue(queue)?.attributes else {

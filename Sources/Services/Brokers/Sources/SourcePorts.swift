@@ -8,9 +8,11 @@ struct SourcePorts {
     let intake: BusIntake
     let queues: QueueDriver
     let decider: any AccessDecider
+    let keptLetters: KeptLetters
 
     init(_ router: EventRouter) {
         (context, intake, queues, decider) = (router.context, router.intake, router.queues, router.decider)
+        keptLetters = router.keptLetters
     }
 
     /// Writes a rate-limited line to the log.

@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import MQTT
+import Queues
 import Router
 import SansIO
 import ServiceKit
@@ -31,6 +32,8 @@ struct SourceRoute {
             )
         )
     }
+
+    var keptQueue: QueueKey { QueueKey(keeping: .bus(bus.name), region: bus.region, account: bus.account) }
 
     var missingBus: String { "The bus \(bus.name) does not exist" }
 

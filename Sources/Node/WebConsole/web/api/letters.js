@@ -14,6 +14,7 @@ export class LetterWalk {
     this.done = 0;
     this.received = 0;
     this.others = 0;
+    this.withheld = 0;
     this.isComplete = false;
     /** Why the node asks for a pause. */
     this.wait = "";
@@ -51,6 +52,7 @@ export class LetterWalk {
     this.done += page.done;
     this.received += page.received;
     this.others += page.others;
+    this.withheld += page.withheld ?? 0;
     for (const group of page.groups) {
       const key = JSON.stringify([group.reason, group.rule, group.target, group.obstacle]);
       const { count = 0, oldest = Infinity } = this.byCause.get(key) ?? {};

@@ -29,6 +29,6 @@ export function command({ service, operation, input }) {
  */
 export function redriveCommand({ queue, ...filters }) {
   const options = Object.entries({ endpoint: location.origin, region: tenant().region, ...filters });
-  const words = options.map(([name, value]) => `--${name} ${quote(value)}`);
+  const words = options.map(([name, value]) => `--${kebab(name)} ${quote(value)}`);
   return [`busbar dlq redrive ${quote(queue)}`, ...words].join(" \\\n  ");
 }

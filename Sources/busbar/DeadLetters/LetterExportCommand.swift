@@ -1,0 +1,74 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+
+extension DeadLetterCommand {
+    struct Export: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Write letters to a file as JSON Lines. They stay in the queue.",
+            discussion: CommandScope.cell.help(
+                "The file gets its name only when it has all selected letters. It is not encrypted, and only its owner can read it."
+            )
+        )
+
+        @Argument(help: "The dead-letter queue: its name, or its ARN.")
+        var queue: String
+        @Argument(help: "The new file.")
+        var file: String
+        @OptionGroup var choice: LetterOptions
+        @OptionGroup var node: AdminOptions
+        @OptionGroup var tenant: TenantOptions
+
+        func validate() throws {
+            if file.isEmpty || file == "-" {
+                throw ValidationError("Name a file. `busbar dlq peek --json` prints letters.")
+            }
+        }
+
+        func run() async throws {
+            try requireNewFile()
+            let walk: LetterWalk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            let partial: String = "\(file).\(getpid()).partial"
+            let descriptor: Int32 = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+            guard descriptor >= 0 else { throw systemFailure }
+            defer { unlink(partial) }
+            let output: FileHandle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+            let count: Int = try write(walk, to: output)
+            try output.synchronize()
+            try requireNewFile()
+            guard rename(partial, file) == 0 else { throw systemFailure }
+            try DurableFile.syncDirectory(of: file)
+            print("\(ShortText.count(count, "letter")) written to \(file). Nothing was removed.")
+        }
+
+        /// An earlier export may be the only copy of purged letters.
+        private func requireNewFile() throws {
+            if access(file, F_OK) == 0 { throw failure("it exists already") }
+        }
+
+        private func write(_ walk: LetterWalk, to output: FileHandle) throws -> Int {
+            var count: Int = 0
+            var sum: LetterSum = LetterSum()
+            var page: JSONObject = [:]
+            repeat {
+                page = try walk.page("export", after: page["cursor"])
+                sum.add(page)
+                if let line = sum.withheldLines.first { throw failure("\(line). Select the others with --rule") }
+                let letters: [JSONValue] = page["letters"]?.array ?? []
+                try output.write(contentsOf: Data(letters.flatMap { $0.bytes + [0x0A] }))
+                count += letters.count
+            } while page["isLast"]?.bool == false
+            if sum.others > 0 {
+                StandardStreams.say("not exported: \(ShortText.count(sum.others, "message")) from elsewhere")
+            }
+            return count
+        }
+
+        private var systemFailure: AdminClient.Failure { failure(String(cString: strerror(errno))) }
+
+        private func failure(_ reason: String) -> AdminClient.Failure {
+            AdminClient.Failure(description: "\(file) was not written: \(reason)")
+        }
+    }
+}

@@ -1,0 +1,145 @@
+"""What people do with the events that no dead-letter queue has taken."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import harness
+import pytest
+from browser import Browser
+from cluster import BUSBAR, route
+from console_scene import Tenant, start_node
+from harness import A, B, bus_arn, drain, queue_arn, until
+
+KEPT = "kept:bus/default"
+
+
+def dlq(who, *arguments, status=0):
+    """Runs `busbar dlq` as a tenant, or as the operator of a node; returns all that it printed."""
+    environment = dict(os.environ, AWS_REGION=harness.REGION)
+    if isinstance(who, Tenant):
+        environment.update(AWS_ACCESS_KEY_ID=who.key[0], AWS_SECRET_ACCESS_KEY=who.key[1])
+    place = ["--endpoint", who.origin] if isinstance(who, Tenant) else ["--admin", who.admin_url]
+    result = subprocess.run([BUSBAR, "dlq", *arguments, *place], env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == status, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
+def await_letters(tenant, count):
+    until("the kept letters", lambda: [one["messages"] for one in tenant("ListDeadLetterQueues")["keptQueues"]] == [count])
+
+
+def mistype(tenant, *rules, count=3):
+    """Puts events for rules whose queue does not exist; returns their IDs."""
+    tenant.queue("orders")
+    for rule in rules:
+        tenant.rule(rule, {"source": ["shop"]}, queue_arn(A, "odrers"))
+    events = sorted(tenant.put("shop", number=number) for number in range(count))
+    await_letters(tenant, count * len(rules))
+    return events
+
+
+def arrived(tenant, count=3):
+    return sorted(json.loads(body)["id"] for body in drain(tenant.client("sqs"), "orders", wait=1, at_least=count))
+
+
+def test_a_typo_loses_nothing(node):
+    tenant = Tenant(node, A)
+    events = mistype(tenant, "mended", "removed")
+    node.kill()
+    node.start()
+    await_letters(tenant, 6)
+    assert f"{KEPT} ({A}, {harness.REGION}): 6 letters" in dlq(node, "list")
+    assert dlq(node, "list", "--json") == ""
+    assert json.loads(dlq(tenant, "list", "--kept", "--json"))["messages"] == 6
+    assert KEPT not in dlq(Tenant(node, B), "list")
+
+    tenant.rule("mended", {"source": ["shop"]}, queue_arn(A, "orders"))
+    tenant("events:RemoveTargets", Rule="removed", Ids=["1"])
+    assert "does not have the target any more" in dlq(tenant, "redrive", KEPT, status=1)
+    assert arrived(tenant) == events
+
+    file = Path(harness.WORK, "letters.jsonl")
+    assert "your account" in dlq(Tenant(node, B), "export", queue_arn(A, KEPT), file, status=1)
+    assert list(file.parent.glob("letters*")) == []
+    assert "3 letters written" in dlq(tenant, "export", KEPT, file)
+    assert "exists already" in dlq(node, "export", KEPT, file, status=1)
+    assert sorted(json.loads(json.loads(line)["event"])["id"] for line in file.read_text().splitlines()) == events
+
+    assert "The bus does not exist" in dlq(node, "redrive", KEPT, "--to", bus_arn(B, "typo"), status=1)
+    assert "3 letters sent" in dlq(node, "redrive", KEPT, "--to", queue_arn(A, "orders"))
+    assert arrived(tenant) == events
+    assert dlq(node, "redrive", KEPT) == dlq(tenant, "peek", KEPT) == "There are no such letters.\n"
+    assert "opted out" in dlq(tenant, "keep", "off")
+
+
+@pytest.mark.long
+def test_letters_outlive_a_failover_and_a_restore(cell):
+    leader = cell.await_whole()
+    events = mistype(Tenant(leader, A), "orders", count=250)
+    leader.kill()
+    heir = cell.await_active()
+    tenant = Tenant(heir, A)
+    await_letters(tenant, 250)
+    tenant.rule("orders", {"source": ["shop"]}, queue_arn(A, "orders"))
+    backup = Path(harness.WORK, "backup")
+    heir.run("backup", backup)
+    [standby] = cell.others(leader, heir)
+    assert "250 letters written" in dlq(standby, "export", KEPT, Path(harness.WORK, "letters.jsonl"))
+    dlq(standby, "redrive", KEPT, "--to", queue_arn(A, "orders"))
+    assert arrived(tenant, 250) == events
+
+    cell.kill()
+    for member in cell.members:
+        member.wipe()
+    subprocess.run([BUSBAR, "restore", backup, "--data", heir.data], check=True, capture_output=True)
+    cell.start()
+    tenant = Tenant(cell.await_active(), A)
+    assert "250 letters sent" in dlq(tenant, "redrive", KEPT)
+    assert arrived(tenant, 250) == events
+
+
+@pytest.mark.long
+def test_letters_leave_only_when_another_cell_has_them(cluster):
+    west, east = cluster
+    sender, receiver = Tenant(west, A), Tenant(east, B)
+    events = mistype(sender, "bus", "queue")
+    queue = receiver.queue("orders")
+    route(receiver.client("events"), B, "default", "orders", queue)
+    for arn, reason in ((bus_arn(B, "typo"), "does not exist"), (bus_arn(B, "default"), "not authorized"), (queue, "not authorized")):
+        assert reason in dlq(sender, "redrive", KEPT, "--to", arn, status=1)
+    receiver("events:PutPermission", StatementId="a", Action="events:PutEvents", Principal=A)
+    dlq(sender, "redrive", KEPT, "--rule", "bus", "--to", bus_arn(B, "default"))
+    assert len(arrived(receiver)) == 3
+    receiver("sqs:AddPermission", QueueUrl="orders", Label="a", AWSAccountIds=[A], Actions=["SendMessage"])
+    east.kill()
+    assert "0 letters sent" in dlq(west, "redrive", KEPT, "--to", queue, status=1)
+    east.start()
+    until("the link", lambda: sender("SendDeadLetters", queue=KEPT, to=queue, limit=1)["done"] == 1)
+    dlq(west, "redrive", KEPT, "--to", queue)
+    assert arrived(receiver) == events
+
+
+@pytest.mark.long
+def test_chromium_sends_kept_letters_elsewhere_and_opts_out():
+    tenant = Tenant(start_node(), A)
+    events = mistype(tenant, "orders")
+    browser = Browser()
+    tenant.sign_in(browser)
+    browser.go("dead-letters")
+    for label, is_enabled in (("Stop keeping", False), ("Keep letters", True)):
+        browser.click(label)
+        browser.click(label)
+        browser.see(f"{label}: done")
+        assert tenant("GetLetterKeeping")["enabled"] == is_enabled
+    browser.click(KEPT)
+    browser.click("Send…")
+    browser.type(to=queue_arn(A, "orders"))
+    browser.click("Continue")
+    browser.click("Redrive 3 letters")
+    browser.see("3 letters sent")
+    assert arrived(tenant) == events
+    browser.click("Close")
+    browser.see("No dead letters")
+    browser.close()
