@@ -107,8 +107,11 @@ public final class APIFront: HTTPRequestHandler {
     }
 
     /// Adds a service, or replaces the one of the same name.
-    public func serve(_ service: any APIService) {
-        services.add(service, warnings: ignoredFields)
+    public func serve(_ service: any APIService) { serve(service, model: service.model) }
+
+    /// The same for a caller that has the service's model, which is costly to build.
+    package func serve(_ service: any APIService, model: ServiceModel) {
+        services.add(service, model: model, warnings: ignoredFields)
         if let keys = service as? any StoredKeys { storedKeys = keys }
         if let authority = service as? any SessionAuthority {
             sessions = authority

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The members of requests and answers that records show.
 ///
@@ -26,16 +27,33 @@ package struct AuditMembers: Sendable, ExpressibleByStringLiteral {
     /// Reads names with spaces between them: `Name` is shown, `-Name` hidden, `Name{}` a map, and `List.Name` a member of the
     /// objects in `List`.
     package init(stringLiteral text: String) {
-        for word in text.split(separator: " ") {
-            let isHidden = word.hasPrefix("-")
-            let isMap = word.hasSuffix("{}")
-            let path = word.dropFirst(isHidden ? 1 : 0).dropLast(isMap ? 2 : 0).split(separator: ".")
-            add(path[...], isHidden ? .hidden : isMap ? .map : .shown)
+        // One pass over the bytes, because every start of a node reads thousands of names.
+        let bytes: [UInt8] = Array((text + " ").utf8)
+        var path: [String] = []
+        var form: Form = .shown
+        var start: Int = 0
+        var end: Int = 0
+        while end < bytes.count {
+            defer { end += 1 }
+            let byte: UInt8 = bytes[end]
+            switch byte {
+            case UInt8(ascii: "-") where start == end && path.isEmpty: form = .hidden
+            case UInt8(ascii: "{"): if case .shown = form { form = .map }
+            case UInt8(ascii: "}"), UInt8(ascii: "."), UInt8(ascii: " "): break
+            default: continue
+            }
+            if start < end { path.append(String(decoding: bytes.span.extracting(start..<end))) }
+            start = end + 1
+            guard byte == UInt8(ascii: " ") else { continue }
+            add(path[...], form)
+            path = []
+            form = .shown
         }
     }
 
-    private mutating func add(_ path: ArraySlice<Substring>, _ form: Form) {
-        guard let name = path.first.map(String.init) else { return }
+    private mutating func add(_ path: ArraySlice<String>, _ form: Form) {
+        guard !path.isEmpty else { return }
+        let name: String = path[path.startIndex]
         guard path.count > 1 else { return entries.append(Entry(name: name, form: form)) }
         var parts: AuditMembers = ""
         if let index = entries.firstIndex(where: { $0.name == name }) {

@@ -19,9 +19,9 @@ package final class ServedService {
     let paths: PathTree
     let operations: [String: NamedOperation]
 
-    init(_ service: any APIService, warnings: IgnoredFieldWarnings?) {
+    init(_ service: any APIService, model: ServiceModel, warnings: IgnoredFieldWarnings?) {
         self.service = service
-        var model = service.model
+        var model: ServiceModel = model
         warnings?.watch(&model)
         self.model = model
         paths = PathTree(model.operations)
@@ -62,8 +62,8 @@ package struct ServiceDirectory {
     private(set) var customRoutes: [CustomRoute] = []
 
     /// Adds a service, or replaces the one of the same name.
-    mutating func add(_ service: any APIService, warnings: IgnoredFieldWarnings? = nil) {
-        let served = ServedService(service, warnings: warnings)
+    mutating func add(_ service: any APIService, model: ServiceModel? = nil, warnings: IgnoredFieldWarnings? = nil) {
+        let served = ServedService(service, model: model ?? service.model, warnings: warnings)
         bySigningName[served.model.signingName] = served
         customRoutes = all.flatMap(\.model.customRoutes)
         for wire in served.model.protocols {

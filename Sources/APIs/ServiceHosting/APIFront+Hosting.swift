@@ -17,10 +17,10 @@ extension APIFront {
         for api in apis {
             let model = api.model
             guard model.operations.values.contains(where: { $0.foreignAccess != nil }) else {
-                serve(api)
+                serve(api, model: model)
                 continue
             }
-            serve(RemoteOperationClient(api, router: router))
+            serve(RemoteOperationClient(api, model: model, router: router))
             RemoteOperationServer(model, front: self, router: router)
         }
         router.decider.vocabulary = PolicyVocabulary(of: services.all.map(\.model))

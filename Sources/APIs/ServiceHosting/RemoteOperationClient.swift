@@ -20,10 +20,10 @@ final class RemoteOperationClient: APIService {
     private let methods: RemoteOperation.Methods
     private var absent: AbsentAccounts
 
-    init(_ service: any APIService, router: EventRouter) {
+    init(_ service: any APIService, model: ServiceModel, router: EventRouter) {
         self.service = service
         self.router = router
-        local = service.model
+        local = model
         methods = RemoteOperation.Methods(service: local.name)
         absent = AbsentAccounts(uptime: router.context.clock.uptime)
     }

@@ -54,13 +54,16 @@ public struct PolicyVocabulary: Sendable {
     ///   - identityClaims: the claims of an OpenID Connect token that become keys `ISSUER:CLAIM`.
     public init(actions: [String: [String]], globalKeys: [String], identityClaims: [String]) {
         self.actions = actions.sorted { $0.key < $1.key }.map {
-            Action(name: Name($0.key), keys: $0.value.map(Name.init))
+            Action(name: Name($0.key), keys: Set($0.value).sorted().map(Name.init))
         }
         self.globalKeys = (Self.principalKeys + globalKeys).map(Name.init)
         services = Dictionary(grouping: self.actions.map(\.name), by: \.service)
         allKeys = Set(Self.principalKeys + globalKeys + actions.values.joined()).sorted().map(Name.init)
         claims = identityClaims.map { $0.lowercased() }
     }
+
+    /// The part of an action's name before the colon, in lower case.
+    public static func service(of action: String) -> String { Name(action).service }
 
     /// Why no request has an action; nil for one that may exist.
     public func fault(inAction name: String) -> String? {

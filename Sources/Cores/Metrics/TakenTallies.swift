@@ -25,7 +25,7 @@ public final class TakenTallies {
         var removed = 0
         while removed <= count * 8 {
             let more = numbered.removeSome() + named.removeSome()
-            guard more > 0 else { return (0..<count).compactMap { _ in rest.popLast() } }
+            guard more > 0 else { return (0..<min(count, rest.count)).compactMap { _ in rest.popLast() } }
             removed += more
         }
         return []

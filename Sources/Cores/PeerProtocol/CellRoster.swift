@@ -89,7 +89,8 @@ public struct CellRoster: Equatable, Sendable {
     }
 
     private static func append(_ text: String, to bytes: inout [UInt8]) {
-        let text = text.utf8.prefix(maximumTextBytes)
+        var text: [UInt8] = Array(text.utf8)
+        if text.count > maximumTextBytes { text.removeLast(text.count - maximumTextBytes) }
         bytes.appendInteger(UInt16(text.count))
         bytes.append(contentsOf: text)
     }

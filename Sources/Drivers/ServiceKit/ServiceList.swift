@@ -13,8 +13,9 @@ package final class ServiceList {
 
     private func append(_ service: any DurableService) {
         precondition(!isLoading, "the service \(service.name) is added after the start")
+        let prefixes: Set<String> = Set(service.keyPrefixes)
         precondition(
-            all.allSatisfy { $0.name != service.name && Set($0.keyPrefixes).isDisjoint(with: service.keyPrefixes) },
+            all.allSatisfy { $0.name != service.name && prefixes.isDisjoint(with: $0.keyPrefixes) },
             "the name or a key prefix of the service \(service.name) is taken"
         )
         all.append(service)

@@ -123,7 +123,9 @@ package struct JoinToken: Codable, Equatable, Sendable {
     /// Whether a text begins like a token.
     package static func isStart(_ text: String) -> Bool {
         // Every payload begins with `{"`.
-        text.drop(while: \.isWhitespace).prefixMatch(of: #/busbar\d+\.ey/#) != nil
+        let start: Substring = text.drop(while: \.isWhitespace)
+        // Every argument of every command comes here, and compiling the expression takes milliseconds.
+        return start.hasPrefix("busbar") && start.prefixMatch(of: #/busbar\d+\.ey/#) != nil
     }
 
     private static func checksum(_ body: String) -> Substring { digest(body).prefix(8) }

@@ -50,7 +50,7 @@ package struct ZoneDatabase {
         var names: [String] = []
         visit { name, facts in
             var hash = FileHash()
-            hash.add(name.utf8)
+            hash.add(Array(name.utf8))
             let times = [facts.st_mtim, facts.st_ctim].flatMap { [$0.tv_sec, $0.tv_nsec] }
             for number in times + [Int(facts.st_ino), Int(facts.st_size)] { hash.add(number) }
             sum &+= hash.value
@@ -64,7 +64,7 @@ package struct ZoneDatabase {
         names.reduce(into: 0) { sum, name in
             guard let bytes = read(name) else { return }
             var hash = FileHash()
-            hash.add(name.utf8)
+            hash.add(Array(name.utf8))
             hash.add(bytes)
             sum &+= hash.value
         }
@@ -94,8 +94,18 @@ package struct ZoneDatabase {
 private struct FileHash {
     private(set) var value: UInt64 = 0xCBF2_9CE4_8422_2325
 
-    mutating func add(_ bytes: some Sequence<UInt8>) {
-        for byte in bytes { value = (value ^ UInt64(byte)) &* 0x100_0000_01B3 }
+    mutating func add(_ bytes: [UInt8]) {
+        bytes.withUnsafeBytes { add($0) }
+    }
+
+    /// With `for`, a debug build would spend a tenth of a second here at every start.
+    private mutating func add(_ bytes: UnsafeRawBufferPointer) {
+        guard var next = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }
+        let end: UnsafePointer<UInt8> = next + bytes.count
+        while next < end {
+            value = (value ^ UInt64(next.pointee)) &* 0x100_0000_01B3
+            next += 1
+        }
     }
 
     mutating func add(_ number: Int) {
