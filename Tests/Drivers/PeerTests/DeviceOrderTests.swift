@@ -25,8 +25,8 @@ import Testing
     func faultsAndMovesRepeatLoseAndReorderNothing(seed: UInt64, route: DeviceTraffic.Route) {
         let run = DeviceOrderRun(seed: seed)
         #expect(run.run(route, seconds: 240) == [])
-        expectOrder(run.traffic, "seed \(seed), \(route), \(run.history)")
-        #expect(run.moves > 0, "seed \(seed)")
+        expectOrder(run.traffic, "seed \(seed), \(route), \(run.storm.history)")
+        #expect(run.storm.moves > 0, "seed \(seed)")
     }
 
     /// The cell of three has no links to other cells, so it hosts all accounts.

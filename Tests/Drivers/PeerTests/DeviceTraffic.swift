@@ -1,11 +1,8 @@
-import AWSWire
 import Assembly
 import EventModel
 import Foundation
-import MemoryNode
 import Router
 import SansIO
-import SigV4
 
 @testable import Simulation
 
@@ -74,16 +71,6 @@ final class DeviceTraffic {
         }
     }
 
-    private final class Reply: HTTPReply {
-        var onCancel: (() -> Void)?
-        var onClientEnd: (() -> Void)?
-        let receive: (HTTPResponse) -> Void
-
-        init(_ receive: @escaping (HTTPResponse) -> Void) { self.receive = receive }
-
-        func send(_ response: HTTPResponse) { receive(response) }
-    }
-
     /// Tests of the ledger turn these off.
     var (hasTags, hasTokens) = (true, true)
     private(set) var ledger = DeviceLedger()
@@ -92,13 +79,12 @@ final class DeviceTraffic {
     private var openCalls = 0
     private var generator: SeededGenerator
     private let world: World
-    /// The node that serves an account now.
-    private let locate: (AccountID) -> (machine: Machine, node: AssembledNode)?
+    private let api: SignedCalls
     private var owner = receiver
     private var queue: String { "/\(owner)/readings.fifo" }
 
     init(in world: World, locate: @escaping (AccountID) -> (machine: Machine, node: AssembledNode)?) {
-        (self.world, self.locate, generator) = (world, locate, world.generator(for: "devices"))
+        (self.world, api, generator) = (world, SignedCalls(locate: locate), world.generator(for: "devices"))
     }
 
     /// Creates the queue and the rules. Returns the calls that failed.
@@ -108,7 +94,7 @@ final class DeviceTraffic {
             "Effect": "Allow", "Principal": ["Service": "events.amazonaws.com"], "Action": "sqs:SendMessage",
             "Resource": "*", "Condition": ["StringEquals": ["aws:SourceAccount": ["\(Self.producer)", "\(Self.hub)"]]],
         ]
-        let policy = Self.text(["Version": "2012-10-17", "Statement": [statement]])
+        let policy = SignedCalls.text(["Version": "2012-10-17", "Statement": [statement]])
         let attributes = ["FifoQueue": "true", "VisibilityTimeout": "5", "Policy": policy]
         let toQueue: Fields = [
             "Id": "t", "Arn": "arn:aws:sqs:us-east-1:\(owner):readings.fifo",
@@ -128,7 +114,7 @@ final class DeviceTraffic {
         ]
         return calls.compactMap { account, operation, fields in
             var response: Fields?
-            send(operation, fields, by: account) { response = $0 }
+            api.send(operation, fields, by: account) { response = $0 }
             world.run(for: .seconds(2))
             return response == nil || response?["FailedEntryCount"] as? Int ?? 0 > 0 ? operation : nil
         }
@@ -180,13 +166,16 @@ final class DeviceTraffic {
         let token = ["amz-sdk-invocation-id": call.id, "amz-sdk-request": "attempt=\(call.attempts)"]
         let entries = call.numbers.map { number in
             let padding = number == call.numbers.lowerBound ? call.padding : ""
-            let detail = Self.text(["device": "d\(call.device)", "index": call.device, "number": number, "p": padding])
+            let detail = SignedCalls.text([
+                "device": "d\(call.device)", "index": call.device, "number": number, "p": padding,
+            ])
             return ["Source": "devices", "DetailType": "reading", "Detail": detail]
         }
         let isLost = generator.chance(0.15)
         // A request that is held up arrives after its retry, and a quick retry finds the first attempt in flight.
         after(upTo: generator.chance(0.1) ? 6_000 : 2) { [self] _ in
-            send("AWSEvents.PutEvents", ["Entries": entries], hasTokens ? token : [:], by: Self.producer) { [self] in
+            api.send("AWSEvents.PutEvents", ["Entries": entries], hasTokens ? token : [:], by: Self.producer) {
+                [self] in
                 guard !isLost else { return lostResponses += 1 }
                 guard !call.isOver, let results = $0["Entries"] as? [Fields] else { return }
                 for (number, result) in zip(call.numbers, results) where result["EventId"] != nil {
@@ -205,56 +194,19 @@ final class DeviceTraffic {
 
     private func consume() {
         let request: Fields = ["QueueUrl": queue, "MaxNumberOfMessages": 10, "AttributeNames": ["SentTimestamp"]]
-        send("AmazonSQS.ReceiveMessage", request, by: owner) { [self] response in
+        api.send("AmazonSQS.ReceiveMessage", request, by: owner) { [self] response in
             guard let messages = response["Messages"] as? [Fields], !messages.isEmpty else { return }
             for message in messages {
-                let detail = Self.fields(Array((message["Body"] as? String ?? "").utf8))["detail"] as? Fields
+                let detail = SignedCalls.fields(Array((message["Body"] as? String ?? "").utf8))["detail"] as? Fields
                 let sent = (message["Attributes"] as? Fields)?["SentTimestamp"]
                 let name = "\(message["MessageId"] ?? "") of \(sent ?? "")"
                 let (number, device) = (detail?["number"] as? Int ?? -1, detail?["index"] as? Int ?? -1)
                 ledger.receive(number, of: device, in: name, at: world.elapsed)
             }
             let entries = messages.enumerated().map { ["Id": "\($0)", "ReceiptHandle": $1["ReceiptHandle"] ?? ""] }
-            send("AmazonSQS.DeleteMessageBatch", ["QueueUrl": queue, "Entries": entries], by: owner) {
+            api.send("AmazonSQS.DeleteMessageBatch", ["QueueUrl": queue, "Entries": entries], by: owner) {
                 [self] _ in consume()
             }
         }
-    }
-
-    /// Only a call that succeeds completes.
-    private func send(
-        _ operation: String,
-        _ fields: Fields,
-        _ unsigned: [String: String] = [:],
-        by account: AccountID,
-        completion: @escaping (Fields) -> Void
-    ) {
-        guard let (machine, node) = locate(account) else { return }
-        _ = machine.schedule(after: .microseconds(100)) { [weak node] in
-            guard let node else { return }
-            let headers = ["host": "busbar", "x-amz-target": operation, "content-type": "application/x-amz-json-1.1"]
-            var request = HTTPRequest(
-                method: "POST",
-                target: "/",
-                headers: headers.sorted(by: <).map { HTTPField($0, $1) },
-                body: Array(Self.text(fields).utf8),
-                connection: HTTPConnectionInfo(remoteAddress: "127.0.0.1", isSecure: false, majorVersion: 1)
-            )
-            let (key, service) = ("AKIATEST\(account)", operation.hasPrefix("AWSEvents") ? "events" : "sqs")
-            node.front.keys[key] = AccessKeys.Key(credential: SigV4Credential(secret: "s"), caller: .root(of: account))
-            var signer = SigV4Signer(accessKeyID: key, secret: "s", region: "us-east-1", service: service)
-            signer.sign(&request, at: node.router.now, digest: WeakDigest())
-            request.headers += unsigned.sorted(by: <).map { HTTPField($0, $1) }
-            node.front.handle(request, Reply { if $0.status == 200 { completion(Self.fields($0.body)) } })
-        }
-    }
-
-    private static func text(_ fields: Fields) -> String {
-        let data = try? JSONSerialization.data(withJSONObject: fields, options: .sortedKeys)
-        return String(decoding: data ?? Data(), as: UTF8.self)
-    }
-
-    private static func fields(_ bytes: [UInt8]) -> Fields {
-        (try? JSONSerialization.jsonObject(with: Data(bytes))) as? Fields ?? [:]
     }
 }

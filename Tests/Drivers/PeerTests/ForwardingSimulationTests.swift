@@ -32,7 +32,7 @@ import Testing
     @Test(arguments: TestScale.seeds(1, long: 3)) func stormsLoseNothingAndLetNothingCross(seed: UInt64) {
         let report = run(seed, hours: 0.25, faults: FaultKind.ofEveryWorkload)
         #expect(report.violations.isEmpty, "seed \(seed): \(report.violations)")
-        #expect(report.settlings > 1)
+        #expect(report.settlings > 1 && report.figures["kept letters", default: 0] > 0)
     }
 
     /// Gossip then leads to accounts and nodes that moved, and to edges.
@@ -114,7 +114,12 @@ import Testing
                 workload.node(site)?.router.queues.remove(key) { _ in }
             }
         }
-        #expect(found.contains { $0.text.contains("dropped") && $0.text.contains("NO_RESOURCE") }, "\(found)")
+        #expect(found.contains { $0.text.contains("unexpected letter") && $0.text.contains("NO_RESOURCE") }, "\(found)")
+    }
+
+    @Test func theCheckerSeesWhatANodeDoesNotKeep() {
+        let found = violations { $0.node(1)?.router.keptLetters.setOptOut(true, of: CellPlan.account(1)) { _ in } }
+        #expect(found.contains { $0.text.hasPrefix("node c1n0 dropped") }, "\(found)")
     }
 
     @Test func theCheckerSeesWhatANodeForgets() {

@@ -67,6 +67,16 @@ import Testing
         let report = SimulationRun(options) { Scenario.remoteTargets(in: $0, nodes: 4) }.run()
         #expect(report.violations.isEmpty, "seed \(seed): \(report.violations)")
         #expect(report.figures["arrived", default: 0] > 100 && report.figures["lies", default: 0] > 0)
+        #expect(report.figures["redriven", default: 0] > 100)
+    }
+
+    @Test func theCheckerFindsWhatIsNotKept() {
+        let report = SimulationRun(SimulationOptions(seed: 1, nodes: 3, duration: .seconds(130), faults: [])) { world in
+            let workload = RemoteTargetWorkload(world, cells: 2)
+            workload.keepsLetters = false
+            return Scenario(workload: workload, checkers: [workload.checker])
+        }.run()
+        #expect("\(report.violations)".contains("missing at mistyped"))
     }
 
     @Test func theCheckerFindsARemovedTarget() {

@@ -116,7 +116,7 @@ struct CellPlan {
     /// five cells. An event has about 250 bytes.
     func byteLimit(_ cell: Int) -> UInt64? { cell == 1 && (cells == 4 || cells == 5) ? 10_000 : nil }
 
-    /// Whether a cell's rules have a dead-letter queue. Without one, the node must report every delivery that ends.
+    /// Whether a cell's rules have a dead-letter queue. Without one, the node must keep their letters.
     func hasLetters(_ cell: Int) -> Bool { cell % 3 != 1 }
 }
 

@@ -1,8 +1,10 @@
 import Cluster
 import EventModel
 import Membership
+import Queues
 import Router
 import SansIO
+import StorePorts
 
 extension World {
     /// Adds a machine whose certificate names a node and covers accounts. Its address follows from its index.
@@ -36,6 +38,13 @@ extension Machine {
     func putter(of cell: Int) -> EventPutter {
         let account = CellPlan.account(cell)
         return EventPutter(account: account, arn: "arn:aws:iam::\(account):root", region: CellPlan.region, now: now)
+    }
+}
+
+extension EventRouter {
+    /// The kept queues of all accounts that have letters.
+    var filledKeptQueues: [QueueKey] {
+        queues.accountsWithKeptQueues.flatMap { queues.keptQueues(of: $0) }.filter { $0.size.count > 0 }.map(\.key)
     }
 }
 

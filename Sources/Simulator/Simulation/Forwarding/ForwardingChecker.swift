@@ -24,7 +24,8 @@ final class ForwardingChecker: Checker {
         let record = workload.record
         return [
             "acknowledged": record.acknowledged, "came out": record.received, "dead letters": record.letters,
-            "given up and told": record.told, "policy changes": workload.policyChanges, "puts refused": record.refused,
+            "kept letters": record.keptLetters, "policy changes": workload.policyChanges,
+            "puts refused": record.refused,
             "repeats beyond the window": record.forgotten,
             "repeats at another node": record.repeatedAtAnotherNode, "taken in by another cell": record.takenIn,
             "account moves": workload.accountMoves, "lies of relays": workload.lies,

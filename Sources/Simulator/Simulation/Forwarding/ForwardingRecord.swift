@@ -49,7 +49,7 @@ struct ForwardingRecord {
     /// node of the cell, or another cell that hosted the account.
     private(set) var repeatedAtAnotherNode = 0
     private(set) var letters = 0
-    private(set) var told = 0
+    private(set) var keptLetters: Int = 0
     private(set) var refused = 0
     /// Messages that must not have arrived.
     private(set) var wrong: [String] = []
@@ -141,17 +141,11 @@ struct ForwardingRecord {
     }
 
     /// Records a dead letter of an event; true for the first time.
-    mutating func sawLetter(_ event: Event, _ route: Route, in queue: Int, key: MessageKey) -> Bool {
+    mutating func sawLetter(_ event: Event, _ route: Route, in queue: Int, key: MessageKey, isKept: Bool) -> Bool {
         guard messages[queue].insert(key).inserted else { return false }
-        letters += 1
+        if isKept { keptLetters += 1 } else { letters += 1 }
         close(route, of: event)
         return true
-    }
-
-    /// Records the report of a node that a delivery ended without a dead-letter queue.
-    mutating func sawNotice(_ event: Event, _ route: Route) {
-        told += 1
-        close(route, of: event)
     }
 
     func name(_ event: Event) -> String { "event \(event.number) of cell \(event.cell)" }

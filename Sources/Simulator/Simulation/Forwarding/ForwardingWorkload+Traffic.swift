@@ -2,6 +2,7 @@ import EventModel
 import Queues
 import Router
 import SansIO
+import StorePorts
 
 /// The producers and consumers.
 extension ForwardingWorkload {
@@ -116,6 +117,7 @@ extension ForwardingWorkload {
                 for queue in Queue.allCases where queue != .wandered || isHost {
                     consume(site, node, queue)
                 }
+                for queue in node.router.filledKeptQueues { collectKeptLetters(from: queue, site, node) }
             }
             consume(site)
         }
@@ -132,32 +134,58 @@ extension ForwardingWorkload {
         }
     }
 
+    /// Some routes are never allowed, so their letters are checked and removed like those of a dead-letter queue.
+    private func collectKeptLetters(from queue: QueueKey, _ site: Int, _ node: ForwardingNode) {
+        let cell: Int = plan.sites[site].cell
+        let isExpected: Bool = !plan.hasLetters(cell) && queue.account == CellPlan.account(cell)
+        node.router.queues.look(into: queue, after: nil, limit: 1_000, bytes: 1 << 20) { [self, weak node] result in
+            guard case .success(let letters) = result, !letters.isEmpty, let node else { return }
+            for letter in letters {
+                guard isExpected, let content = letter.content, let event = Self.event(in: content.body),
+                    event.cell == cell
+                else {
+                    let code: String = letter.content?.text("ERROR_CODE") ?? "no code"
+                    record.found("\(machines[site].name) kept an unexpected letter in \(queue): \(code)")
+                    continue
+                }
+                noteLetter(content, key: letter.key, event, site)
+            }
+            node.router.queues.remove(letters.map(\.key), from: queue) { _ in }
+        }
+    }
+
+    private func place(of queue: Queue, at site: Int) -> Int {
+        site * Queue.allCases.count + (Queue.allCases.firstIndex(of: queue) ?? 0)
+    }
+
     private func note(_ message: ReceivedQueueMessage, _ site: Int, _ queue: Queue) {
-        let place = site * Queue.allCases.count + (Queue.allCases.firstIndex(of: queue) ?? 0)
         let name = "a message of \(queue) at \(machines[site].name)"
         guard let event = Self.event(in: message.content.body), let routes = record.routes(of: event) else {
             return record.found("\(name) belongs to no event")
         }
         guard let bus = queue.bus(plan.sites[site].cell, in: plan) else {
-            return noteLetter(message, event, place, site)
+            return noteLetter(message.content, key: message.key, event, site)
         }
         guard let route = routes.first(where: { $0.destination(from: event.cell, in: plan) == bus }) else {
             return record.found("\(name) is \(record.name(event)), which has no route to this queue")
         }
-        record.saw(event, route, in: place, key: message.key)
+        record.saw(event, route, in: place(of: queue, at: site), key: message.key)
     }
 
     private func noteLetter(
-        _ message: ReceivedQueueMessage,
+        _ letter: QueueMessageContent,
+        key: MessageKey,
         _ event: ForwardingRecord.Event,
-        _ place: Int,
         _ site: Int
     ) {
-        guard let route = message.content.text("RULE_ARN").flatMap(Self.route(ofRule:)) else {
+        guard let route = letter.text("RULE_ARN").flatMap(Self.route(ofRule:)) else {
             return record.found("a dead letter of \(record.name(event)) names no rule")
         }
-        guard record.sawLetter(event, route, in: place, key: message.key) else { return }
-        check(message.content.text("ERROR_CODE") ?? "", event, route, endedAt: site)
+        let isKept: Bool = !plan.hasLetters(plan.sites[site].cell)
+        guard record.sawLetter(event, route, in: place(of: .letters, at: site), key: key, isKept: isKept) else {
+            return
+        }
+        check(letter.text("ERROR_CODE") ?? "", event, route, endedAt: site)
     }
 }
 

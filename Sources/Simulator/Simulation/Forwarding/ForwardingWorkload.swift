@@ -37,8 +37,6 @@ public final class ForwardingWorkload: Workload {
     var accountMoves: Int { moveTimes.count }
     /// When the wanderer moved.
     private var moveTimes: [Int64] = []
-    /// The event of each intake record, by node. It is needed for the reports of nodes without a dead-letter queue.
-    private var sequences: [[UInt64: ForwardingRecord.Event]] = []
     private let directory = StaticDirectory()
     private var endpoints: [Int: NodeEndpoint] = [:]
     /// What the cells need for gossip; nil if their configuration tells where accounts are hosted.
@@ -69,7 +67,6 @@ public final class ForwardingWorkload: Workload {
         plan = CellPlan(cells: cells, isGossiping: isGossiping, hasTunnels: hasTunnels, using: &generator)
         self.generator = generator
         record = ForwardingRecord(cells: cells, queues: plan.sites.count * Queue.allCases.count)
-        sequences = [[UInt64: ForwardingRecord.Event]](repeating: [:], count: plan.sites.count)
     }
 
     /// Adds and starts the cells, and creates their rules. There are no faults yet.
@@ -166,8 +163,8 @@ extension ForwardingWorkload {
         // Nodes that start must be able to find some others.
         machine.hasFixedAddress = gossip != nil && index < Self.seedCount
         machines.append(machine)
-        machine.store.onDurable = { [unowned self] records, sequences in
-            for (record, sequence) in zip(records, sequences) { tookIn(record, sequence, at: index) }
+        machine.store.onDurable = { [unowned self] records, _ in
+            for record in records { tookIn(record, at: index) }
         }
         machine.store.onSend = { [unowned self] in movesOut($0, at: index) }
         machine.boot = { [unowned self] in boot($0, index) }
@@ -235,7 +232,7 @@ extension ForwardingWorkload {
 /// What the world observes of the nodes.
 extension ForwardingWorkload {
     /// Handles a record that a node stored: one of its own events, or one from another cell.
-    private func tookIn(_ record: IntakeRecord, _ sequence: UInt64, at index: Int) {
+    private func tookIn(_ record: IntakeRecord, at index: Int) {
         let bytes = node(index)?.router.encryption.event(of: record) ?? []
         // The records of the duplicate window are stored beside the events.
         if (try? WindowRecord(decoding: bytes)) != nil { return }
@@ -244,10 +241,7 @@ extension ForwardingWorkload {
             let event = Self.event(in: bytes)
         else { return self.record.found("\(machines[index].name) accepted a record that cannot be read") }
         let own = plan.sites[index].cell
-        if event.cell == own, bus.account == CellPlan.account(own) {
-            if !plan.hasLetters(own) { sequences[index][sequence] = event }
-            return
-        }
+        if event.cell == own, bus.account == CellPlan.account(own) { return }
         let name = self.record.name(event)
         let route = self.record.routes(of: event)?.first { $0.destination(from: event.cell, in: plan) == bus }
         guard let route else { return self.record.found("\(name) was accepted on \(bus.arn), but not sent to it") }
@@ -274,18 +268,13 @@ extension ForwardingWorkload {
     }
 
     private func heard(_ notice: RouterNotice, from index: Int) {
-        if case .overflowed(_, let rule, let count) = notice {
-            // With a dead-letter queue, this report comes only after the deliveries have been removed.
-            guard !plan.hasLetters(plan.sites[index].cell) else { return }
-            return checkOverflow(of: rule, by: count, at: index)
+        let name: String = machines[index].name
+        switch notice {
+        case .dropped(_, let rule, let sequence, let failure, let reason):
+            record.found("node \(name) dropped \(sequence) of \(rule): \(failure.code), \(reason)")
+        case .expired(_, let rule, let count): record.found("node \(name) let \(count) events of \(rule) expire")
+        default: break
         }
-        guard case .dropped(_, let rule, let sequence, let failure, let reason) = notice else { return }
-        guard let event = sequences[index][sequence], let route = Self.route(ofRule: rule) else {
-            let name = "node \(machines[index].name)"
-            return record.found("\(name) dropped \(sequence) of \(rule): \(failure.code), \(reason)")
-        }
-        record.sawNotice(event, route)
-        check(failure.code, event, route, endedAt: index)
     }
 
     /// Called before a node moves deliveries to one of its queues. Dead letters of a full queue are counted now, while
@@ -293,7 +282,7 @@ extension ForwardingWorkload {
     /// then.
     private func movesOut(_ send: QueueSend, at index: Int) {
         let cell = plan.sites[index].cell
-        guard plan.hasLetters(cell), let overflow = plan.overflow(cell), overflow != .refuseNew else { return }
+        guard let overflow = plan.overflow(cell), overflow != .refuseNew else { return }
         let contents = node(index)?.router.encryption.contents(of: send) ?? []
         let letters = contents.compactMap { QueueMessageContent(encoded: $0) }
         let rules = letters.compactMap { letter -> String? in

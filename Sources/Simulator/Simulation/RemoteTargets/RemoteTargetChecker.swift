@@ -1,3 +1,6 @@
+import EventModel
+import Queues
+import Router
 import SansIO
 import StorePorts
 
@@ -12,6 +15,8 @@ final class RemoteTargetChecker: Checker {
         case closed
         case letters
         case function
+        /// A queue whose target names ``closed`` during a storm, and has no dead-letter queue that takes its letters.
+        case mistyped
     }
 
     private struct Delivery: Hashable {
@@ -21,6 +26,7 @@ final class RemoteTargetChecker: Checker {
 
     let name: String = "remote targets"
     var lies: Int = 0
+    var redriven: Int = 0
     private var acknowledged: Int = 0
     private var open: Set<Delivery> = []
     private var arrived: Set<Delivery> = []
@@ -29,7 +35,9 @@ final class RemoteTargetChecker: Checker {
 
     var fingerprint: UInt64 { UInt64(acknowledged) << 32 | UInt64(arrived.count) }
 
-    var figures: [String: Int] { ["acknowledged": acknowledged, "arrived": arrived.count, "lies": lies] }
+    var figures: [String: Int] {
+        ["acknowledged": acknowledged, "arrived": arrived.count, "lies": lies, "redriven": redriven]
+    }
 
     func acknowledge(_ event: ForwardingRecord.Event) {
         acknowledged += 1
@@ -37,6 +45,12 @@ final class RemoteTargetChecker: Checker {
             let delivery = Delivery(event: event, destination: destination)
             if !arrived.contains(delivery) { open.insert(delivery) }
         }
+    }
+
+    /// Records that the cell `keeper` has letters of a rule in a kept queue.
+    func sawKept(of rule: String, in queue: QueueKey, at keeper: Int) {
+        guard rule != CellPlan.bus(keeper).ruleARN("out") || queue.account != CellPlan.account(keeper) else { return }
+        found.append("cell \(keeper) kept letters of \(rule) in \(queue)")
     }
 
     /// Records a payload at a destination that only the cell `sender` may use.

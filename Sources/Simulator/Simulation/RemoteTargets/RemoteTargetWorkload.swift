@@ -34,6 +34,10 @@ final class RemoteTargetWorkload: Workload {
     private var machines: [Machine] = []
     private var isActive: Bool = false
     private var lastEvent: Int = 0
+    /// The queue that each cell has confirmed for the target ``Destination/mistyped``.
+    private var confirmedTargets: [Int: String] = [:]
+    /// A test of the checker turns this off.
+    var keepsLetters: Bool = true
 
     init(_ world: World, cells: Int) {
         precondition(cells >= 2, "a delivery needs another cell")
@@ -82,6 +86,7 @@ final class RemoteTargetWorkload: Workload {
         var plan = ForwardingNode.Plan(hosting: [CellPlan.account(cell)], trustDomain: ForwardingWorkload.trustDomain)
         plan.router.delivery.backoff = RetryBackoff(base: .seconds(1), cap: .seconds(10))
         plan.router.delivery.breaker = CircuitBreaker.Settings(openTimeCap: .seconds(10))
+        plan.router.keptLetters.isEnabled = keepsLetters
         if cell == cells - 1 { plan.uplinks = machines.map(\.peerAddress) }
         machine.boot = { [unowned self] machine in
             let node = ForwardingNode(machine, plan, directory: directory)
@@ -117,14 +122,14 @@ final class RemoteTargetWorkload: Workload {
             _ in
         }
         let next = (cell + 1) % cells
-        let targets = Destination.allCases.filter { $0 != .letters }.map { destination in
+        let targets = Destination.allCases.filter { $0 != .letters && $0 != .mistyped }.map { destination in
             let arn = Self.arn(destination, next)
             var definition: JSONObject = ["Id": .string(destination.rawValue), "Arn": .string(arn)]
             switch destination {
             case .fifo: definition["SqsParameters"] = .object(["MessageGroupId": "g"])
             case .closed: definition["DeadLetterConfig"] = .object(["Arn": .string(Self.arn(.letters, next))])
             case .standard: definition["RetryPolicy"] = .object(["MaximumRetryAttempts": 0])
-            case .letters, .function: break
+            case .letters, .function, .mistyped: break
             }
             return (id: destination.rawValue, arn: arn, definition: definition)
         }
@@ -138,12 +143,40 @@ final class RemoteTargetWorkload: Workload {
     private func tick() {
         for cell in 0..<cells {
             guard let router = router(cell) else { continue }
+            operate(cell, router)
             if isActive, generator.chance(0.3) { put(cell, router) }
             for queue in Destination.allCases where queue != .function { consume(queue, cell) }
             work(cell)
         }
         if isActive, generator.chance(0.2) { lie() }
         world.after(.seconds(2)) { [self] in tick() }
+    }
+
+    /// An operator gives a target the wrong queue for each storm. Afterwards, it is corrected and its letters are redriven.
+    private func operate(_ cell: Int, _ router: EventRouter) {
+        let next: Int = (cell + 1) % cells
+        let id: String = Destination.mistyped.rawValue
+        let arn: String = Self.arn(isActive ? .closed : .mistyped, next)
+        guard confirmedTargets[cell] == arn else {
+            var definition: JSONObject = ["Id": .string(id), "Arn": .string(arn)]
+            let queues: [String?] = [nil, Self.arn(.closed, next), CellPlan.queueARN(cell, "missing")]
+            if let queue = queues[cell % queues.count] {
+                definition["DeadLetterConfig"] = .object(["Arn": .string(queue)])
+            }
+            confirmedTargets[cell] = nil
+            router.putTargets([(id: id, arn: arn, definition: definition)], rule: "out", on: CellPlan.bus(cell)) {
+                [self] result in
+                if case .success = result { confirmedTargets[cell] = arn }
+            }
+            return
+        }
+        for queue in router.filledKeptQueues where !isActive {
+            router.deadLetters.page(LetterRequest(.redrive, of: queue)) { [checker] result in
+                guard case .success(let page) = result else { return }
+                checker.redriven += page.done
+                for group in page.groups { checker.sawKept(of: group.rule, in: queue, at: cell) }
+            }
+        }
     }
 
     private func put(_ cell: Int, _ router: EventRouter) {
