@@ -9,7 +9,7 @@ import Testing
 @Suite struct PurgeTests {
     private func filledNode(_ cluster: TestCluster, log: ReplicatedLog? = nil) throws -> TestNode {
         let node = try TestNode("east", hosting: Set(cluster.accounts), in: cluster, log: log)
-        for fixture in [ServiceFixture.queues, .archives, .schedules, .deliveries, .notes] {
+        for fixture in [ServiceFixture.keptLetters, .queues, .archives, .schedules, .deliveries, .notes] {
             try fixture.fill(TestClient(cluster.accounts[0], at: node))
         }
         return node

@@ -32,7 +32,9 @@ struct ServiceFixture: Sendable {
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "mqtt-source": brokerSources, "mqtt-subscriptions": brokerSources,
         "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections, "calls": calls,
-        "paused-endpoints": pausedEndpoints,
+        "paused-endpoints": pausedEndpoints, "kept-letters": keptLetters, "keep-opt-out": keepOptOuts,
+        "api-destination-settings": destinationSettings,
+        "edge-retentions": edgeRetentions, "former-targets": formerTargets,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000

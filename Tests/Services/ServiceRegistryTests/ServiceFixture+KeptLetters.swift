@@ -1,0 +1,34 @@
+import EventModel
+import Queues
+import Router
+import SansIO
+
+extension TestClient {
+    var keptQueues: [QueueKey] { host.router.queues.keptQueues(of: account).map(\.key) }
+
+    /// The first page of each kept queue.
+    func keptPages(_ action: LetterRequest.Action) throws -> [LetterPage] {
+        try keptQueues.map { queue in
+            try host.wait { host.router.deadLetters.page(LetterRequest(action, of: queue), completion: $0) }.get()
+        }
+    }
+
+    func keptLetters() throws -> [StoredLetter] { try keptPages(.peek).flatMap(\.letters) }
+}
+
+extension ServiceFixture {
+    static let keptLetters = Self(evidence: "NO_RESOURCE") { client in
+        try client.putRule(target: client.arn("sqs", "missing"))
+        try client.putEvent()
+        try client.host.advance { try !client.keptLetters().isEmpty }
+    } read: {
+        try $0.keptLetters().map { "\($0.code) \($0.rule) \(String(decoding: $0.body, as: UTF8.self))" }.joined()
+    }
+
+    static let keepOptOuts = Self(evidence: "false") { client in
+        try client.host.wait { client.host.router.keptLetters.setOptOut(true, of: client.account, completion: $0) }
+            .get()
+    } read: {
+        "\($0.host.router.keptLetters.isEnabled(for: $0.account))"
+    }
+}
