@@ -60,8 +60,8 @@ struct DeadLetterCommand: AsyncParsableCommand {
             if queues.isEmpty, remote.isEmpty, !json {
                 print(
                     kept
-                        ? "There are no kept letters."
-                        : "No target has a dead-letter queue, and there are no kept letters."
+                        ? "There are no kept letters that you may read."
+                        : "No target has a dead-letter queue, and there are no kept letters that you may read."
                 )
             }
             if answer.isCut && !kept || answer.isKeptCut && showsKept {

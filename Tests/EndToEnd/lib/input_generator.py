@@ -22,6 +22,7 @@ NEEDED = re.compile(
     r"\.(EventBusName|EventPattern|ZipFile|Runtime|Handler|Source|DetailType|Detail|BasicAuthParameters|InvocationType|InputPathsMap"
     r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|CiphertextBlob|logGroupName|policyName)$"
     r"|CreateDestination\.Url$|PutPermission\.Policy$|RemovePermission\.RemoveAll|TestPattern\.events|(Simulate|GetMetric).*\.(MetricName|Namespace)$"
+    r"|SetLetterKeeping\.enabled$"
 )
 # Plain values that no declaration tells. `@name` is the last value of that name in a response, and `#` the number of the resource.
 HINTS = {
@@ -39,8 +40,9 @@ HINTS = {
     r"Destination\.Url$": ["@broker"],
     r"Destination\.Topic$": ["shop/{$.detail.v}"],
     r"Provider\.Url$": ["@issuer"],
-    r"RemoveAllPermissions$": [True],
+    r"RemoveAllPermissions$|SetLetterKeeping\.enabled$": [True],
     r"SetDefaultPolicyVersion\.VersionId$": ["v1"],
+    r"(SendDeadLetters|TestRedrive)\.to$": ["arn:aws:events:us-east-1:111122223333:event-bus/default"],
     r"SetAsDefault$": [False],
     r"ThumbprintList$": ["a" * 40],
     r"Runtime$": ["provided"],

@@ -75,7 +75,7 @@ export async function deadLetterQueuesPage(view) {
     const end = (Number(position(view).after) || 0) + pageSize;
     return [
       queueTable(queues.slice(end - pageSize, end), "dead-letters") ??
-        empty("No dead-letter queues", "No target has one, and there are no kept letters."),
+        empty("No dead-letter queues", "No target has one, and there are no kept letters that you may read."),
       (isCut || isKeptCut) && h("footer", "muted", "There are more queues than can be listed."),
       pager(view, end < queues.length ? String(end) : undefined),
     ];
