@@ -31,7 +31,7 @@ public struct ConcurrencyLimit: Hashable, Sendable {
     private var fastest: Double?
     /// When the limit was last halved.
     private var lastCut = Timestamp(milliseconds: .min)
-    /// Fast answers that have not been set against failures yet.
+    /// Fast answers that have not been set against failures yet; negative from a cut for failures until the next answer.
     private var fastAnswers: Int = 0
     private static let answersPerFailure: Int = 3
     private static let mostExcusedFailures: Int = 64
@@ -55,6 +55,7 @@ public struct ConcurrencyLimit: Hashable, Sendable {
         fastest = min((fastest ?? time) * 1.001, time)
         guard let fastest, time <= 2 * fastest + 10 else {
             hasSeenOverload = true
+            fastAnswers = max(0, fastAnswers)
             return
         }
         fastAnswers &+= 1
@@ -80,7 +81,10 @@ public struct ConcurrencyLimit: Hashable, Sendable {
             fastAnswers = min(fastAnswers, Self.answersPerFailure * Self.mostExcusedFailures) - Self.answersPerFailure
             return
         }
-        if underWay > 1, underWay * 2 >= value { cut(began: began, now: now) }
+        // A target without any answer is down, and needs its slots when it is back.
+        guard fastAnswers >= 0, underWay > 1, underWay * 2 >= value else { return }
+        fastAnswers = -1
+        cut(began: began, now: now)
     }
 
     private mutating func cut(began: Timestamp, now: Timestamp) {

@@ -52,5 +52,10 @@ import Testing
         #expect(limit.value == 16)
         limit.noteFailure(began: .zero, now: .zero, underWay: 16)
         #expect(limit.value == 8)
+        limit.noteFailure(began: start, now: start, underWay: 8)
+        #expect(limit.value == 8, "nothing was answered since the cut")
+        limit.noteAnswer(after: .seconds(4), underWay: 8)
+        limit.noteFailure(began: start, now: start, underWay: 8)
+        #expect(limit.value == 4)
     }
 }

@@ -125,6 +125,9 @@ final class ScriptedDispatcher: DeliveryDispatcher {
     var (isOrdered, takesChains) = (false, false)
     /// How many attempts of a target may be under way.
     var concurrency: Int?
+    var preceding: [UInt64: [PrecedingTarget]] = [:]
+    /// The most attempts in one call that had a retry among them.
+    private(set) var largestRetry = 0
     private(set) var attempted: [String] = []
     private(set) var attemptedTargets: Set<UInt64> = []
     /// Deliveries that are attempted or on their way to the dead letters, and how many of them were begun twice at a time.
@@ -149,6 +152,7 @@ final class ScriptedDispatcher: DeliveryDispatcher {
     func concurrency(of target: UInt64) -> Int? { concurrency }
     func isOrdered(_ target: UInt64) -> Bool { isOrdered }
     func takesChains(_ target: UInt64) -> Bool { takesChains }
+    func precedingTargets(of target: UInt64) -> [PrecedingTarget] { preceding[target] ?? [] }
 
     func key(of event: [UInt8], target: UInt64) -> UInt64 {
         var generator = SeededGenerator(seed: event.prefix { $0 != 58 }.reduce(0) { $0 &* 257 &+ UInt64($1) })
@@ -161,6 +165,7 @@ final class ScriptedDispatcher: DeliveryDispatcher {
         report: @escaping ([DeliveryResult]) -> Void
     ) {
         attempted += attempts.map { String(decoding: $0.event, as: UTF8.self) }
+        if attempts.contains(where: { $0.attempts > 0 }) { largestRetry = max(largestRetry, attempts.count) }
         attemptedTargets.insert(target)
         repeats += attempts.count { $0.mayRepeat }
         begin(attempts)

@@ -154,12 +154,13 @@ import Testing
         var ended: Set<DeliveryRef> = []
     }
 
-    private static func outcome(_ generator: inout SeededGenerator) -> DeliveryOutcome {
+    private static func outcome(_ generator: inout SeededGenerator, isUnexplained: Bool) -> DeliveryOutcome {
         let isOwn = Bool.random(using: &generator)
         let retryAfter: Duration? = Bool.random(using: &generator) ? .seconds(3) : nil
         switch Int.random(in: 0..<10, using: &generator) {
         case 0: return .discarded
         case 1: return .failed(DeliveryFailure(code: "ACCESS_DENIED", message: "refused", isRetryable: false))
+        case 2...5 where isUnexplained && !isOwn: return .failed(.unexplained)
         case 2...5:
             let text = "not now"
             return .failed(
@@ -205,7 +206,7 @@ import Testing
             }
             script.answersLater = { attempt, answer in
                 #expect(!life.ended.contains(attempt.ref), "seed \(seed)")
-                let outcome = Self.outcome(&generator)
+                let outcome = Self.outcome(&generator, isUnexplained: round % 40 < 20)
                 let isLate = Int.random(in: 0..<4, using: &generator) == 0
                 let delay = Duration.milliseconds(Int.random(in: 1...20_000, using: &generator))
                 let end = {

@@ -21,6 +21,14 @@ import Testing
         private let takesChains: Bool
 
         static let down = DeliveryFailure(code: "TIMEOUT", message: "down", isRetryable: true)
+        static let error = DeliveryFailure.unexplained
+        /// The revision that gets new events. It follows those from 7 on.
+        private var target: UInt64 = 7
+
+        func replaceTarget(isRetired: Bool = true) {
+            target += 1
+            base.dispatcher.preceding[target] = (7..<target).map { PrecedingTarget($0, isRetired: isRetired) }
+        }
 
         init(takesChains: Bool, _ adjust: (inout DeliverySettings) -> Void = { _ in }) {
             var settings = DeliverySettings()
@@ -51,7 +59,7 @@ import Testing
 
         func put(_ key: String, times: Int = 1) {
             for _ in 0..<times {
-                base.accept("\(key):\(sent[key, default: 0])")
+                base.accept("\(key):\(sent[key, default: 0])", target: target)
                 sent[key, default: 0] += 1
             }
         }
@@ -61,6 +69,7 @@ import Testing
         func restart() {
             let next = ScriptedDispatcher()
             prepare(next)
+            next.preceding = base.dispatcher.preceding
             base.restart(with: next)
         }
 
@@ -68,7 +77,7 @@ import Testing
             let wrong = sent.filter { taken[$0.key] != Array(0..<$0.value) }.keys.sorted()
             #expect(wrong.isEmpty, "\(wrong.prefix(3).map { ($0, taken[$0] ?? []) })", sourceLocation: sourceLocation)
             #expect(
-                base.driver.isDrained(7) && base.driver.laneBudget.count == 0,
+                (7...target).allSatisfy(base.driver.isDrained) && base.driver.laneBudget.count == 0,
                 comment,
                 sourceLocation: sourceLocation
             )
@@ -87,7 +96,7 @@ import Testing
 
     @Test(arguments: [false, true]) func failingKeysHoldUpOnlyThemselves(takesChains: Bool) {
         let scene = Scene(takesChains: takesChains)
-        scene.failure = { key, _ in key.hasPrefix("bad") ? Scene.down : nil }
+        scene.failure = { key, _ in key.hasPrefix("bad") ? Scene.error : nil }
         scene.put("bad", times: 3_000)
         scene.put("bad2", times: 2)
         scene.run(.seconds(900))
@@ -106,7 +115,7 @@ import Testing
 
     @Test(arguments: [50, 1_000], [1, 256]) func keysThatOpenTheBreakerDelayOthersBySeconds(count: Int, slots: Int) {
         let scene = Scene(takesChains: false) { $0.inFlightPerTarget = slots }
-        scene.failure = { key, _ in key == "good" ? nil : Scene.down }
+        scene.failure = { key, _ in key == "good" ? nil : Scene.error }
         for key in 0..<count {
             scene.put("bad\(key)")
             scene.run(.milliseconds(3))
@@ -180,6 +189,30 @@ import Testing
         #expect(scene.mostLanes <= 100 + DeliverySettings().drainBatch)
     }
 
+    @Test(arguments: [false, true], [false, true])
+    func onlyKeysWithEarlierEventsWaitForAReplacedTarget(isRetired: Bool, restarts: Bool) {
+        let scene = Scene(takesChains: false)
+        scene.failure = { key, number in key == "bad" && number == 0 ? Scene.error : nil }
+        scene.put("bad", times: 2)
+        scene.put("busy", times: 100)
+        scene.run(.milliseconds(10))
+        scene.replaceTarget(isRetired: isRetired)
+        let waiting = scene.base.store.nextSequence() + 1
+        for key in ["bad", "busy", "new"] { scene.put(key) }
+        scene.run(.milliseconds(5))
+        #expect(scene.taken["new"] == [0])
+        if restarts { scene.restart() }
+        scene.run(.seconds(3))
+        #expect(scene.taken["busy"] == Array(0...100) && scene.taken["bad"] == nil)
+        var blocker: [UInt8]?
+        scene.base.driver.blocker(of: DeliveryRef(event: waiting, target: 8)) { blocker = $0 }
+        scene.base.shard.run()
+        #expect(blocker == Array("bad:0".utf8))
+        scene.failure = { _, _ in nil }
+        scene.run(.seconds(60))
+        scene.expectEverythingInOrder()
+    }
+
     @Test func aWaitingEventNamesTheFirstOneOfItsKey() {
         let scene = Scene(takesChains: false)
         scene.failure = { key, _ in key == "stored" ? Scene.down : nil }
@@ -209,13 +242,16 @@ import Testing
         for _ in 0..<25 {
             let (rate, delay) = ([0, 0, 5, 100][below(4)], Duration.milliseconds([0, 3, 400][below(3)]))
             scene.delay = { _ in delay }
-            scene.failure = { _, _ in below(100) < rate ? [Scene.down, own][below(2)] : nil }
+            scene.failure = { _, _ in
+                below(100) < rate ? [Scene.error, own, Scene.down][below(seed % 4 < 2 ? 2 : 3)] : nil
+            }
             for _ in 0..<below(60) { scene.put("k\(below(keys))") }
             scene.run(.milliseconds(below(5)))
             scene.base.store.faults.isFailing = below(4) == 0
             scene.run(.milliseconds(below(3_000)))
             scene.base.store.faults.isFailing = false
             if below(6) == 0 { scene.restart() }
+            if below(8) == 0 { scene.replaceTarget(isRetired: below(2) == 0) }
         }
         scene.failure = { _, _ in nil }
         scene.run(.seconds(2_000))
