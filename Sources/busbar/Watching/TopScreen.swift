@@ -13,7 +13,7 @@ struct TopScreen {
     var hasColour = false
 
     private var now: Timestamp { Timestamp(milliseconds: Int64(view["time"]?.integer ?? 0)) }
-    private static let rates = ["accepted", "delivered", "failed", "deadLettered", "kept", "lost"]
+    private static let rates = ["accepted", "delivered", "failed", "deadLettered", "lost"]
 
     /// The number of things per second between two overviews; nil where the earlier one, or a restart in between, gives none.
     private func rate(_ name: String, _ new: JSONObject, _ old: JSONObject?) -> Int? {
@@ -22,10 +22,11 @@ struct TopScreen {
         return ((new - old) * 1_000 + time / 2) / time
     }
 
-    /// The counter `lost` includes the deliveries that were kept, but a person would not call those lost.
+    /// The counter `lost` includes the deliveries that were kept, but to a person those are dead letters.
     private func shownRate(_ name: String, _ new: JSONObject, _ old: JSONObject?) -> Int? {
-        let kept: Int = name == "lost" ? rate("kept", new, old) ?? 0 : 0
-        return rate(name, new, old).map { max(0, $0 - kept) }
+        let kept: Int = rate("kept", new, old) ?? 0
+        let corrections: [String: Int] = ["deadLettered": kept, "lost": -kept]
+        return rate(name, new, old).map { max(0, $0 + corrections[name, default: 0]) }
     }
 
     private func formerAccount(_ account: JSONObject) -> JSONObject? {
@@ -36,7 +37,7 @@ struct TopScreen {
     var json: JSONObject {
         let adding = { (object: JSONObject, old: JSONObject?) in
             var object = object
-            let found = (Self.rates + ["cpuMicroseconds"]).compactMap { name in
+            let found = (Self.rates + ["kept", "cpuMicroseconds"]).compactMap { name in
                 rate(name, object, old).map { JSONObject.Member(key: name, value: .integer($0)) }
             }
             object["perSecond"] = .object(JSONObject(found))
@@ -53,8 +54,7 @@ struct TopScreen {
         let sum = { (name: String) in shownRate(name, view, former).map { "\($0)/s" } ?? "-" }
         var lines = [
             "accepted \(sum("accepted"))   delivered \(sum("delivered"))   failed \(sum("failed"))   "
-                + "dead letters \(sum("deadLettered"))   kept \(sum("kept"))   lost \(sum("lost"))   "
-                + "waiting \(view["waiting"]?.integer ?? 0)",
+                + "dead letters \(sum("deadLettered"))   lost \(sum("lost"))   waiting \(view["waiting"]?.integer ?? 0)",
             "",
         ]
         if let kept = view["keptLetters"]?.integer, kept > 0 {
@@ -123,7 +123,7 @@ struct TopScreen {
         }
         guard !rows.isEmpty else { return ["No account has been active since the node started."] }
         let head = [
-            "ACCOUNT", "ACCEPTED/s", "DELIVERED/s", "FAILED/s", "DEAD/s", "KEPT/s", "LOST/s", "WAITING", "OLDEST",
+            "ACCOUNT", "ACCEPTED/s", "DELIVERED/s", "FAILED/s", "DEAD/s", "LOST/s", "WAITING", "OLDEST",
             "CPU",
             "MEMORY",
         ]

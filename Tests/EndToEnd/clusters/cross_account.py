@@ -119,11 +119,11 @@ def rule(name, arn, **more):
 
 
 def simulated(name):
-    """The outcomes that `policy simulate` gives to the target of a rule and to its dead-letter queue."""
+    """The outcomes that `policy simulate` gives to the target of a rule, to its dead-letter queue and to its kept queue."""
     event = write("event.json", json.dumps({"source": name, "detail-type": "order", "detail": {"number": 1}}))
     walk = json.loads(west.run("policy", "simulate", "--event", event, "--from", A, "--bus", bus_arn(A, "default"), "--json"))
     target = next(step for step in walk["next"] if step["outcome"] == "matched")["next"][0]
-    return [step["outcome"] for step in [target, *target["next"]]]
+    return [step["outcome"] for step in [target, *target["next"], *(kept for queue in target["next"] for kept in queue["next"])]]
 
 
 def attributes(message):
@@ -189,7 +189,7 @@ def a_bus_takes_events():
 def dead_letters_go_to_the_other_account_and_back():
     arn, url = queue_arn(B, "dlq"), queue("dlq")
     rule("late", queue_arn(B, "late"), DeadLetterConfig={"Arn": arn}, InputPath="$.detail")
-    equal(simulated("late"), ["failed", "lost"])
+    equal(simulated("late"), ["failed", "failed", "kept"])
     queue("dlq", allow(EVENTS), allow({"AWS": A}, ["sqs:ReceiveMessage", "sqs:DeleteMessage"]))
     equal(simulated("late"), ["failed", "kept"])
     put(events, entry(1, source="late", text="x" * 900_000))

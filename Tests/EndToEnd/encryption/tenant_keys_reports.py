@@ -112,7 +112,7 @@ def reports(bus, note):
     events.put_targets(Rule="all", EventBusName=bus, Targets=echoes)
     [event] = put(events, entry(1, bus, note=note))
     check(note in receive(sqs, "dead")["MessageAttributes"]["ERROR_MESSAGE"]["StringValue"])
-    until("all deliveries have ended", lambda: all(text in west.run("explain", event) for text in ("and lost", "removed the message")))
+    until("all deliveries have ended", lambda: all(text in west.run("explain", event) for text in ("and kept", "removed the message")))
     texts = [west.run("explain", event), west.run("top", "--once", "-o", "json"), west.run("map")]
     return [note in text for text in texts] + [note in json.dumps(west.log())]
 

@@ -72,6 +72,25 @@ tests:
           - {labels: '{alertname="BusbarEdgeSilent"}', value: 1}
           - {labels: '{alertname="BusbarEventsLost"}', value: 1}
           - {labels: '{alertname="BusbarNodeDown"}', value: 1}
+  - name: kept events are not lost, even after their node has stopped, until they are evicted or expire
+    interval: 1m
+    input_series:
+      - {series: 'busbar_kept_letters_enabled{instance="kept"}', values: '1x6 stale'}
+      - {series: 'busbar_deliveries_lost_total{instance="kept"}', values: '0 3x5 stale'}
+      - {series: 'busbar_deliveries_not_kept_total{instance="kept"}', values: '0x6 stale'}
+      - {series: 'busbar_kept_letters{instance="waiting"}', values: '_ 3x10'}
+      - {series: 'busbar_kept_letters_enabled{instance="off"}', values: '0x10'}
+      - {series: 'busbar_deliveries_not_kept_total{instance="off"}', values: '0 3x10'}
+      - {series: 'busbar_letters_evicted_total{instance="evicted"}', values: '0 1x10'}
+      - {series: 'busbar_letters_expired_total{instance="expired"}', values: '0 1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertname=~"BusbarEventsLost|BusbarKept.*", alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="BusbarEventsLost", instance="off"}', value: 1}
+          - {labels: '{alertname="BusbarKeptLetters", instance="waiting"}', value: 1}
+          - {labels: '{alertname="BusbarKeptLettersDeleted", instance="evicted"}', value: 1}
+          - {labels: '{alertname="BusbarKeptLettersDeleted", instance="expired"}', value: 1}
   - name: dead letters before the first scrape are reported, and old ones are not, even after failed scrapes
     interval: 1m
     input_series:

@@ -49,6 +49,15 @@ import Testing
         #expect(rates?["cpuMicroseconds"]?.integer == 250_000)
     }
 
+    @Test func keptDeliveriesAreNotShownAsLost() {
+        let screen = TopScreen(
+            view: ["time": 1_000, "deadLettered": 2, "lost": 5, "kept": 4, "keptLetters": 7],
+            former: ["time": 0, "deadLettered": 0, "lost": 0, "kept": 0]
+        )
+        #expect(screen.lines[0].contains("dead letters 6/s   lost 1/s") && screen.lines[1].hasPrefix("7 kept letters"))
+        #expect(screen.json["perSecond"]?.object?["lost"]?.integer == 5)
+    }
+
     @Test func thePictureFitsItsTerminal() {
         var screen = TopScreen(view: view(1_004, accepted: 90), former: nil, width: 80, height: 6)
         #expect(screen.lines.count <= 6 && screen.lines.allSatisfy { $0.count <= 80 })

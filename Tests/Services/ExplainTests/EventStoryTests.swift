@@ -192,7 +192,7 @@ import Testing
         #expect(targets(told).map(\.deleted) == [nil])
         id = try put("shop")
         page(.purge)
-        #expect(try story(id).cause.text.contains("but busbar dlq purge removed it at"))
+        #expect(try story(id).cause.text.contains("but busbar dlq purged it or sent it elsewhere at"))
         // PurgeQueue leaves no record of single messages.
         id = try put("shop")
         scene.router.queues.purge(scene.queueKey("dead")) { _ in }

@@ -39,7 +39,7 @@ import Testing
         #expect(target.outcome == .failed)
         #expect(target.reasons.first?.hasPrefix("NO_PERMISSIONS: User: arn:aws:iam::111122223333:root") == true)
         #expect(target.reasons.last == "refused: no resource-based policy allows it")
-        #expect(target.next.first?.outcome == .lost)
+        #expect(target.next.map(\.arn) == ["arn:aws:sqs:us-east-1:111122223333:kept:bus/default"])
         scene.allow("111122223333", on: orders)
         let whole = try walk(scene, scene.bus())
         #expect(

@@ -85,7 +85,7 @@ import Testing
         let role: JSONObject = ["RoleArn": .string("arn:aws:iam::\(RouterScene.a):role/bus/forward")]
         scene.putRule("r", pattern: shop, on: scene.bus(), targets: [(scene.createQueue("q"), role)])
         scene.declare([Declared.role("forward", trust: Declared.trust(sourceARN: rule))])
-        #expect(try story().cause.remedies.map(\.action) == [.editTarget, .sendAgain])
+        #expect(try story().cause.remedies.map(\.action) == [.editTarget, .redrive])
     }
 
     @Test func anotherCellMarksNamesButOffersNoLinksOrRemedies() throws {

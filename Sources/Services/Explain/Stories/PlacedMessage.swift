@@ -76,8 +76,8 @@ extension EventStory.TargetPart {
                     notes.append("\(time) a consumer deleted it in queue \(place)")
                 }
             case .removed where present.end == nil:
-                present.end = "busbar dlq purge removed it at \(time)"
-                notes.append("\(time) busbar dlq purge removed it from queue \(place)")
+                present.end = "busbar dlq purged it or sent it elsewhere at \(time)"
+                notes.append("\(time) busbar dlq removed it from queue \(place)")
             case .receivedTooOften:
                 let next = fact.next ?? "(unknown)"
                 present = PlacedMessage(queue: next, source: fact.queue)

@@ -15,7 +15,7 @@ extension StoryCause {
         guard !letter.isGone else {
             let end: String = letter.end ?? "the letter has since expired, or was evicted or removed"
             cause.diagnosis += " The event was kept in \(prose: place), but \(end)."
-            cause.guidance = cause.guidance.sentence + " Then put the event again."
+            cause.guidance = cause.guidance.sentence + " Then put the event again, if it is still needed."
             return cause.offering(.sendAgain, arrival.busARN)
         }
         if let end = letter.keptUntil {
