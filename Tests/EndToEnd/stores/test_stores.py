@@ -46,6 +46,10 @@ def test_a_store_with_mqtt_and_a_fleet_opens_whole(workspace):
     workspace.script("mqtt_store.py")
 
 
+def test_a_store_of_format5_opens_whole(workspace):
+    workspace.script("kept_letter_store.py")
+
+
 def test_a_store_of_format2_opens_whole(workspace):
     workspace.script("identity_store.py")
 
