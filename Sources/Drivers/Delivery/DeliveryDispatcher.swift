@@ -30,6 +30,9 @@ public protocol DeliveryDispatcher: AnyObject {
     /// How many attempts of a target may be under way; nil for ``DeliverySettings/inFlightPerTarget``.
     func concurrency(of target: UInt64) -> Int?
 
+    /// How many attempts a target works on at a time, if further ones wait in line there; otherwise nil.
+    func workerSlots(of target: UInt64) -> Int?
+
     /// How large the payloads of a target become.
     func growth(of target: UInt64) -> PayloadGrowth
 
@@ -105,6 +108,9 @@ extension DeliveryDispatcher {
 
     /// Nil.
     public func concurrency(of target: UInt64) -> Int? { nil }
+
+    /// Nil.
+    public func workerSlots(of target: UInt64) -> Int? { nil }
 
     /// Events are sent as they are.
     public func growth(of target: UInt64) -> PayloadGrowth { .unchanged }

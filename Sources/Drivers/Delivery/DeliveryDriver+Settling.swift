@@ -45,9 +45,9 @@ extension DeliveryDriver {
             case .failed(let failure) where failure.isOwn:
                 holdBack(attempt, failure, on: queue, now: now, &aftermath)
             case .failed(let failure):
-                let wasOvertaken: Bool =
-                    now - batch.began >= settings.patience && (batch.began...now).contains(queue.lastSuccessBegan)
-                failures.add(failure, of: attempt, wasOvertaken: wasOvertaken)
+                let hasHung: Bool = now - batch.began >= settings.patience
+                let wasOvertaken: Bool = hasHung && (batch.began...now).contains(queue.lastSuccessBegan)
+                failures.add(failure, of: attempt, hasHung: hasHung, wasOvertaken: wasOvertaken)
                 if let limit = failure.retryWithin {
                     verdict.passesWithin = min(limit, verdict.passesWithin ?? limit)
                 }

@@ -21,14 +21,18 @@ struct Failures {
     /// Failures of suspects that are not known to be the target's, and those of them that may be.
     var repeated: Int = 0
     var repeatedUnexplained: Int = 0
+    /// Failures of their events that have held a slot for long.
+    var slow: Int = 0
 
-    var raisesSuspicion: Bool { unexplained + excused + repeated > 0 }
+    var raisesSuspicion: Bool { unexplained + excused + repeated + slow > 0 }
 
-    mutating func add(_ failure: DeliveryFailure, of attempt: DeliveryAttempt, wasOvertaken: Bool) {
+    mutating func add(_ failure: DeliveryFailure, of attempt: DeliveryAttempt, hasHung: Bool, wasOvertaken: Bool) {
         guard failure.isRetryable else { return }
         if failure.isOfEvent {
             // A target that names a time paces the retries itself.
-            if attempt.attempts > 0, failure.retryAfter == nil { repeated += 1 }
+            guard failure.retryAfter == nil else { return }
+            if attempt.attempts > 0 { repeated += 1 }
+            if hasHung { slow += 1 }
         } else if !failure.mayBeOfEvent || failure.isOfLink {
             ofTarget += 1
         } else if attempt.attempts > 0 {
@@ -69,13 +73,18 @@ extension DeliveryDriver {
         return false
     }
 
+    /// The slots of which suspects get a share.
+    private func slots(of queue: TargetQueue) -> Int {
+        min(concurrency(of: queue), max(1, dispatcher.workerSlots(of: queue.target) ?? .max))
+    }
+
     /// What may be read of a retry queue now; nil if nothing.
     func planRead(of queue: TargetQueue, now: Timestamp) -> ReadPlan? {
         guard let suspicion = queue.suspicion else { return ReadPlan() }
         queue.order?.wake(at: now)
         let hasUntried: Bool = queue.order?.mayHaveUntried ?? suspicion.untried.mayExist(now: now)
         guard !queue.health.isClosed else {
-            let room: Int = suspicion.room(among: concurrency(of: queue), now: now)
+            let room: Int = suspicion.room(among: slots(of: queue), now: now)
             return room > 0 || hasUntried ? ReadPlan(suspects: room) : nil
         }
         queue.health.probe(by: now)
@@ -228,9 +237,11 @@ extension DeliveryDriver {
             verdict.hasHung = took >= settings.patience
             suspicion.successes = 0
         }
-        if failures.repeated > 0 && failures.excused > 0 || failures.unexplained > 0 && batch.probe == .backlog {
+        let hasOneSlot: Bool = failures.raisesSuspicion && slots(of: queue) == 1
+        let hasBlocked: Bool = failures.excused > 0 || hasOneSlot && failures.slow > 0
+        if failures.repeated > 0 && hasBlocked || failures.unexplained > 0 && batch.probe == .backlog {
             // A single slot is shared by time.
-            let share: Duration = concurrency(of: queue) == 1 ? took * (Suspicion.slotsPerSuspect - 1) : .zero
+            let share: Duration = hasOneSlot ? took * (Suspicion.slotsPerSuspect - 1) : .zero
             suspicion.rest = now..<now + min(settings.longestWait, max(share, Self.shortestRound - took))
         }
         if !failures.raisesSuspicion, queue.health.isClosed, suspicion.isCleared || !queue.backlog.isFilled {

@@ -51,6 +51,12 @@ final class FunctionTarget: TargetKind {
 
     var isResting: Bool { reference.map { !workers.hasRoom($0.function) } ?? false }
 
+    var workerSlots: Int? {
+        guard let function = reference?.function else { return nil }
+        let summary: WorkerSummary = workers.summary(of: function)
+        return min(summary.idle + summary.running, workers.concurrency(of: function))
+    }
+
     /// Why the function gets nothing from this target; nil when it may.
     private func refusal(_ reference: FunctionReference) -> DeliveryFailure? {
         let owner = reference.function.account

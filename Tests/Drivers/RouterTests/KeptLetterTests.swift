@@ -93,6 +93,19 @@ import Testing
         #expect(scene.bodies("work") == ["hello"])
     }
 
+    @Test(arguments: [true, false]) func aMistypedPathThatEmptiesTheInputLosesNoEvent(isStrict: Bool) {
+        scene.settings.router.strictCompatibility = isStrict
+        scene.restart()
+        scene.createQueue(
+            "work",
+            policy: #"{"Statement":{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}}"#
+        )
+        route(["InputTransformer": .object(["InputPathsMap": .object(["d": "$.detial"]), "InputTemplate": "<d>"])])
+        put(1)
+        #expect(count(kept()) == (isStrict ? 0 : 1))
+        #expect(scene.book(scene.bus()).delivered == (isStrict ? 1 : 0))
+    }
+
     @Test func aKeptQueueIsNoQueueOfSQS() {
         route()
         put(1)

@@ -22,6 +22,8 @@ package final class RuleTarget {
     package let isScheduled: Bool
     /// Whether the target belongs to a pipe.
     package let isPiped: Bool
+    /// See ``RouterSettings/strictCompatibility``. The dispatcher sets it.
+    var isStrict: Bool = false
     /// The records of a pipe's attempts in flight, by their sequences.
     var piped: [UInt64: PipedRecord] = [:]
     /// The name of the session in which the role acts.

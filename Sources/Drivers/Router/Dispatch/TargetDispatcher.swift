@@ -52,6 +52,7 @@ package final class TargetDispatcher {
         if let target = prepared[key] { return target }
         guard let revision = context.catalog.state.revision(key) else { return nil }
         let target = kinds.prepare(revision)
+        target.target.isStrict = context.settings.strictCompatibility
         prepared[key] = target
         if let owner = Self.owner(of: revision) { targetsByOwner[owner, default: []].insert(key) }
         return target
@@ -141,6 +142,8 @@ extension TargetDispatcher: DeliveryDispatcher {
     package func isLocal(_ key: UInt64) -> Bool { target(key).map { type(of: $0).isLocal } ?? true }
 
     package func concurrency(of key: UInt64) -> Int? { target(key)?.concurrency }
+
+    package func workerSlots(of key: UInt64) -> Int? { target(key)?.workerSlots }
 
     package func growth(of key: UInt64) -> PayloadGrowth { target(key)?.growth ?? .unchanged }
 

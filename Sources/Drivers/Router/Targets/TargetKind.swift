@@ -85,6 +85,9 @@ package protocol TargetKind: AnyObject {
     /// How many attempts may be under way; nil for as many as the delivery driver allows.
     var concurrency: Int? { get }
 
+    /// See ``DeliveryDispatcher/workerSlots(of:)``.
+    var workerSlots: Int? { get }
+
     /// How large payloads and requests become. A kind that adds to the payload must count that here.
     var growth: PayloadGrowth { get }
 
@@ -134,6 +137,8 @@ extension TargetKind {
     package var limits: BacklogLimits? { nil }
 
     package var concurrency: Int? { nil }
+
+    package var workerSlots: Int? { nil }
 
     package var growth: PayloadGrowth { target.growth }
 }

@@ -56,7 +56,16 @@ extension RuleTarget {
         return results
     }
 
-    /// The payload of an attempt; nil if the input form gives no text: nothing is sent or dead-lettered (spec: patterns §4.5).
+    /// EventBridge discards an event whose input is empty (spec: patterns §4.5). For a template, a mistyped path has that effect.
+    private var emptyInputFailure: DeliveryFailure? {
+        guard !isStrict, case .transformer = input else { return nil }
+        return .permanent(
+            "INVALID_JSON",
+            "Invalid input for target: the template is empty for this event. Check its paths."
+        )
+    }
+
+    /// The payload of an attempt; nil if the input is empty and that is no failure.
     @inline(__always) private func payload(
         of attempt: DeliveryAttempt,
         host: any TargetHost
@@ -76,7 +85,7 @@ extension RuleTarget {
             switch render(body, acceptedAt: time, work: host.work(of: account)) {
             case .payload(let bytes): body = bytes[...]
             case .invalid(let text): return .failure(.invalidInput(text))
-            case .nothing: return .success(nil)
+            case .nothing: return emptyInputFailure.map { .failure($0) } ?? .success(nil)
             case .tooCostly: return .failure(.costlyInput)
             }
         } else {
@@ -99,6 +108,7 @@ extension RuleTarget {
         case .invalid(let text): return .failed(.invalidInput(text))
         case .tooCostly: return .failed(.costlyInput)
         case .nothing:
+            if let failure = emptyInputFailure { return .failed(failure) }
             let reason = "the input form gives no text, so \(consequence)"
             return .lost(reason)
         }
