@@ -219,6 +219,52 @@ def recreate(operator, step):
     flow.create()
 
 
+def await_letter(operator, flow):
+    """A slip lasts until `busbar dlq` shows an event that it has hit."""
+    began = time.monotonic()
+    operator.disturb()
+    time.sleep(SECONDS_OF_TRAFFIC)
+    operator.recover()
+
+    def is_shown():
+        operator.audit.letters.read(operator.host_of(flow.origin))
+        return operator.load.ledger.has_letter(flow, began)
+
+    wait(f"{flow.name} has a kept letter", is_shown)
+    findings = json.loads(operator.host_of(flow.origin).ask("doctor", "--json").stdout)["findings"]
+    check(any(finding["check"] == "keptLetters" for finding in findings), "doctor does not report the kept letters:", findings)
+
+
+@action("slip", "typo")
+def mistype_queue(operator, _):
+    """The account moves with its letters before the target is corrected."""
+    flow = operator.load.flow(flows.Bare)
+    flow.put_target(Arn=f"{flow.target()}x")
+    await_letter(operator, flow)
+    operator.move(flow.origin, other(operator.world.hosts[flow.origin]))
+    flow.put_target()
+
+
+@action("slip", "policy")
+def withdraw_policy(operator, _):
+    flow = operator.load.flow(flows.Guarded)
+    sqs, url = operator.world.client(flow.destination, "sqs"), f"/{flow.destination}/{flow.sink}"
+    attributes = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["Policy"])["Attributes"]
+    sqs.set_queue_attributes(QueueUrl=url, Attributes={"Policy": attributes["Policy"].replace(flow.origin, GUEST)})
+    await_letter(operator, flow)
+    sqs.set_queue_attributes(QueueUrl=url, Attributes=attributes)
+
+
+@action("slip", "not-found", "expiry")
+def break_endpoint(operator, step):
+    flow = operator.load.flow(flows.Poisoned)
+    flow.put_target(RetryPolicy={"MaximumEventAgeInSeconds": 60})
+    operator.load.statuses[flow.origin, flow.sink] = 404 if step.variant == "not-found" else 503
+    await_letter(operator, flow)
+    flow.put_target()
+    operator.load.statuses.clear()
+
+
 @action("rotate", "root-key")
 def rotate_root_key(operator, step):
     machines, key = operator.world.site(step.cell), new_key(f"root-{secrets.token_hex(4)}.key")
@@ -358,7 +404,7 @@ def replace_edge(operator, _):
     with operator.load.paused(own):
         edge.run("drain", "--wait", "300")
         sqs, names = world.client(account, "sqs"), ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
-        for queue in ("inbox", "dead", "fleet"):
+        for queue in ("inbox", "fleet"):
             options = {"QueueUrl": f"/{account}/{queue}", "AttributeNames": names}
             wait(f"{queue} is empty", lambda options=options: set(sqs.get_queue_attributes(**options)["Attributes"].values()) == {"0"})
         edge.kill()

@@ -10,6 +10,7 @@ from collections import defaultdict
 import soak_checks as checks
 from botocore.exceptions import ClientError
 from harness import check
+from soak_letters import Letters
 from soak_load import FAILURES
 from soak_machines import CERTS, PEERS, WORK, wait_until_empty
 from soak_plan import EDGES
@@ -46,6 +47,7 @@ def try_certificate(machine, files):
 class Audit:
     def __init__(self, world, load):
         self.world, self.load, self.ledger = world, load, load.ledger
+        self.letters = Letters(world, load.ledger)
         # Pairs of a time and a value, by machine, figure, and the process and its role if these change the figure.
         self._samples = defaultdict(list)
 
@@ -65,6 +67,9 @@ class Audit:
         found = []
         for machine in machines:
             for finding in json.loads(machine.ask("doctor", "--json").stdout)["findings"]:
+                # Poison events leave kept letters all the time. The slips check this finding.
+                if finding["check"] == "keptLetters":
+                    continue
                 if finding["check"] != "version" or len({m.program for m in self.world.machines.values()}) == 1:
                     found.append("at {}: {severity} {check} {subject}: {problem}".format(machine.name, **finding))
         return found
@@ -82,10 +87,16 @@ class Audit:
         check(not wrong, *wrong)
 
     def traffic(self, member):
-        """Waits until every flow has delivered a new event, and nothing earlier is missing."""
+        """Redrives dead letters until every flow has delivered a new event, and nothing earlier is missing."""
         now = time.monotonic()
+
+        def problems():
+            missing = self.ledger.missing(now)
+            failures = self.letters.redrive(self.ledger.debtors(now), member) if missing else []
+            return [f"{name} delivers nothing" for name in self.ledger.stalled(now)] + missing + failures
+
         try:
-            self.wait(lambda: [f"{name} delivers nothing" for name in self.ledger.stalled(now)] + self.ledger.missing(now))
+            self.wait(problems)
         except AssertionError as failure:
             if any(machine.process.poll() is not None for machine in self.world.machines.values()):
                 raise

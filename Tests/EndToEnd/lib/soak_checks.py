@@ -25,6 +25,7 @@ class Event:
     acknowledged: float | None = None
     # The position of its first delivery among all deliveries.
     rank: int | None = None
+    # Whether it was seen as a dead letter. It must still arrive.
     is_dead: bool = False
     is_excused: bool = False
     # The queue messages that it came in. One whose deletion was lost comes again.
@@ -32,7 +33,7 @@ class Event:
 
     @property
     def is_owed(self):
-        return self.acknowledged is not None and self.rank is None and not (self.is_dead or self.is_excused)
+        return self.acknowledged is not None and self.rank is None and not self.is_excused
 
 
 class Ledger:
@@ -51,7 +52,7 @@ class Ledger:
             return events[-1], mark(flow.name, len(events) - 1)
 
     def receive(self, place, body, message=None):
-        """`place` is an account and the name of a sink, or of its queue `dead`."""
+        """`place` is an account and the name of a sink, `dead` for its dead-letter queue, or `kept` for a kept queue."""
         found = MARK.search(body)
         with self._lock:
             if not found or int(found[2]) >= len(self._events.get(found[1], [])) or found[0] != mark(found[1], int(found[2])):
@@ -62,10 +63,20 @@ class Ledger:
                 self._deliveries += 1
                 event.rank = event.rank or self._deliveries
                 event.messages.add(message)
-            elif place in ((flow.origin, "dead"), (flow.hub, "dead"), (flow.destination, "dead")):
+            elif place in ((flow.origin, "kept"), (flow.origin, "dead"), (flow.hub, "dead"), (flow.destination, "dead")):
                 event.is_dead = True
             else:
                 self._wrong.append(f"{place} got event {found[2]} of {flow.name}")
+
+    def was_letter(self, body):
+        found = MARK.search(body)
+        with self._lock:
+            return self._events[found[1]][int(found[2])].is_dead
+
+    def has_letter(self, flow, since):
+        """Whether an event that was offered since then has become a dead letter."""
+        with self._lock:
+            return any(event.is_dead and event.offered >= since for event in self._events[flow.name])
 
     def _all(self):
         with self._lock:
@@ -86,9 +97,14 @@ class Ledger:
     def missing(self, before):
         owed = {flow.name: [n for n, e in enumerate(events) if e.is_owed and e.offered < before] for flow, events in self._all()}
         return [
-            f"{name}: {len(numbers)} acknowledged events are neither delivered nor dead-lettered: {numbers[:20]}"
+            f"{name}: {len(numbers)} acknowledged events have not arrived: {numbers[:20]}"
             for name, numbers in owed.items() if numbers
         ]
+
+    def debtors(self, before):
+        """The accounts on the way of the events that are missing."""
+        flows = [flow for flow, events in self._all() if any(e.is_owed and e.offered < before for e in events)]
+        return {account for flow in flows for account in (flow.origin, flow.hub, flow.destination) if account}
 
     def stalled(self, since):
         """The names of the flows that have delivered no event that was offered since then."""
@@ -108,7 +124,7 @@ class Ledger:
 
     def totals(self):
         return Counter(
-            "delivered" if e.rank else "dead-lettered" if e.is_dead else "lost by a restore" if e.is_excused else "in flight"
+            ("delivered by a redrive" if e.is_dead else "delivered") if e.rank else "lost by a restore" if e.is_excused else "in flight"
             for _, events in self._all() for e in events if e.acknowledged is not None
         )
 

@@ -274,6 +274,76 @@ class Destination(Flow):
         self.client("events").delete_connection(Name=self.name)
 
 
+class Bare(Flow):
+    """No dead-letter queue takes the letters of its target, so the origin's cell must keep them."""
+
+    def create(self):
+        self.client("events").put_rule(Name=self.name, EventPattern=json.dumps({"source": [self.name]}))
+        self.put_target()
+
+    def fields(self):
+        return {}
+
+    def put_target(self, **changes):
+        target = {"Id": "t", "Arn": self.target()} | self.fields() | changes
+        equal(self.client("events").put_targets(Rule=self.name, Targets=[target])["FailedEntryCount"], 0)
+
+
+class BareForward(Bare, Forward):
+    def fields(self):
+        return {"DeadLetterConfig": {"Arn": queue_arn(self.origin, "missing")}}
+
+
+class Guarded(Bare):
+    """To a queue of another account, whose dead-letter queue has no policy."""
+
+    sink = "guarded"
+
+    def create(self):
+        sqs = self.world.client(self.destination, "sqs")
+        make_queue(sqs, self.destination, self.sink)
+        sqs.create_queue(QueueName="closed")
+        super().create()
+
+    def fields(self):
+        return {"DeadLetterConfig": {"Arn": queue_arn(self.destination, "closed")}}
+
+
+class Poisoned(Bare):
+    """Every fifth event names the status with which the collector rejects it."""
+
+    sink, has_queue = "picky", False
+
+    def create(self):
+        events = self.client("events")
+        webhook.route(events, self.origin, self.name, f"{COLLECTOR}/{self.origin}/{self.sink}")
+        self.arn = events.describe_api_destination(Name=self.name)["ApiDestinationArn"]
+        self.put_target()
+
+    def target(self):
+        return self.arn
+
+    def fields(self):
+        return {"RoleArn": role_arn(self.origin), "RetryPolicy": {"MaximumRetryAttempts": 1}}
+
+    def send(self, text):
+        number = int(MARK.match(text)[2])
+        is_poison = number % 5 == 4 and self.world.keeps_letters(self.origin)
+        poison = {"poison": (400, 500, 504)[number % 3]} if is_poison else {}
+        harness.put(self.client("events"), harness.entry(0, None, self.name, device=number % 2, text=text, **poison))
+
+
+class PoisonedInOrder(Poisoned):
+    """A redriven event follows newer ones, so the order is not checked."""
+
+    is_new = True
+
+    def create(self):
+        super().create()
+        rule = self.client("events").describe_rule(Name=self.name)["Arn"]
+        self.client("events").tag_resource(ResourceARN=rule, Tags=[{"Key": "busbar:order-by", "Value": "detail.device"}])
+
+
 class Source(Flow):
     """An incoming webhook."""
 
@@ -408,6 +478,8 @@ def all_flows(world):
     flows = [Forward(world, *pair.split()) for pair in pairs]
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
     flows += [Ordered(world, "mill", "rover", hub="nomad"), Ordered(world, "shop", "nomad")]
+    flows += [Bare(world, "nomad"), BareForward(world, "nomad", "east"), Guarded(world, "mill", "rover")]
+    flows += [Poisoned(world, "west"), PoisonedInOrder(world, "rover")]
     flows += [FromTemplate(world, "shop", "west"), ToTemplate(world, "east", "shop")]
     flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Mqtt, Mqtt311, Session)]
     return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted, Log)]

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import re
 import threading
 import time
 import traceback
@@ -15,6 +16,8 @@ from soak_machines import WORK
 
 # A call may fail during a fault. Its event is then not acknowledged, and a flow that keeps failing counts as stalled.
 FAILURES = (BotoCoreError, ClientError, OSError, http.client.HTTPException, AssertionError)
+# Beyond the timeout of an API destination.
+SECONDS_OF_HANGING = 6
 
 
 class Collector(BaseHTTPRequestHandler):
@@ -26,10 +29,23 @@ class Collector(BaseHTTPRequestHandler):
     def do_POST(self):
         length = int(self.headers["content-length"])
         body = self.rfile.read(length)
-        if len(body) == length:
-            self.server.ledger.receive(tuple(self.path.split("/")[1:]), body.decode())
-            self.send_response(204)
-            self.end_headers()
+        if len(body) < length:
+            return
+        place, text = tuple(self.path.split("/")[1:]), body.decode()
+        status = self.server.statuses.get(place) or self.choke(text)
+        if not status:
+            self.server.ledger.receive(place, text)
+        self.send_response(status or 204)
+        self.end_headers()
+
+    def choke(self, text):
+        """The status for a poison event. The endpoint is mended for it once the operator has seen its letter."""
+        poison = re.search(r'"poison": ?(\d+)', text)
+        if not poison or self.server.ledger.was_letter(text):
+            return None
+        if poison[1] == "504":
+            time.sleep(SECONDS_OF_HANGING)
+        return int(poison[1])
 
 
 class Load:
@@ -41,16 +57,19 @@ class Load:
         self.consuming = threading.Event()
         self.consuming.set()
         self._queues, self._sending, self._ended = set(), {}, threading.Event()
+        self._furnished = set()
+        # What the collector responds instead of accepting events, by account and sink.
+        self.statuses = {}
         address = urlsplit(soak_flows.COLLECTOR)
         server = ThreadingHTTPServer((address.hostname, address.port), Collector)
-        server.ledger, server.handle_error = self.ledger, lambda *_: None
+        server.ledger, server.statuses, server.handle_error = self.ledger, self.statuses, lambda *_: None
         threading.Thread(target=server.serve_forever, daemon=True).start()
 
     def add(self, flows):
         for account in sorted({account for flow in flows for account in (flow.origin, flow.destination)}):
-            if (account, "dead") not in self._queues:
+            if account not in self._furnished:
                 soak_flows.furnish(self.world, account)
-                self._drain(account, "dead")
+                self._furnished.add(account)
         for flow in flows:
             flow.create()
             if flow.has_queue:

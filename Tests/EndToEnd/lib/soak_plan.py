@@ -12,6 +12,7 @@ KINDS = {
     "differ": ("networks", "regions", "encryption"),
     "add-twice": CELLS,
     "recreate": ("bus", "destination", "pipe", "mapping"),
+    "slip": ("typo", "policy", "not-found", "expiry"),
     "rotate": ("root-key", "gossip-key", "access-key", "webhook-secret", "tenant-key"),
     "revoke": ("iam-key", "tenant", "certificate"),
     "replace": ("member", "member-data", "edge"),
@@ -22,7 +23,7 @@ KINDS = {
     "upgrade": (),
 }
 # These actions stop machines themselves, or expect an exact response. Faults during them hit only the edge `mill`.
-DELICATE = {"restore", "disaster", "differ", "add-twice", "recreate", "replace", "restart", "certificate", "webhook-secret", "tenant-key", "bad", "full-queue", "offline"}
+DELICATE = {"restore", "disaster", "differ", "add-twice", "recreate", "slip", "replace", "restart", "certificate", "webhook-secret", "tenant-key", "bad", "full-queue", "offline"}
 VICTIMS = ("leader", "leader", "standby", "east", "door", *EDGES)
 
 

@@ -17,7 +17,7 @@ from mosquitto import Broker
 from soak_fleet import Fleet
 from soak_machines import API, CERTS, ENROLLMENT, WORK, Edge, Machine, wait
 from soak_offsite import Offsite
-from soak_plan import EDGES, MEMBERS
+from soak_plan import CELLS, EDGES, MEMBERS
 
 ROOT = Path(__file__).resolve().parents[3]
 # Accounts that are named after their site stay there. `rover` and `nomad` move.
@@ -70,6 +70,11 @@ class World:
 
     def at(self, site, member=MEMBERS[0]):
         return self.machines[member if site == "west" else site]
+
+    def keeps_letters(self, account):
+        """The last release keeps none, and an account that moves may return to it."""
+        sites = CELLS if account in (ACCOUNTS["rover"], ACCOUNTS["nomad"]) else [self.hosts[account]]
+        return not any(is_last_release(machine.launched_program) for site in sites for machine in self.site(site))
 
     def entrance(self, account):
         """Where the clients of an account run."""

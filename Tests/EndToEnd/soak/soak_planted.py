@@ -23,11 +23,23 @@ class LedgerTests(unittest.TestCase):
 
     def test_only_an_acknowledged_event_must_arrive(self):
         self.ledger.receive(("b", "inbox"), f'{{"text": "{self.send(OUT)}"}}')
-        self.ledger.receive(("a", "dead"), self.send(OUT))
         self.ledger.offer(OUT, 1)
         self.assertEqual(self.ledger.missing(5) + self.ledger.wrong(), [])
         self.send(OUT)
-        self.assertRegex(*self.ledger.missing(5), r"out: 1 acknowledged .* \[3\]")
+        self.assertRegex(*self.ledger.missing(5), r"out: 1 acknowledged .* \[2\]")
+
+    def test_a_letter_is_missing_until_it_is_redriven(self):
+        for queue in ("dead", "kept"):
+            text = self.send(OUT)
+            self.ledger.receive(("a", queue), text)
+            self.assertEqual(len(self.ledger.missing(5)), 1)
+            self.ledger.receive(("b", "inbox"), text)
+            self.assertEqual(self.ledger.missing(5) + self.ledger.wrong(), [])
+        self.assertEqual(self.ledger.totals(), {"delivered by a redrive": 2})
+
+    def test_only_the_sender_may_keep_a_letter(self):
+        self.ledger.receive(("b", "kept"), self.send(OUT))
+        self.assertEqual(self.ledger.wrong(), ["('b', 'kept') got event 0 of out"])
 
     def test_a_restore_may_lose_only_what_followed_its_backup(self):
         for flow, now in itertools.product((OUT, IN, ELSEWHERE, Flow("mqtt", "a", "a", has_broker=True)), (1, 15, 25)):
