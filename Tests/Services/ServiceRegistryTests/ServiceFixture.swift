@@ -40,6 +40,7 @@ struct ServiceFixture: Sendable {
     private static let start = VirtualShard().now.milliseconds / 1_000
 
     static let catalog = Self(evidence: "'Id':'t'") {
+        try $0.call("sqs", "CreateQueue", "'QueueName':'q'")
         try $0.call("events", "CreateEventBus", "'Name':'b'")
         try $0.putRule(target: $0.arn("sqs", "q"))
     } read: {
