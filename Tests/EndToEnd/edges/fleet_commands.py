@@ -29,6 +29,7 @@ def shops():
 installed_hosts.prepare("")
 hub, shop = (Host(namespaces.Place(number)) for number in (1, 2))
 hub.run(f"busbar init --address {hub.place.host} --edge-accounts 7000xxxxxxxx --start")
+hub.run("busbar tenant add 111122223333")
 good = re.search(r"```yaml\n(.*?)```", pages.read("docs/operations/fleet.md"), re.DOTALL)[1]
 
 part("nothing is stored without consent, or with a mistake")
