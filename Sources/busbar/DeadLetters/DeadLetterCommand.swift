@@ -45,10 +45,19 @@ struct DeadLetterCommand: AsyncParsableCommand {
             let showsKept: Bool = kept || !json
             let queues: [LetterQueues.Queue] = (kept ? [] : answer.queues) + (showsKept ? answer.keptQueues : [])
             let remote: [String] = kept ? [] : answer.remoteQueues
+            var isIncomplete: Bool = false
             for (index, queue) in queues.enumerated() {
                 let (arn, count) = (queue.queue, queue.messages)
                 let walk = try LetterWalk(client, queue: arn, end: answer.end)
-                let sum = count == 0 ? LetterSum() : try walk.sum("count", most: Self.most)
+                let sum: LetterSum
+                do {
+                    sum = count == 0 ? LetterSum() : try walk.sum("count", most: Self.most)
+                } catch let failure where failure is AdminClient.Failure || failure is SignedCalls.Failure {
+                    // One tenant's disabled key must not hide the other queues.
+                    StandardStreams.say("\(arn), with \(ShortText.count(count, "message")): \(failure)")
+                    isIncomplete = true
+                    continue
+                }
                 if json {
                     print(JSONValue.object(Self.object(arn, count, sum)).text)
                 } else {
@@ -67,6 +76,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             if answer.isCut && !kept || answer.isKeptCut && showsKept {
                 StandardStreams.say("There are further queues: name an --account.")
             }
+            if isIncomplete { throw ExitCode(1) }
         }
 
         private static func object(_ arn: String, _ count: Int, _ sum: LetterSum) -> JSONObject {

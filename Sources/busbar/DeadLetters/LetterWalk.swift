@@ -49,6 +49,12 @@ struct LetterWalk {
         queue = try Self.queue(name, in: answer)
         choice = try options.input(now: .system)
         choice.end = answer.end
+        let kept: [String] = answer.keptQueues.map(\.queue)
+        // The node cannot tell an emptied queue from a mistyped name.
+        if isKept, !kept.isEmpty, !answer.isKeptCut, !kept.contains(queue) {
+            let names: String = kept.prefix(5).map { ARN($0)?.resource ?? $0 }.joined(separator: ", ")
+            StandardStreams.say("\(name) is not among the kept queues that have letters: \(names)")
+        }
         guard !isKept, !answer.queues.map(\.queue).contains(queue) else { return }
         let first = try LetterWalk(client, queue: queue, end: nil).page("peek", after: nil, limit: 1)
         choice.remoteEnd = first["remoteEnd"]?.string

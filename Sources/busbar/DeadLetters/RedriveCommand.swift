@@ -62,7 +62,7 @@ extension DeadLetterCommand {
             }
             for line in plan.lines(account: account, now: .system) { print(line) }
             print(
-                "\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "go") to \(to ?? "their targets again")."
+                "\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "will go") to \(to ?? (plan.free == 1 ? "its target again" : "their targets again"))."
             )
             if dryRun, to != nil { print("Its policies, limits and rules are checked when the letters are sent.") }
             guard !dryRun, plan.free > 0 else { return try end(plan.obstacles(account: account)) }
@@ -75,7 +75,9 @@ extension DeadLetterCommand {
 
         private func end(_ obstacles: [String]) throws {
             for line in obstacles { print("stays: \(line)") }
-            if !obstacles.isEmpty { throw ExitCode(1) }
+            guard !obstacles.isEmpty else { return }
+            if to == nil { print("If a target is gone for good, use --to or `busbar dlq export`.") }
+            throw ExitCode(1)
         }
     }
 }

@@ -74,6 +74,25 @@ def test_a_typo_loses_nothing(node):
     assert "opted out" in dlq(tenant, "keep", "off")
 
 
+def test_a_disabled_key_hides_no_other_queue(node):
+    tenant = Tenant(node, A)
+    kms, events = tenant.client("kms"), tenant.client("events")
+    key = kms.create_key()["KeyMetadata"]["Arn"]
+    for bus, options in (("locked", {"KmsKeyIdentifier": key}), ("open", {})):
+        events.create_event_bus(Name=bus, **options)
+        events.put_rule(Name="r", EventBusName=bus, EventPattern='{"source": ["shop"]}')
+        events.put_targets(Rule="r", EventBusName=bus, Targets=[{"Id": "1", "Arn": queue_arn(A, "missing")}])
+        events.put_events(Entries=[{"EventBusName": bus, "Source": "shop", "DetailType": "t", "Detail": "{}"}])
+    until("both letters", lambda: len(tenant("ListDeadLetterQueues")["keptQueues"]) == 2)
+    kms.disable_key(KeyId=key)
+    for who in (node, tenant):
+        listing = dlq(who, "list", status=1)
+        assert "kept:bus/locked cannot be read" in listing
+        assert "open/r" in listing
+    assert "NO_RESOURCE" in dlq(node, "peek", "kept:bus/open", "--rule", "open/r", "--target", "sqs:missing")
+    assert "kept:bus/open" in dlq(node, "peek", "kept:bus/opne")
+
+
 @pytest.mark.long
 def test_letters_outlive_a_failover_and_a_restore(cell):
     leader = cell.await_whole()

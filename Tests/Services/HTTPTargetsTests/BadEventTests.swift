@@ -24,4 +24,19 @@ import Testing
             #expect(bench.scene.book(bench.scene.bus()).delivered == round)
         }
     }
+
+    @Test(arguments: [500, 503]) func rareErrorsLeaveASlowEndpointItsConcurrency(status: Int) {
+        let bench = EndpointScene { request in
+            String(decoding: request.body, as: UTF8.self).contains("poison")
+                ? .response(HTTPResponse(status: status)) : .response(HTTPResponse(status: 200), after: .seconds(1))
+        }
+        bench.connect()
+        bench.putRule()
+        for number in 0..<400 {
+            bench.scene.put("shop", detail: number % 100 == 50 ? #"{"poison":1}"# : "{}")
+            bench.scene.shard.advance(by: .milliseconds(100))
+        }
+        bench.scene.shard.advance(by: .seconds(1))
+        #expect(bench.scene.book(bench.scene.bus()).delivered == 396)
+    }
 }

@@ -132,7 +132,11 @@ public struct LetterChoice: Sendable {
 
     private static func isNamed(_ arn: String, _ name: String) -> Bool {
         if arn == name { return true }
-        guard let resource = ARN(arn)?.resource else { return false }
+        guard let parsed = ARN(arn) else { return false }
+        let resource: String = parsed.resource
+        // The forms that `busbar dlq list` prints, such as BUS/RULE and sqs:QUEUE.
+        let path: Substring = resource.split(maxSplits: 1) { $0 == "/" || $0 == ":" }.last ?? ""
+        if name == path || name == "\(parsed.service):\(path)" { return true }
         return resource == name || resource.split(whereSeparator: { $0 == "/" || $0 == ":" }).contains { $0 == name }
     }
 }

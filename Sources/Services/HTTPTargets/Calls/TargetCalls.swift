@@ -72,19 +72,14 @@ final class TargetCalls {
         ) { [self] result in
             let outcome = AnswerRules.outcome(of: result, to: call, isStrict: http.isStrict, now: host.clock.wall)
             if let record = call.waiter, case .delivered = outcome { record.response = try? result.get().body }
-            note(outcome, from: result, of: call.deliveries, began: began)
+            note(outcome, of: call.deliveries, began: began)
             underWay -= call.deliveries
             completion(outcome)
         }
     }
 
     /// Learns from the outcome of a call how much the target bears.
-    private func note(
-        _ outcome: DeliveryOutcome,
-        from result: Result<HTTPResponse, HTTPClientFailure>,
-        of deliveries: Int,
-        began: Timestamp
-    ) {
+    private func note(_ outcome: DeliveryOutcome, of deliveries: Int, began: Timestamp) {
         let now = host.clock.now
         guard case .failed(let failure) = outcome, failure.isRetryable, !Self.answers.contains(failure.code) else {
             for _ in 0..<deliveries { limit.noteAnswer(after: now - began, underWay: underWay) }
@@ -94,13 +89,8 @@ final class TargetCalls {
         if failure.code == "ERROR_FROM_TARGET", failure.retryAfter == nil { return }
         // Without a connection, nothing is known of how much the target bears.
         guard !failure.isOwn, failure.code != "CONNECTION_FAILURE" else { return }
-        let status: Int? =
-            switch result {
-            case .success(let response): response.status
-            case .failure(let error): error.status
-            }
-        // Only throttling and status 503 say that the target is overloaded. A timeout or an error may be that of one event.
-        if failure.mayBeOfEvent, failure.code != "THROTTLING", status != 503 {
+        // Only throttling and Retry-After say that the target is overloaded. A timeout or an error may be that of one event.
+        if failure.mayBeOfEvent, failure.code != "THROTTLING", failure.retryAfter == nil {
             return limit.noteFailure(began: began, now: now, underWay: underWay)
         }
         limit.noteOverload(began: began, now: now)
