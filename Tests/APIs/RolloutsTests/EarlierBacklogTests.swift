@@ -92,6 +92,15 @@ import Testing
         #expect(site.send("ab", isRemote: true) == (rule.targets + rule.targets).map(\.key))
     }
 
+    @Test func aNewRuleWithTheSameTargetIDAndAnotherQueueReplacesNothing() throws {
+        let site = try SiteScene()
+        try site.converge(Self.first)
+        site.reconciler.awaitBacklog(true)
+        #expect(try site.apply(Self.renamed.replacing(#"q""#, with: #"other""#)).failure == nil)
+        #expect(site.send("a", isRemote: true).count == 2)
+        #expect(try site.received() == "a")
+    }
+
     @Test func withdrawnPermissionsDoNotWait() throws {
         let site = try SiteScene()
         try site.converge(ReconcilerTests.shop)

@@ -47,7 +47,7 @@ struct RuleSwitch {
             let number: UInt64 = site.router.context.store.nextSequence()
             former = FormerTarget(number: number, bus: rule.busAddress, key: target.key, pattern: pattern)
         }
-        let paths: [String] = successors(of: target, in: rule, pattern: pattern).map { "\($0.ruleName)/\($0.name)" }
+        let paths: [String] = successors(of: target, in: rule).map { "\($0.ruleName)/\($0.name)" }
         former.successors = Set(former.successors + paths).sorted()
         former.isLeaving = isLeaving
         former.isForBacklog = awaitsBacklog
@@ -55,20 +55,16 @@ struct RuleSwitch {
         switching.insert(former.number)
     }
 
-    /// The targets that differ only in name. Without any, the new ones that have the same ARN, or the same id and pattern.
-    private func successors(of target: Target, in rule: Piece, pattern: String) -> [Piece] {
+    /// The targets that differ only in name. Without any, the new ones that have the same ARN. An id says nothing, since rules share them.
+    private func successors(of target: Target, in rule: Piece) -> [Piece] {
         let own: Piece = rule.target(target.id)
         let related: [WantedPiece] = wantedTargets.filter {
-            ($0.fields["Arn"]?.string == target.arn || $0.piece.name == target.id) && $0.piece != own
-                && $0.piece.busAddress == rule.busAddress
+            $0.fields["Arn"]?.string == target.arn && $0.piece != own && $0.piece.busAddress == rule.busAddress
         }
         let twins: [WantedPiece] = related.filter { target.deliversLike($0.fields) }
         let new: [WantedPiece] = related.filter { RuleTargetKind().creation(of: $0.piece, at: site) == nil }
         guard !new.contains(where: { target.deliversLike($0.fields) }) else { return twins.map(\.piece) }
-        let changed: [WantedPiece] = new.filter {
-            $0.fields["Arn"]?.string == target.arn || keeps(pattern, in: $0.piece.rule)
-        }
-        return (twins + changed).map(\.piece)
+        return (twins + new).map(\.piece)
     }
 }
 
