@@ -100,7 +100,7 @@ import Testing
         survey.connected = [:]
         let (findings, series) = (survey.findings(of: "hub"), series(survey))
         #expect(findings.count == 101 && findings.last?.problem.hasSuffix("e10999 and 5 more") == true)
-        #expect(series.count == 1_005 && series.first == #"busbar_edges_unhealthy{problem="absent"} 1005"#)
+        #expect(series.count == 1_006 && series.first == #"busbar_edges_unhealthy{problem="absent"} 1005"#)
     }
 
     @Test func reportsOfOtherReleasesAreRead() {

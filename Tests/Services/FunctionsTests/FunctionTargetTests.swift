@@ -164,8 +164,8 @@ import Testing
         scene.put("shop")
         #expect(scene.book(scene.bus()).dropped == 1)
         let reasons = scene.notices.compactMap { notice -> String? in
-            guard case .dropped(_, _, _, let failure, _) = notice else { return nil }
-            return failure.code
+            guard case .service(let kept) = notice else { return nil }
+            return kept.fields["code"]
         }
         #expect(reasons == ["NO_PERMISSIONS"])
         scene.restart()
