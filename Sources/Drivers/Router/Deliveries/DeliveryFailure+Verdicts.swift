@@ -47,7 +47,6 @@ extension DeliveryFailure {
             isOwn: failure.isOwn,
             retryWithin: failure.retryWithin
         )
-        mayBeOfEvent = failure.code == .timedOut
     }
 
     /// The failure for a remote cell's verdict; nil for a verdict that ends the delivery.
