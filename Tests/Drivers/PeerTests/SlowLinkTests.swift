@@ -146,8 +146,11 @@ import Testing
 
     @Test func eventsForAFullTargetDoNotFillTheLink() {
         connectWithFullTarget()
-        for number in 0..<300 { put("\(number)", bytes: 1_000, source: "order") }
-        scene.run(.seconds(5))
+        // A batch is accepted whole, so none may straddle the limit.
+        for numbers in [0..<50, 50..<300] {
+            for number in numbers { put("\(number)", bytes: 1_000, source: "order") }
+            scene.run(.seconds(5))
+        }
         let sent = { scene.cell(1).forwarder.statistics.bytes }
         let before = sent()
         scene.run(.seconds(600))
