@@ -1,0 +1,2 @@
+// Admin messages are records, so an import of this module includes the protocol.
+@_exported import JSONRecords
