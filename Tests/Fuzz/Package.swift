@@ -37,6 +37,7 @@ let package = Package(
         // Only its reader of CBOR, because the rest needs most of the drivers.
         module("AWSWire", ["EventModel"]),
         module("AccessPolicy", ["EventModel"]),
+        module("Certificates", ["COpenSSL", "SansIO"]),
         module("Compression", ["CZlib", "CZstd", "PeerProtocol"]),
         module("EventModel", ["CScan", "SansIO"]),
         module("EventPattern", ["EventModel"]),
@@ -50,7 +51,7 @@ let package = Package(
         module("Schedules", ["EventModel"]),
         module("SigV4", ["EventModel"]),
         module("StorePorts", ["SansIO"]),
-        module("TLS", ["COpenSSL", "SansIO"] + nio),
+        module("TLS", ["COpenSSL", "Certificates"] + nio),
         module("Transport", ["HTTP2", "RetryControl", "TLS"] + nio),
         module("Webhooks", ["EventTransform", "SigV4"]),
         module("MembershipFuzzing", ["Membership"]),

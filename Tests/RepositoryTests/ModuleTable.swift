@@ -41,6 +41,7 @@ enum ModuleTable {
     private static let process = networking.union(["COpenSSL", "Dispatch", "Foundation", "Logging"])
 
     private static let libraries: [String: Set<String>] = [
+        "Certificates": ["COpenSSL"],
         "Checksums": ["CChecksum"],
         "EventModel": ["CScan"],
         "EventPattern": ["CScan", "Synchronization"],

@@ -22,7 +22,7 @@ extension NodeConfiguration {
         /// How long after its expiry a certificate is still renewed.
         package var grace: Duration = .seconds(90 * 86_400)
 
-        package static let maximumGraceDays: Int = 365
+        package static let maximumGraceDays: Int = EdgeSerial.maximumGraceDays
     }
 
     /// The cell that renews the certificates of this edge or node.

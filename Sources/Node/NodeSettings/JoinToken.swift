@@ -2,13 +2,6 @@ import EventModel
 import Foundation
 import SansIO
 
-/// Why a node cannot be invited, or cannot join.
-package struct JoinFailure: Error, Equatable, CustomStringConvertible {
-    package let description: String
-
-    package init(_ description: String) { self.description = description }
-}
-
 /// An invitation as the operator carries it to a new machine: `busbar1.PAYLOAD.CHECKSUM`.
 ///
 /// The payload is JSON in base64url, and readers skip unknown fields. The checksum only detects copying errors. The cell stores a

@@ -1,48 +1,50 @@
-import NodeSettings
+import Certificates
 import SansIO
-import TLS
 
 /// A revocation list of an edge CA, with the certificate of that CA. Any node can verify it, so any node may pass it on.
 package struct EdgeRevocations: Sendable {
     /// Both as PEM text, as they are sent and stored.
-    let text: String
-    let digest: String
-    let issuer: X509Certificate
-    let issuerKey: String
-    let list: RevocationList
-    let serials: Set<EdgeSerial>
+    package let text: String
+    package let digest: String
+    package let issuer: Certificate
+    package let issuerKey: String
+    package let list: CRL
+    package let serials: Set<EdgeSerial>
     /// Also one for each of `names`.
     package let keys: Set<String>
     package let names: NameRevocation.Index
 
-    static let maximumBytes: Int = 2 << 20
+    package static let maximumBytes: Int = 2 << 20
 
     /// Parses the text, and verifies the signature of the list.
-    init(_ pem: String) throws {
+    package init(_ pem: String, using port: any CertificatePort) throws {
         guard pem.utf8.count <= Self.maximumBytes else {
             throw JoinFailure("the revocation list exceeds \(Self.maximumBytes >> 20) MB; replace the edge CA")
         }
-        issuer = try X509Certificate.parse(pem, name: "an edge CA")[0]
-        list = try RevocationList.parse(pem, name: "the list of an edge CA")[0]
-        let parsed = list.serials.map(EdgeSerial.init)
-        guard issuer.isAuthority, !issuer.permittedNames.uriHosts.isEmpty, !parsed.contains(nil),
-            (1..<Int64.max).contains(list.number), list.isSigned(by: issuer)
+        issuer = try port.certificates(in: pem, name: "an edge CA")[0]
+        list = try port.lists(in: pem, name: "the list of an edge CA")[0]
+        let entries: [[UInt8]] = port.serials(of: list)
+        let parsed = entries.map(EdgeSerial.init)
+        guard issuer.isAuthority, !issuer.permitted.uris.isEmpty, !parsed.contains(nil),
+            (1..<Int64.max).contains(list.number), port.isSigned(list, by: issuer)
         else { throw JoinFailure("the list of \(list.issuer) is not signed by an edge CA") }
         text = issuer.pem + list.pem
-        digest = Hexadecimal.text(OpenSSLDigest.sha256(Array(text.utf8)).prefix(16))
-        issuerKey = EdgeSerial.keyID(issuer.publicKeyDER)
+        digest = Hexadecimal.text(Digest.sha256(Array(text.utf8)).prefix(16))
+        issuerKey = issuer.keyID
         serials = Set(parsed.compactMap { $0 })
         keys = Set(serials.map(\.key))
-        names = NameRevocation.Index(serials: list.serials)
+        names = NameRevocation.Index(serials: entries)
     }
 
     /// Whether it is the list of a node CA, which has the same form.
-    package func isOfNodes(in trustDomain: String) -> Bool { issuer.permittedNames.uriHosts == [trustDomain] }
+    package func isOfNodes(in trustDomain: String) -> Bool { issuer.permitted.uris == [trustDomain] }
 
-    func precedes(_ other: EdgeRevocations) -> Bool { (list.number, digest) < (other.list.number, other.digest) }
+    package func precedes(_ other: EdgeRevocations) -> Bool {
+        (list.number, digest) < (other.list.number, other.digest)
+    }
 
     /// Whether this is a later list of the same CA that takes no revocation back.
-    func replaces(_ other: EdgeRevocations) -> Bool {
+    package func replaces(_ other: EdgeRevocations) -> Bool {
         guard issuerKey == other.issuerKey, other.precedes(self) else { return false }
         let time = list.thisUpdate
         let missing = other.serials.filter { !serials.contains($0) && !$0.isObsolete(at: time) }
@@ -59,6 +61,7 @@ package struct RevocationSet: Sendable {
     package private(set) var lists: [EdgeRevocations] = []
     /// The digests of those whose root is gone. They stay in force, but other nodes would refuse them.
     private var retired: Set<String> = []
+    private let port: any CertificatePort
 
     private static let maximumVersions: Int = 4
     private static let maximumLists: Int = 256
@@ -69,23 +72,29 @@ package struct RevocationSet: Sendable {
     /// A node whose clock is behind must not see a list from the future, with which it would refuse every edge.
     private static let backdating: Duration = .seconds(-3_600)
 
+    package init(using port: any CertificatePort) { self.port = port }
+
+    private func isSigned(_ list: EdgeRevocations, byOneOf roots: [Certificate]) -> Bool {
+        roots.contains { port.isSigned(list.issuer, by: $0) }
+    }
+
     /// The lists that nodes compare and exchange.
-    var current: [EdgeRevocations] { lists.filter { !retired.contains($0.digest) } }
+    package var current: [EdgeRevocations] { lists.filter { !retired.contains($0.digest) } }
 
-    var digests: [String] { current.map(\.digest).sorted() }
+    package var digests: [String] { current.map(\.digest).sorted() }
 
-    mutating func follow(roots: [X509Certificate]) {
-        retired = Set(lists.filter { !roots.contains(where: $0.issuer.isSigned) }.map(\.digest))
+    package mutating func follow(roots: [Certificate]) {
+        retired = Set(lists.filter { !isSigned($0, byOneOf: roots) }.map(\.digest))
     }
 
     /// OpenSSL uses one list for each CA. It is the one that came first, so that no revoked edge is accepted again.
-    package var inForce: [RevocationList] {
+    package var inForce: [CRL] {
         var seen: Set<String> = []
         return lists.filter { seen.insert($0.issuerKey).inserted }.map(\.list)
     }
 
     /// Adds a list that is trusted, unless it is outdated or there is no room.
-    mutating func insert(_ new: EdgeRevocations) {
+    package mutating func insert(_ new: EdgeRevocations) {
         guard !lists.contains(where: { $0.digest == new.digest || $0.replaces(new) }) else { return }
         var kept = lists.filter { !new.replaces($0) }
         guard kept.count < Self.maximumLists,
@@ -96,10 +105,10 @@ package struct RevocationSet: Sendable {
     }
 
     /// Adds a list from another node.
-    mutating func receive(_ text: String, roots: [X509Certificate], now: Timestamp) throws {
-        let new = try EdgeRevocations(text)
+    package mutating func receive(_ text: String, roots: [Certificate], now: Timestamp) throws {
+        let new = try EdgeRevocations(text, using: port)
         // A CA further down could take the name of another one, and displace its list.
-        guard roots.contains(where: new.issuer.isSigned) else {
+        guard isSigned(new, byOneOf: roots) else {
             throw JoinFailure("no root of this node has signed \(new.issuer.subject)")
         }
         guard new.list.thisUpdate <= now else {
@@ -109,8 +118,8 @@ package struct RevocationSet: Sendable {
     }
 
     /// Signs a new list if there is something to add or to merge, or if the present one is due.
-    mutating func sign(adding added: [EdgeSerial], by issuer: CertificateIssuer, now: Timestamp) throws {
-        let key = EdgeSerial.keyID(issuer.certificate.publicKeyDER)
+    package mutating func sign(adding added: [EdgeSerial], by issuer: any AuthorityKey, now: Timestamp) throws {
+        let key = issuer.certificate.keyID
         let own = lists.filter { $0.issuerKey == key }
         if own.count == 1, own[0].serials.isSuperset(of: added),
             own[0].issuer.fingerprint == issuer.certificate.fingerprint,
@@ -124,6 +133,6 @@ package struct RevocationSet: Sendable {
         if superseded.count > Self.mostSuperseded { serials.subtract(superseded) }
         let number = (own.map(\.list.number).max() ?? 0) + 1
         let list = try issuer.revoke(serials.map(\.bytes), number: number, validity: start...(now + Self.validity))
-        lists = lists.filter { $0.issuerKey != key } + [try EdgeRevocations(issuer.certificate.pem + list)]
+        lists = lists.filter { $0.issuerKey != key } + [try EdgeRevocations(issuer.certificate.pem + list, using: port)]
     }
 }

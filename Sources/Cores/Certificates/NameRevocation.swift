@@ -1,4 +1,3 @@
-import COpenSSL
 import SansIO
 
 /// An entry of a revocation list that revokes all certificates which its CA has issued for a URI so far. A CA that was restored from
@@ -17,7 +16,8 @@ package struct NameRevocation: Sendable {
     private static let longestValidity: Int64 = 367 * 86_400
 
     package init(uri: String, cutoff: Timestamp) {
-        (digest, self.cutoff) = (Self.digest(uri), .certificateTime(cutoff.seconds))
+        digest = Self.digest(uri)
+        self.cutoff = Timestamp(milliseconds: cutoff.seconds * 1_000)
     }
 
     /// Nil for an ordinary serial number.
@@ -27,7 +27,7 @@ package struct NameRevocation: Sendable {
         }
         digest = Array(serial.dropFirst(Self.mark.count).prefix(Self.digestBytes))
         let end: Int64 = serial.suffix(Self.timeBytes).reduce(0) { $0 << 8 | Int64($1) }
-        cutoff = .certificateTime(end - Self.longestValidity)
+        cutoff = Timestamp(milliseconds: (end - Self.longestValidity) * 1_000)
     }
 
     package var serial: [UInt8] {
@@ -35,11 +35,7 @@ package struct NameRevocation: Sendable {
         return Self.mark + digest + (0..<Self.timeBytes).reversed().map { UInt8(truncatingIfNeeded: end >> (8 * $0)) }
     }
 
-    private static func digest(_ uri: String) -> [UInt8] {
-        var digest = [UInt8](repeating: 0, count: 32)
-        _ = SHA256(Array(uri.utf8), uri.utf8.count, &digest)
-        return Array(digest.prefix(digestBytes))
-    }
+    private static func digest(_ uri: String) -> [UInt8] { Array(Digest.sha256(Array(uri.utf8)).prefix(digestBytes)) }
 
     /// The entries of this kind among serial numbers.
     package struct Index: Sendable {
@@ -55,27 +51,6 @@ package struct NameRevocation: Sendable {
         /// The latest cutoff for a URI.
         package func cutoff(for uri: String) -> Timestamp? {
             cutoffs.isEmpty ? nil : cutoffs[NameRevocation.digest(uri)]
-        }
-    }
-}
-
-/// Applies the ``NameRevocation``s of lists to verified chains.
-struct RevokedNames {
-    private let lists: [(list: X509RevocationList, names: NameRevocation.Index)]
-
-    init(_ lists: [X509RevocationList]) {
-        self.lists = lists.map { ($0, NameRevocation.Index(serials: $0.serials)) }.filter { $0.1.count > 0 }
-    }
-
-    func revokesLeaf(of chain: OpaquePointer?) -> Bool {
-        guard !lists.isEmpty, busbar_stack_count(chain) > 1, let leaf = busbar_stack_certificate(chain, 0),
-            let issuer = busbar_stack_certificate(chain, 1)
-        else { return false }
-        let start = Timestamp.certificateTime(busbar_seconds(X509_get0_notBefore(leaf)))
-        let uris = CertificateIdentity(certificate: leaf).uris
-        return lists.contains { list, names in
-            uris.compactMap(names.cutoff).contains { start <= $0 } && list.isIssued(by: issuer)
-                && X509_CRL_verify(list.pointer, X509_get0_pubkey(issuer)) == 1
         }
     }
 }
