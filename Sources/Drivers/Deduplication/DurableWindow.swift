@@ -47,7 +47,7 @@ package final class DurableWindow {
     private var isUsed = false
     /// Whether the store refused rows; the next attempt is the next scheduled flush.
     private var isBackingOff = false
-    private static let configurationKey = "peer/window"
+    static let configurationKey = "peer/window"
     /// The first byte of a note. No record of ids has it, so a release without notes resolves them unread.
     private static let noteMark: UInt8 = 0x80
     private static let rowBytes = 64 << 10

@@ -39,7 +39,7 @@ package final class InboxWindow {
 
     /// The second half of the keys of messages with a receipt.
     package static let messageTarget: UInt64 = 1
-    private static let markerPrefix: String = "peer/inbox/"
+    static let markerPrefix: String = "peer/inbox/"
     /// How often markers advance, which bounds the receipts that a start reads.
     private static let interval: Duration = .seconds(2)
     private static let receiptsPerRead: Int = 1_024

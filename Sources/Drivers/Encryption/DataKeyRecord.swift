@@ -6,6 +6,7 @@ import StorePorts
 /// The random data key of a resource that has or had a customer key. The name of its row is the key's number.
 struct DataKeyRecord: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("data-key")
+    static let restoration: Restoration = .followsCustomerKey
     static let pluralName: String = "data keys"
     static let minimumLogFormat: UInt8 = StoreMark.formatWithEncryption
 

@@ -6,6 +6,7 @@ import StorePorts
 /// Another name of a key of the same account and region. Its row has the name without `alias/`.
 package struct KeyAlias: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("kms-alias")
+    package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "KMS aliases"
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithEncryption
     package static let maximumPerKey: Int = 50

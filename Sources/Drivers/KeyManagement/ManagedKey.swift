@@ -86,6 +86,7 @@ package struct ManagedKey {
 
 extension ManagedKey: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("kms-key")
+    package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "KMS keys"
     package static let maximumTags: Int = 50
     /// An earlier leader would ignore that a key is disabled.

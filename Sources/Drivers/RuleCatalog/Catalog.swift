@@ -39,8 +39,8 @@ public final class Catalog {
     package var charge: (AccountID, _ steps: Int) -> Void = { _, _ in }
     /// Begins the keys of rows that are too large to read at the start.
     package static let bulkPrefix: String = "bulk-"
-    private static let epochKey = "meta/epoch"
-    private static let hostedKey = "meta/hosted"
+    static let epochKey = "meta/epoch"
+    static let hostedKey = "meta/hosted"
 
     /// Creates an empty catalog; call ``load(completion:)`` before anything else.
     public init(

@@ -1,4 +1,5 @@
 import EventModel
+import ServiceKit
 
 /// A change of a record that a service keeps in the catalog, because it must be written atomically with rules or target
 /// revisions. Independent resources belong in a `ResourceTable`.
@@ -7,6 +8,8 @@ import EventModel
 public protocol CatalogRecord: Sendable {
     /// The beginning of all keys in the store, with a trailing slash.
     static var prefix: String { get }
+    /// What a restore to an earlier time does with the rows. The module lists the type among its `StoredTable`s.
+    static var restoration: Restoration { get }
 
     /// Decodes a stored record; nil if it is malformed.
     init?(path: [String], object: JSONObject)
@@ -28,6 +31,10 @@ extension CatalogRecord {
     /// Every release reads the record.
     public var minimumLogFormat: UInt8 { 0 }
     package var key: String { Self.prefix + path.joined(separator: "/") }
+}
+
+extension StoredTable {
+    package init(inCatalog record: any CatalogRecord.Type) { self.init(record.prefix, record.restoration) }
 }
 
 /// The in-memory form of a service's records. The catalog has one value of each such type.

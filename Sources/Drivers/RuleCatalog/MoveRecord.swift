@@ -10,7 +10,7 @@ public enum MoveRecord: Equatable, Sendable {
     /// The data of the account is being deleted.
     case purge
 
-    private static let prefix = "move/"
+    static let prefix = "move/"
 
     /// Whether nobody may change what the account has here.
     package var isPaused: Bool {

@@ -4,7 +4,7 @@ import StorePorts
 /// Seals the credentials that a node issues. Without a configured sealing key it uses a generated one, which is kept in the
 /// store so that it survives a failover and a restore. That key does not protect against someone who has the whole store.
 package final class CredentialSealer: SecretSealer {
-    private static let rowKey: String = "credential-key"
+    static let rowKey: String = "credential-key"
 
     /// Called when a secret is sealed with the generated key.
     package var onGeneratedKeyUse: () -> Void = {}

@@ -4,6 +4,8 @@ import StorePorts
 /// The value of a row in a ``ResourceTable``.
 package protocol ResourceRecord {
     static var kind: ResourceKey.Kind { get }
+    /// What a restore to an earlier time does with the rows. The module lists the type among its ``StoredTable``s.
+    static var restoration: Restoration { get }
     /// The plural noun for messages to operators.
     static var pluralName: String { get }
     /// Raise this when an earlier release would misread the record: cells of that release then refuse the account.

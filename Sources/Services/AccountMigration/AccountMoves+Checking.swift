@@ -176,7 +176,11 @@ extension AccountMoves {
             }
             let gaps = (member.value.array ?? []).compactMap { $0.string.flatMap { requirement.gap(account, $0) } }
             let shown = gaps.prefix(8) + (gaps.count > 8 ? ["\(gaps.count - 8) more like that"] : [])
-            if requirement.canBeForced { findings.gaps += shown } else { findings.obstacles += shown }
+            switch requirement.severity {
+            case .obstacle: findings.obstacles += shown
+            case .gap: findings.gaps += shown
+            case .warning: findings.warnings += shown
+            }
         }
         guard let text = question["offer"]?.string else { return send(nil) }
         guard let bytes = Hexadecimal.bytes(text), case .offer(let offer)? = (try? MoveFrame(decoding: bytes))?.request

@@ -69,7 +69,9 @@ public final class AccountMoves: MigrationPort {
     package weak var grantor: (any MoveGrantor)?
 
     /// What accounts may need of the settings of a cell.
-    let requirements: [CellRequirement]
+    private(set) var requirements: [CellRequirement]
+    /// Whether this cell has a continuous backup.
+    package var hasOffsiteBackup: () -> Bool = { false }
 
     /// Deletes the data of removed accounts.
     package private(set) lazy var purges: AccountPurges = AccountPurges(self)
@@ -87,6 +89,7 @@ public final class AccountMoves: MigrationPort {
         findCell: @escaping (String) -> Result<PeerNode, MoveFault>
     ) {
         (self.router, self.keeper, self.requirements, self.findCell) = (router, keeper, requirements, findCell)
+        self.requirements.append(.offsiteBackup { [unowned self] in hasOffsiteBackup() })
     }
 
     /// The state of the last move of an account from this cell since the start; nil if there was none.

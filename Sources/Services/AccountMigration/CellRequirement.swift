@@ -10,8 +10,15 @@ package struct CellRequirement {
     let needs: (AccountID, @escaping MoveCompletion<[String]>) -> Void
     /// What an operator must change in this cell to meet a need; nil if it is met.
     let gap: (AccountID, _ need: String) -> String?
-    /// Whether a move can be forced in spite of a gap.
-    private(set) var canBeForced: Bool = true
+    /// What a gap means for the move.
+    private(set) var severity: Severity = .gap
+
+    /// Names the list of ``MoveFindings`` to which a gap is added.
+    enum Severity {
+        case obstacle
+        case gap
+        case warning
+    }
 
     package init(
         _ name: String,
@@ -47,7 +54,18 @@ package struct CellRequirement {
             }
             return gap
         }
-        canBeForced = false
+        severity = .obstacle
+    }
+
+    /// Warns if an account leaves a cell that has a continuous backup for one that has none.
+    static func offsiteBackup(isOn: @escaping () -> Bool) -> CellRequirement {
+        var requirement: CellRequirement = CellRequirement("offsite", needs: { _ in isOn() ? ["on"] : [] }) { _, _ in
+            isOn()
+                ? nil
+                : "the receiving cell has no offsite backup, so the account will have none (`busbar backup enable`)"
+        }
+        requirement.severity = .warning
+        return requirement
     }
 }
 
@@ -57,6 +75,6 @@ package struct MoveFindings: Equatable, Sendable {
     package var obstacles: [String] = []
     /// Settings that the cell lacks. A move can be forced in spite of them.
     package var gaps: [String] = []
-    /// What could not be checked.
+    /// What could not be checked, and what the account loses without being hindered.
     package var warnings: [String] = []
 }

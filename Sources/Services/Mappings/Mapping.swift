@@ -8,6 +8,7 @@ import StorePorts
 /// An event source mapping from a queue to a function (spec: pipes §10). The name in its key is its UUID.
 package struct Mapping: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("event-source-mapping")
+    package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "event source mappings"
     package static let maximumTags: Int = 50
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM

@@ -17,6 +17,7 @@ import Testing
 @Suite struct BrokerAccessTests {
     private struct Record: ResourceRecord {
         static let kind = ResourceKey.Kind("broker-test")
+        static let restoration: Restoration = .goesBack
         static let pluralName = "tests"
         let access: BrokerAccess
 

@@ -5,6 +5,7 @@ import ServiceKit
 /// The resource of the example service: a named text with tags and an optional secret.
 package struct Note: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("note")
+    package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "notes"
     package static let sealedFields: [String] = ["secret"]
     package static let maximumTags: Int = 2

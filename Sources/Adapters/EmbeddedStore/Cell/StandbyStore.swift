@@ -116,11 +116,7 @@ public final class StandbyStore {
             watermark.advance(segment: segment, end: offset + bytes.count)
         case .sequences(let limit):
             // Repeated reservations are lower.
-            guard limit > sequenceLimit else { return }
-            let code = sequences.reserve(below: limit, turn: turn + 1)
-            guard code == 0 else { throw fileError(code, "cannot write \(directory.sequences)") }
-            turn += 1
-            sequenceLimit = limit
+            if limit > sequenceLimit { try reserveSequences(below: limit) }
         case .rows(let rows):
             defer { batch.clear() }
             try RowChanges.read(rows, into: batch, frames)
@@ -137,6 +133,21 @@ public final class StandbyStore {
         }
     }
 
+    private func reserveSequences(below limit: UInt64) throws(StoreError) {
+        let code: Int32 = sequences.reserve(below: limit, turn: turn + 1)
+        guard code == 0 else { throw fileError(code, "cannot write \(directory.sequences)") }
+        turn += 1
+        sequenceLimit = limit
+    }
+
+    /// Durably leaves out sequences, and returns the lowest one that the store can still use. As at a start, a store that has
+    /// reached 2^62 leaves out no more.
+    package func skipSequences(_ count: UInt64) throws(StoreError) -> UInt64 {
+        _ = try usable
+        if sequenceLimit < 1 << 62 { try reserveSequences(below: sequenceLimit + min(count, 1 << 62)) }
+        return sequenceLimit
+    }
+
     private func notingDamage<Value>(_ work: () throws(StoreError) -> Value) throws(StoreError) -> Value {
         do throws(StoreError) { return try work() } catch {
             if error.code == .corrupt { isDamaged = true }
@@ -150,6 +161,12 @@ public final class StandbyStore {
         return try notingDamage { () throws(StoreError) -> [ConfigurationEntry] in
             try database.configuration(prefix: prefix)
         }
+    }
+
+    /// The lowest key of a configuration entry that is not below this one.
+    package func firstConfigurationKey(from key: String) throws(StoreError) -> String? {
+        let database: RocksDatabase = try usable
+        return try notingDamage { () throws(StoreError) -> String? in try database.firstConfigurationKey(from: key) }
     }
 
     /// Puts everything that was applied on disk.

@@ -76,6 +76,10 @@ extension RocksDatabase {
         return try configuration(from: lower, before: Self.end(ofPrefix: lower), limit: .max, bytes: .max)
     }
 
+    func firstConfigurationKey(from key: String) throws(StoreError) -> String? {
+        try configuration(from: Array(key.utf8), before: nil, limit: 1, bytes: .max).first?.key
+    }
+
     fileprivate func configuration(
         from lower: [UInt8],
         before upper: [UInt8]?,

@@ -26,7 +26,7 @@ final class DuplicateWindowData: DurableService {
     private func loadWindow(completion: @escaping (Result<Void, StoreError>) -> Void) {
         context.duplicates.load(isNeeded: context.settings.peers != nil) { [self] result in
             guard case .success = result, context.settings.peers != nil else { return completion(result) }
-            let key = "meta/origin"
+            let key: String = StoreOrigins.initialKey
             context.store.configuration(keys: [key, StoreOrigins.key]) { [self] result in
                 switch result {
                 case .failure(let error): completion(.failure(error))

@@ -185,9 +185,12 @@ final class RemoteBusTarget: TargetKind {
 
     /// What a remote cell's answer means for the delivery (spec: patterns §5.3, §5.4, §6.4).
     private func outcome(of result: Result<PeerVerdict, ForwardFailure>, _ entry: ForwardEntry) -> DeliveryOutcome {
-        if result == .success(.predecessorUnsupported) { chainsFrom = context.clock.now + .seconds(600) }
-        if [.success(.predecessorUnsupported), .success(.target(.resend, ""))].contains(result) {
+        if result == .success(.predecessorUnsupported) {
+            chainsFrom = context.clock.now + .seconds(600)
             return .failed(.outOfOrder)
+        }
+        if result == .success(.target(.resend, "")) {
+            return .failed(context.failure(ofResent: entry, isFirst: entry.predecessor == nil, to: target))
         }
         context.recentVerdicts.note(result, of: arn, at: context.clock.now)
         switch result {

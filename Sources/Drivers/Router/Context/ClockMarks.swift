@@ -13,7 +13,7 @@ final class ClockMarks {
     private let isEdge: Bool
     /// The part of the last downtime by which nothing has aged.
     private var uncounted: Duration = .zero
-    private static let key = "meta/clock"
+    static let key = "meta/clock"
     private static let interval = Duration.seconds(60)
     /// A longer downtime is taken for a clock that was reset.
     private static let longestDowntime: Duration = .seconds(366 * 86_400)

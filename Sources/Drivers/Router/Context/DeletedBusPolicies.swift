@@ -7,6 +7,7 @@ import StorePorts
 /// The policy of a deleted bus that hid fields. The name of its row is that of the bus, a colon and the time.
 struct DeletedBusPolicy: TaggedRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("deleted-bus-policy")
+    static let restoration: Restoration = .goesBack
     static let pluralName: String = "policies of deleted buses"
     static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
     static let maximumTags: Int = .max

@@ -10,7 +10,7 @@ package final class EdgeRetentions {
     private let store: any StorePort
     private var known: [AccountID: Int] = [:]
 
-    private static let prefix: String = "peer/retention/"
+    static let prefix: String = "peer/retention/"
     /// An edge whose certificate covers all accounts could otherwise fill the store.
     private static let maximumCount: Int = 1 << 18
 

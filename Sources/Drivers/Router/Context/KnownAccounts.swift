@@ -11,7 +11,7 @@ package final class KnownAccounts {
     private var unsaved: [AccountID] = []
     private var isSaving: Bool = false
 
-    private static let prefix: String = "peer/known/"
+    static let prefix: String = "peer/known/"
     /// A cell whose certificate covers all accounts could otherwise fill the store.
     private static let maximumCount: Int = 1 << 18
     private static let rowsPerWrite: Int = 1_000

@@ -25,7 +25,7 @@ final class MovedRetentions: DurableService {
     /// By sender and receiver.
     private var hours: [AccountID: [AccountID: Int]] = [:]
 
-    private static let prefix: String = "moved-retention/"
+    static let prefix: String = "moved-retention/"
 
     init(_ context: RouterContext) { self.context = context }
 

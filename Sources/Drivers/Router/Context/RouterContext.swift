@@ -60,6 +60,7 @@ package final class RouterContext {
     var origins: StoreOrigins = StoreOrigins() {
         didSet { forwarder?.origin = origin }
     }
+    var orderFences: [UInt64: OrderFence] = [:]
     /// The name of this cell for the receivers of its events; empty for a cell that is alone.
     package var cell: String = ""
     /// Makes the spans of traced events; nil without a collector.

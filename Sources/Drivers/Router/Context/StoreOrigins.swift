@@ -1,4 +1,4 @@
-/// The origins that promotions have given a store. The former incarnation may go on sending under the earlier ones.
+/// The origins that promotions and restores have given a store. The former incarnation may go on sending under the earlier ones.
 package struct StoreOrigins: Equatable, Sendable {
     private struct Promotion: Equatable {
         let origin: UInt64
@@ -8,6 +8,8 @@ package struct StoreOrigins: Equatable, Sendable {
 
     /// The row is not encrypted, because a promotion writes it to a closed store.
     package static let key: String = "promoted/origins"
+    /// The row of ``initial``.
+    static let initialKey: String = "meta/origin"
 
     private var promotions: [Promotion]
     /// The origin that the store began with.

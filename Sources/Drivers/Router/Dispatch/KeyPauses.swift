@@ -5,6 +5,7 @@ import ServiceKit
 /// Says that deliveries of a rule or schedule group to a target have waited for a key. The name of the row identifies both.
 struct KeyPauseRecord: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("key-pause")
+    static let restoration: Restoration = .goesBack
     static let pluralName: String = "targets that waited for a key"
 
     init() {}

@@ -96,6 +96,9 @@ extension TargetDispatcher {
         for key in keys where orderedSenders[key] == nil { orderedSenders[key] = rule }
     }
 
+    /// The ordered targets whose events wait because the receiver refuses their epoch.
+    package var orderFences: [OrderFence] { context.fencedTargets(where: hasDeliveries) }
+
     /// The standard queues of ordered rules, and the unordered rules that have got events from ordered ones since the start.
     package var orderBreaks: [OrderBreak] {
         let state = context.catalog.state

@@ -5,6 +5,7 @@ import StorePorts
 /// Says that an account wants no letters to be kept, in any region.
 struct KeepOptOut: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("keep-opt-out")
+    static let restoration: Restoration = .goesBack
     static let pluralName: String = "opt-outs from kept letters"
     static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
 

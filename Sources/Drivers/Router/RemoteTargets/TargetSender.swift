@@ -177,7 +177,8 @@ package final class TargetSender {
             var item = items[index]
             item.rounds += 1
             if isOrdered, case .success(.target(.resend, _)) = result {
-                item.completion(.failed(.outOfOrder))
+                let isFirst: Bool = messages[index].payload != nil && messages[index].predecessor == nil
+                item.completion(.failed(context.failure(ofResent: entries[index], isFirst: isFirst, to: target)))
             } else if case .success(.target(let verdict, _)) = result, verdict == .running || verdict == .resend,
                 item.rounds < Self.maximumRounds
             {

@@ -1,11 +1,13 @@
 import Encryption
 import EventModel
 import Router
+import ServiceKit
 import StorePorts
 
 /// An archive in the catalog.
 struct ArchiveRecord: CatalogRecord {
     static let prefix: String = "archive/"
+    static let restoration: Restoration = .goesBack
 
     let address: ArchiveAddress
     /// Nil removes the archive.
@@ -41,6 +43,7 @@ extension ArchiveRecord {
 /// The tombstone of a deleted archive whose events the store may still have.
 struct DeletedArchiveRecord: CatalogRecord {
     static let prefix: String = "deleted-archive/"
+    static let restoration: Restoration = .goesBack
 
     let number: UInt64
     /// True removes the tombstone.

@@ -22,6 +22,7 @@ package struct BrokerDestination {
 
 extension BrokerDestination: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("mqtt-destination")
+    package static let restoration: Restoration = .goesBackWithSecrets(title: "MQTT destinations")
     package static let pluralName: String = "MQTT destinations"
     /// An earlier leader would fail its deliveries, and move the account without it.
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs

@@ -33,6 +33,7 @@ package struct BrokerSource: Sendable {
 
 extension BrokerSource: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("mqtt-source")
+    package static let restoration: Restoration = .goesBackWithSecrets(title: "MQTT sources")
     package static let pluralName: String = "MQTT sources"
     /// An earlier leader would not connect, and would move the account without its sources.
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs

@@ -1,10 +1,12 @@
 import EventModel
 import Router
+import ServiceKit
 import StorePorts
 
 /// A function in the catalog.
 struct FunctionRecord: CatalogRecord {
     static let prefix: String = "function/"
+    static let restoration: Restoration = .goesBack
 
     let address: FunctionAddress
     /// Nil removes the function.

@@ -1,10 +1,12 @@
 import EventModel
 import Router
+import ServiceKit
 import StorePorts
 
 /// A published version in the catalog.
 struct VersionRecord: CatalogRecord {
     static let prefix: String = "function-version/"
+    static let restoration: Restoration = .goesBack
 
     let address: FunctionAddress
     let number: Int

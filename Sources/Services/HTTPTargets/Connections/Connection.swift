@@ -67,6 +67,7 @@ public struct Connection: Sendable, Equatable {
 
 extension Connection: ResourceRecord {
     package static let kind: ResourceKey.Kind = .connection
+    package static let restoration: Restoration = .goesBackWithSecrets(title: "Connections")
     package static let pluralName: String = "connections"
     package static let sealedFields: [String] = ["secret"]
 
@@ -166,6 +167,7 @@ public struct APIDestination: Sendable, Equatable {
 
 extension APIDestination: ResourceRecord {
     package static let kind: ResourceKey.Kind = .apiDestination
+    package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "API destinations"
 
     /// An earlier leader would ignore the settings, and drop them with the next update.

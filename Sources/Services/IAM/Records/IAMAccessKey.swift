@@ -25,6 +25,7 @@ package struct IAMAccessKey: Sendable {
 
 extension IAMAccessKey: IAMRecord {
     package static let kind: ResourceKey.Kind = .init("iam-key")
+    package static let restoration: Restoration = .staysLatest
     package static let pluralName: String = "IAM access keys"
     package static let sealedFields: [String] = ["secret"]
 

@@ -75,6 +75,7 @@ extension IAMIdentity {
 
 extension IAMIdentity: IAMRecord, TaggedRecord {
     package static let kind: ResourceKey.Kind = .init("iam-identity")
+    package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "IAM users, groups and roles"
 
     package init?(_ object: JSONObject) {

@@ -64,6 +64,7 @@ extension ManagedPolicy {
 
 extension ManagedPolicy: IAMRecord, TaggedRecord {
     package static let kind: ResourceKey.Kind = .init("iam-policy")
+    package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "IAM policies"
 
     package init?(_ object: JSONObject) {

@@ -31,6 +31,7 @@ package struct OIDCProvider: Sendable {
 
 extension OIDCProvider: IAMRecord, TaggedRecord {
     package static let kind: ResourceKey.Kind = .init("iam-provider")
+    package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "OIDC providers"
 
     package init?(_ object: JSONObject) {

@@ -10,6 +10,7 @@ struct PlaceholderList {
 
 extension PlaceholderList: IAMRecord {
     static let kind: ResourceKey.Kind = .init("iam-placeholders")
+    static let restoration: Restoration = .staysLatestUnlessPurged
     static let pluralName: String = "lists of placeholder roles"
 
     init?(_ object: JSONObject) {

@@ -6,6 +6,7 @@ import StorePorts
 /// A log group as it is stored (spec: logs §1).
 package struct LogGroup: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-group")
+    package static let restoration: Restoration = .goesBack
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log groups"
     package static let maximumTags: Int = 50

@@ -26,6 +26,7 @@ package struct LogStream: ResourceRecord {
     }
 
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-stream")
+    package static let restoration: Restoration = .goesBack
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log streams"
     package static let maximumPerRegion: Int = 100_000

@@ -6,6 +6,7 @@ import StorePorts
 /// A pipe as it is stored (spec: pipes §1).
 package struct Pipe: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("pipe")
+    package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "pipes"
     package static let maximumTags: Int = 50
     /// An earlier release would move the account without its pipes.

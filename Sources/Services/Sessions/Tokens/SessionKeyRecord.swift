@@ -5,6 +5,7 @@ import ServiceKit
 /// The sealed keys that sign the sessions of one role. The row's name is the role's unique id.
 struct SessionKeyRecord: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("session-key")
+    static let restoration: Restoration = .staysLatest
     static let pluralName: String = "session keys"
     static let sealedFields: [String] = ["current", "previous"]
 

@@ -25,6 +25,7 @@ package struct WebhookSource: Sendable {
 
 extension WebhookSource: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("webhook-source")
+    package static let restoration: Restoration = .goesBackWithSecrets(title: "Webhook sources")
     package static let pluralName: String = "webhook sources"
     /// An earlier leader would refuse webhooks, and move the account without its sources.
     package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM

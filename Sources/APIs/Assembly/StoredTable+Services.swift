@@ -1,0 +1,29 @@
+import Archiving
+import Brokers
+import Deduplication
+import Encryption
+import Functions
+import HTTPTargets
+import IAM
+import KeyManagement
+import Logs
+import Mappings
+import Partners
+import Pipes
+import Router
+import RuleCatalog
+import ServiceKit
+import Sessions
+import SourcesAPI
+import WebhookSources
+
+extension StoredTable {
+    /// The tables of an ``AssembledNode``. A restore needs them without a node.
+    package static let ofServices: [StoredTable] = ofModules.flatMap { $0 }
+
+    private static let ofModules: [[StoredTable]] = [
+        ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofRouter, ofArchiving, ofBrokers,
+        ofFunctions, ofHTTPTargets, ofIAM, ofLogs, ofMappings, ofPartners, ofPipes, ofSessions, ofWebhookSources,
+        [StoredTable(TemplateMark.prefix, .goesBack)],
+    ]
+}

@@ -1,0 +1,11 @@
+import ServiceKit
+
+extension StoredTable {
+    package static let ofIAM: [StoredTable] = [
+        StoredTable(IAMAccessKey.self),
+        StoredTable(IAMIdentity.self),
+        StoredTable(ManagedPolicy.self),
+        StoredTable(OIDCProvider.self),
+        StoredTable(PlaceholderList.self),
+    ]
+}

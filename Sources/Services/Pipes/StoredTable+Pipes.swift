@@ -1,0 +1,5 @@
+import ServiceKit
+
+extension StoredTable {
+    package static let ofPipes: [StoredTable] = [StoredTable(Pipe.self)]
+}

@@ -1,0 +1,4 @@
+import MemoryPorts
+import ServiceKit
+
+extension MemoryStore: OfflineStore {}
