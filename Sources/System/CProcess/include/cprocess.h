@@ -17,6 +17,10 @@ bool busbar_may_inspect_others(void);
 /* Keeps unprivileged processes of the same user from reading the memory and the environment of this one. Returns 0 or -1. */
 int busbar_hide_memory(void);
 
+/* Makes the kernel refuse every new connection and every datagram of all threads of this process, and of the programs that it runs.
+   Connections that it accepts still work. Returns 0 or an errno. */
+int busbar_isolate(void);
+
 /* Finds the socket at address:port that is connected to 127.0.0.1:own_port. Returns its inode, or 0 if no process has it open. */
 unsigned long busbar_find_peer(const char *address, uint16_t port, uint16_t own_port, uid_t *user);
 
