@@ -2,6 +2,7 @@ import EventModel
 import MemoryPorts
 import Queues
 import SansIO
+import ServiceKit
 import Simulation
 import StorePorts
 import Testing

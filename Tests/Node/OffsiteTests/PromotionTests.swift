@@ -4,6 +4,7 @@ import NodeSettings
 import NodeSupport
 import RootKeys
 import SansIO
+import ServiceKit
 import StorePorts
 import TLS
 import Testing

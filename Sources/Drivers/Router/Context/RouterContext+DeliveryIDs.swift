@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import PeerProtocol
+import ServiceKit
 import StorePorts
 
 /// What identifies a delivery for the bus or queue that takes it, also after one of the two accounts has moved.

@@ -3,6 +3,7 @@ import Foundation
 import NodeSettings
 import Router
 import SansIO
+import ServiceKit
 import StorePorts
 import Synchronization
 import TLS

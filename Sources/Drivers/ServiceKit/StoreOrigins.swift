@@ -9,11 +9,11 @@ package struct StoreOrigins: Equatable, Sendable {
     /// The row is not encrypted, because a promotion writes it to a closed store.
     package static let key: String = "promoted/origins"
     /// The row of ``initial``.
-    static let initialKey: String = "meta/origin"
+    package static let initialKey: String = "meta/origin"
 
     private var promotions: [Promotion]
     /// The origin that the store began with.
-    var initial: UInt64 = 0
+    package var initial: UInt64 = 0
 
     package init(_ row: [UInt8]? = nil) {
         promotions = String(decoding: row ?? [], as: UTF8.self).split(separator: " ").compactMap { item in
@@ -26,7 +26,7 @@ package struct StoreOrigins: Equatable, Sendable {
         Array(promotions.map { "\($0.origin):\($0.firstSequence)" }.joined(separator: " ").utf8)
     }
 
-    var current: UInt64 { promotions.last?.origin ?? initial }
+    package var current: UInt64 { promotions.last?.origin ?? initial }
 
     /// Adds an origin, unless it is the current one already.
     package mutating func add(_ origin: UInt64, from sequence: UInt64) {
@@ -34,7 +34,7 @@ package struct StoreOrigins: Equatable, Sendable {
     }
 
     /// The earlier origins under which an event may have been sent, the latest first.
-    func former(of event: UInt64) -> [UInt64] {
+    package func former(of event: UInt64) -> [UInt64] {
         guard let last = promotions.last, event < last.firstSequence else { return [] }
         let earlier = [initial] + promotions.map(\.origin)
         return zip(earlier, promotions).filter { event < $1.firstSequence }.map(\.0).reversed()
