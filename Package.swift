@@ -240,7 +240,7 @@ let testTargets: [Target] = [
     support("ExampleService", ["ServiceHosting"]),
     support("RouterTestSupport", ["MemoryNode"]),
     support("TestSupport", []),
-    tests(.apis, "AWSAPITests", ["MemoryNode", "TestSupport"]),
+    tests(.apis, "AWSAPITests", ["Gateway", "MemoryNode", "TestSupport"]),
     tests(.cores, "AccessPolicyTests", ["AccessPolicy"]),
     tests(.cores, "AccountingTests", ["Accounting", "MemoryPorts"]),
     tests(.services, "ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
