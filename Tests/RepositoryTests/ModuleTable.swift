@@ -47,6 +47,7 @@ enum ModuleTable {
         "EventPattern": ["CScan", "Synchronization"],
         "XMLReader": ["CExpat"],
         "Consensus": ["CRaft", "Synchronization"],
+        "Backups": ["Synchronization"],
         "Replication": ["Synchronization"],
         "MemoryPorts": ["Synchronization"],
         "HTTP2": system.union(["CNghttp2"]),

@@ -16,6 +16,7 @@ enum StringKeyTable {
         "Arrivals": ["rules"],
         "Assembly": ["limits"],
         "Authorization": ["roles", "users"],
+        "Backups": ["archived", "files", "former", "found", "locked", "objects", "seen"],
         "CloudWatchAPI": ["ids"],
         "Cluster": ["acceptors", "failures", "verdicts"],
         "Consensus": ["CellMember"],

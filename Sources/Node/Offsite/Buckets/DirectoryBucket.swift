@@ -4,6 +4,8 @@ import Foundation
 ///
 /// The operator marks it with a file. Without that, a mount point whose file system is missing would take the backup onto the local
 /// disk, and would pass for a bucket that has lost its objects.
+///
+/// Files and folders get the group and the permissions of the directory, whatever the umask is, because members may run as different users.
 package struct DirectoryBucket: Bucket {
     package static let marker: String = ".busbar-bucket"
 
@@ -105,6 +107,7 @@ package struct DirectoryBucket: Bucket {
         let file = openat(root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o666)
         guard file >= 0 else { throw failure("write", Self.staging) }
         defer { Glibc.close(file) }
+        try share(file, mask: 0o666, like: root)
         var rest = content[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
@@ -115,7 +118,53 @@ package struct DirectoryBucket: Bucket {
     }
 
     private func makeDirectory(_ name: String, in root: Int32) throws(BucketFailure) {
-        guard mkdirat(root, name, 0o777) == 0 || errno == EEXIST else { throw failure("create", name) }
+        guard mkdirat(root, name, 0o777) == 0 else {
+            if errno == EEXIST { return }
+            throw failure("create", name)
+        }
+        let directory: Int32 = openat(root, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW)
+        guard directory >= 0 else { throw failure("create", name) }
+        defer { Glibc.close(directory) }
+        try share(directory, mask: 0o2777, like: root)
+    }
+
+    /// A file system without owners, or a user outside of the group, refuses this. ``checkPermissions()`` shows whether that matters.
+    private func share(_ descriptor: Int32, mask: mode_t, like root: Int32) throws(BucketFailure) {
+        var facts: stat = stat()
+        guard fstat(root, &facts) == 0 else { throw failure("read", "") }
+        // What root writes, as in a promotion, must belong to the user of the node.
+        _ = fchown(descriptor, geteuid() == 0 ? facts.st_uid : .max, facts.st_gid)
+        _ = fchmod(descriptor, (facts.st_mode | 0o700) & mask)
+    }
+
+    /// Tries each folder of the backup, and its newest object.
+    package func checkPermissions() throws(BucketFailure) {
+        try withRoot { root throws(BucketFailure) in
+            var pending: [String] = [""]
+            while let folder: String = pending.popLast() {
+                try require(R_OK | W_OK | X_OK, of: folder, in: root)
+                let children: [String] = try names(in: folder, of: root).filter(Self.isOwn).sorted().map { folder + $0 }
+                // No folder with objects has subfolders, and it may have millions of objects.
+                guard let last: String = children.last else { continue }
+                if try status(of: last, in: root).map({ $0.st_mode & S_IFMT == S_IFDIR }) == true {
+                    pending += children.map { $0 + "/" }
+                } else {
+                    try require(R_OK, of: last, in: root)
+                }
+            }
+        }
+    }
+
+    /// Whether a backup has such a file or folder. Others, such as `lost+found`, are not its concern.
+    private static func isOwn(_ name: String) -> Bool {
+        ["changes", "checkpoints", "escrows", "files", "incarnations", "keys", "readers"].contains(name)
+            || name.utf8.count > 32 && name.allSatisfy { $0.isHexDigit || $0 == "-" }
+    }
+
+    private func require(_ access: Int32, of name: String, in root: Int32) throws(BucketFailure) {
+        // Pruning may have deleted it meanwhile.
+        guard faccessat(root, "./" + name, access, AT_EACCESS) != 0, ![ENOENT, ENOTDIR].contains(errno) else { return }
+        throw failure(access == R_OK ? "read" : "write", name)
     }
 
     private func synchronize(_ name: String, in root: Int32, mayBeMissing: Bool = false) throws(BucketFailure) {
@@ -167,8 +216,12 @@ package struct DirectoryBucket: Bucket {
     }
 
     private func failure(_ action: String, _ name: String, code: Int32 = errno) -> BucketFailure {
-        BucketFailure(
-            "cannot \(action) \(path)/\(name): \(String(cString: strerror(code)))",
+        let advice: String =
+            code == EACCES
+            ? " (for user \(geteuid()); all members need one user, or a common group that may write all of \(path))"
+            : ""
+        return BucketFailure(
+            "cannot \(action) \(path)/\(name): \(String(cString: strerror(code)))\(advice)",
             isTemporary: [ENOENT, EIO, ESTALE, EINTR, EAGAIN, ETIMEDOUT, EHOSTDOWN, EMFILE, ENFILE].contains(code)
         )
     }

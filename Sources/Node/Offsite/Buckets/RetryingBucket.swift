@@ -35,6 +35,10 @@ package final class RetryingBucket: Bucket {
         try retry { () throws(BucketFailure) in try bucket.delete(name) }
     }
 
+    package func checkPermissions() throws(BucketFailure) {
+        try retry { () throws(BucketFailure) in try bucket.checkPermissions() }
+    }
+
     package func close() {
         closed.signal()
         bucket.close()

@@ -1,3 +1,4 @@
+import Checksums
 import ClientCredentials
 import NodeSettings
 import SansIO
@@ -19,6 +20,8 @@ final class S3Bucket: Bucket {
     private static let bytesPerSecond: Int = 32 << 10
     /// The size of a response is not known in advance. Objects have about this many bytes at most.
     private static let expectedObjectBytes: Int = 8 << 20
+    /// `GLACIER_IR` is none of them, because it is read like any other class.
+    private static let archiveClasses: [String] = ["GLACIER", "DEEP_ARCHIVE"]
 
     init(bucket: String, prefix: String, settings: BucketSettings) throws(BucketFailure) {
         guard let credentials = settings.credentials else {
@@ -98,7 +101,8 @@ final class S3Bucket: Bucket {
             else { return nil }
             let name = String(key.dropFirst(root.count))
             if key.hasPrefix(root), BucketLimits.isName(name) {
-                page.entries.append(BucketEntry(name: name, size: size))
+                let isArchived: Bool = archiveClasses.contains(object.first("StorageClass")?.text ?? "")
+                page.entries.append(BucketEntry(name: name, size: size, isArchived: isArchived))
             }
         }
         if result.first("IsTruncated")?.text == "false" { return page }
@@ -120,7 +124,9 @@ final class S3Bucket: Bucket {
         throws(BucketFailure) -> HTTPResponse
     {
         // The store compares this signed hash with what it receives.
-        let headers = [HTTPField("x-amz-content-sha256", Hexadecimal.text(OpenSSLDigest.sha256(body)))]
+        var headers: [HTTPField] = [HTTPField("x-amz-content-sha256", Hexadecimal.text(OpenSSLDigest.sha256(body)))]
+        // Object Lock requires a checksum besides. Not all compatible stores know the newer `x-amz-checksum-*`.
+        if method == "PUT" { headers.append(HTTPField("content-md5", Self.contentMD5(body))) }
         guard var request = HTTPClientRequest(method: method, url: base + target, headers: headers, body: body) else {
             throw BucketFailure("\(base) is no URL")
         }
@@ -136,6 +142,19 @@ final class S3Bucket: Bucket {
         } catch {
             throw BucketFailure("\(base) is unreachable: \(error)", isTemporary: true)
         }
+    }
+
+    static func contentMD5(_ body: [UInt8]) -> String {
+        let digits: [UInt8] = MD5.hexDigest(of: body).compactMap(\.hexDigitValue).map { UInt8($0) }
+        return Base64.encode(stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
+    }
+
+    /// A bucket with versions hides a locked object behind a delete marker. Other stores refuse, each in its own words.
+    static func cause(code: String, message: String) -> BucketFailure.Cause? {
+        if code == "InvalidObjectState" { return .archived }
+        let codes: [String] = ["ObjectLocked", "ObjectLockedByBucketPolicy", "RetentionPolicyNotMet"]
+        let phrases: [String] = ["object lock", "worm protected"]
+        return codes.contains(code) || phrases.contains { message.lowercased().contains($0) } ? .locked : nil
     }
 
     /// A missing bucket, or a proxy with a wrong route, responds with 404 too.
@@ -161,11 +180,13 @@ final class S3Bucket: Bucket {
         // Expired credentials are renewed in their file.
         let passing = [
             "RequestTimeout", "ExpiredToken", "OperationAborted", "IncompleteBody", "XAmzContentSHA256Mismatch",
+            "BadDigest",
         ]
         return BucketFailure(
             text,
             isTemporary: response.status >= 500 && response.status != 501 || [307, 408, 429].contains(response.status)
-                || passing.contains(code ?? "")
+                || passing.contains(code ?? ""),
+            cause: Self.cause(code: code ?? "", message: field("Message") ?? "")
         )
     }
 }

@@ -1,17 +1,6 @@
 import Foundation
 
-/// A file of a checkpoint that is to be uploaded.
-package struct CheckpointContent {
-    /// Relative to the checkpoint.
-    package var path: String
-    package var byteCount: Int
-    /// Returns exactly the bytes in a range. The ranges come in ascending order.
-    package var read: (Range<Int>) throws -> [UInt8]
-
-    package init(path: String, byteCount: Int, read: @escaping (Range<Int>) throws -> [UInt8]) {
-        (self.path, self.byteCount, self.read) = (path, byteCount, read)
-    }
-
+extension CheckpointContent {
     /// All files below a folder. None is kept open, so deleting the folder frees its space at once, and fails the upload.
     package static func all(in path: String) throws -> [CheckpointContent] {
         let folder = CheckpointFolder(path: path)
@@ -22,7 +11,7 @@ package struct CheckpointContent {
 }
 
 /// The files of a checkpoint on the local disk.
-struct CheckpointFolder {
+struct CheckpointFolder: CheckpointDestination {
     let path: String
 
     /// Everything but folders, with the sizes. Links are not followed.
@@ -60,19 +49,18 @@ struct CheckpointFolder {
         }
     }
 
-    /// Leaves exactly the files of a manifest, with their sizes. Returns how many bytes of each were there before.
-    func prepare(for manifest: CheckpointManifest) throws -> [String: Int] {
+    func prepare(sizes: [String: Int]) throws -> [String: Int] {
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw failure("create", "") }
         let present = Dictionary(try files().map { ($0.name, $0.size) }) { first, _ in first }
-        for name in Set(present.keys).subtracting(manifest.files.map(\.path)) {
+        for name in Set(present.keys).subtracting(sizes.keys) {
             guard unlink("\(path)/\(name)") == 0 else { throw failure("remove", name) }
         }
-        for file in manifest.files {
-            for slash in file.path.indices where file.path[slash] == "/" {
-                let name = String(file.path[..<slash])
+        for (file, byteCount) in sizes.sorted(by: { $0.key < $1.key }) {
+            for slash in file.indices where file[slash] == "/" {
+                let name = String(file[..<slash])
                 guard mkdir("\(path)/\(name)", 0o700) == 0 || errno == EEXIST else { throw failure("create", name) }
             }
-            try with(file.path, O_WRONLY | O_CREAT, "create") { Int(ftruncate($0, file.byteCount)) }
+            try with(file, O_WRONLY | O_CREAT, "create") { Int(ftruncate($0, byteCount)) }
         }
         return present
     }

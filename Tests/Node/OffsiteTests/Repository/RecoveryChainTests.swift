@@ -2,6 +2,7 @@ import SansIO
 import TLS
 import Testing
 
+@testable import Backups
 @testable import Offsite
 
 struct RecoveryChainTests {

@@ -3,6 +3,7 @@ import SansIO
 import TLS
 import Testing
 
+@testable import Backups
 @testable import Offsite
 @testable import RootKeys
 
@@ -57,7 +58,7 @@ struct RepositoryFormatTests {
     @Test func formatOneIsRestored() throws {
         let rig = try RepositoryRig()
         rig.bucket.objects = objects
-        #expect(try Repository.storeKey(in: rig.bucket) { _ in RepositoryRig.key } == RepositoryRig.key)
+        #expect(try Repository.open(rig.bucket) { _ in RepositoryRig.key }.key == RepositoryRig.key)
         let outcome = try rig.restore()
         #expect(outcome.files == ["rocksdb/a": Array("table".utf8)])
         #expect(outcome.changes.map(\.bytes) == [Array("one".utf8), [UInt8](repeating: 0x78, count: 200)])

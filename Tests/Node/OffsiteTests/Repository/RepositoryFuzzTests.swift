@@ -3,6 +3,7 @@ import TLS
 import TestSupport
 import Testing
 
+@testable import Backups
 @testable import Offsite
 
 struct RepositoryFuzzTests {
@@ -33,13 +34,13 @@ struct RepositoryFuzzTests {
             (batch.encoded, { ChangeBatch($0, named: name)?.encoded }),
             (record.encoded, { IncarnationRecord($0, of: child)?.encoded }),
         ]
-        let packed = ObjectSealer.pack(batch.encoded + batch.encoded)
+        let packed = rig.repository.sealer.pack(batch.encoded + batch.encoded)
         for _ in 1...300 {
             for (original, rewrite) in parsers {
                 let bytes = mutated(original, &random)
                 #expect(rewrite(original) == original && rewrite(bytes) ?? bytes == bytes)
             }
-            #expect(ObjectSealer.unpack(mutated(packed, &random))?.count ?? 0 <= ObjectSealer.contentBytes)
+            #expect(rig.repository.sealer.unpack(mutated(packed, &random))?.count ?? 0 <= ObjectSealer.contentBytes)
             let original = try #require(rig.names("/").randomElement(using: &random))
             let text = String(decoding: mutated(Array(original.utf8), &random), as: UTF8.self)
             let parsed = [

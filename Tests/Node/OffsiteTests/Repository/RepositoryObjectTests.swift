@@ -3,6 +3,7 @@ import SansIO
 import TLS
 import Testing
 
+@testable import Backups
 @testable import Offsite
 @testable import RootKeys
 
@@ -40,7 +41,7 @@ struct RepositoryObjectTests {
         #expect(throws: RepositoryFailure("the backup has no complete checkpoint yet")) { _ = try rig.restore() }
         #expect(try rig.repository.tail(of: .first) == nil)
         let second = try rig.checkpoint(["a": [1], "b": [2]])
-        #expect(second.progress.transferredBytes == ObjectSealer.overheadBytes + 5)
+        #expect(second.progress.transferredBytes == rig.repository.sealer.overheadBytes + 5)
     }
 
     @Test(arguments: [RepositoryDamage.Fault.missing, .truncated])
@@ -85,10 +86,10 @@ struct RepositoryObjectTests {
     @Test func eitherRootKeyOpensTheBackupAfterARotation() throws {
         try rig.repository.put(RepositoryRig.wrapped(by: "second"), of: .first, now: rig.time(5))
         func key(with rootKey: String) throws -> StoreKey {
-            try Repository.storeKey(in: rig.bucket) { wrapped in
+            try Repository.open(rig.bucket) { wrapped in
                 guard wrapped.rootKey == rootKey else { throw RootKeyFailure("needs \(wrapped.rootKey)") }
                 return RepositoryRig.key
-            }
+            }.key
         }
         #expect(try key(with: "first") == RepositoryRig.key && key(with: "second") == RepositoryRig.key)
         #expect(throws: RootKeyFailure("needs second")) { try key(with: "third") }
@@ -98,7 +99,7 @@ struct RepositoryObjectTests {
         try rig.repository.put(rig.wrapped, of: .first, now: rig.time(9))
         #expect(try key(with: "first") == RepositoryRig.key)
         #expect(throws: RepositoryFailure.self) {
-            try Repository.storeKey(in: MemoryBucket()) { _ in RepositoryRig.key }
+            try Repository.open(MemoryBucket()) { _ in RepositoryRig.key }
         }
     }
 

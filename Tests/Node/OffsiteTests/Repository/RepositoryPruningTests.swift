@@ -1,8 +1,10 @@
+import RootKeys
 import SansIO
 import TLS
 import TestSupport
 import Testing
 
+@testable import Backups
 @testable import Offsite
 
 struct RepositoryPruningTests {
@@ -60,7 +62,7 @@ struct RepositoryPruningTests {
 
     @Test func aSupersededCellDeletesNothing() throws {
         try rig.promote(Incarnation(epoch: 1, id: 1), from: rig.point)
-        #expect(try rig.repository.prune(.first, before: rig.time(100), key: rig.wrapped) == 0)
+        #expect(try rig.repository.prune(.first, before: rig.time(100), key: rig.wrapped.encoded) == 0)
     }
 
     @Test func anAncestorGoesOnlyWhenItIsReplaced() throws {
@@ -113,7 +115,7 @@ struct RepositoryPruningTests {
             let cutoff = rig.point.time + .seconds(-6)
             let step = {
                 if choice < 4 { try rig.checkpoint() }
-                try rig.repository.prune(rig.point.incarnation, before: cutoff, key: rig.wrapped)
+                try rig.repository.prune(rig.point.incarnation, before: cutoff, key: rig.wrapped.encoded)
             }
             try rig.upload(batch)
             let failing = rig.bucket.calls.count + Int.random(in: 1..<50, using: &random)

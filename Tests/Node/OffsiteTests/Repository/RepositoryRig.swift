@@ -5,6 +5,7 @@ import TLS
 import TestSupport
 import Testing
 
+@testable import Backups
 @testable import Offsite
 @testable import RootKeys
 
@@ -108,7 +109,7 @@ final class RepositoryRig {
 
     @discardableResult
     func prune(before second: Int) throws -> Int {
-        try repository.prune(point.incarnation, before: time(second), key: wrapped)
+        try repository.prune(point.incarnation, before: time(second), key: wrapped.encoded)
     }
 
     func restore(until: Timestamp? = nil) throws -> Outcome {
@@ -142,5 +143,11 @@ final class RepositoryRig {
         var bytes = try #require(bucket.objects[name])
         if fault == .truncated { bytes.removeLast() } else { bytes[bytes.count / 2] ^= 1 }
         bucket.objects[name] = fault == .missing ? nil : bytes
+    }
+}
+
+extension Repository {
+    func put(_ key: WrappedStoreKey, of incarnation: Incarnation, now: Timestamp) throws {
+        try put(wrappedKey: key.encoded, of: incarnation, now: now)
     }
 }

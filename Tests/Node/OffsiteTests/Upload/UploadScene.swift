@@ -1,14 +1,14 @@
 import EmbeddedStore
 import Foundation
-import Logging
-import RootKeys
 import SansIO
 import StorePorts
 import Synchronization
 import TLS
 import Testing
 
+@testable import Backups
 @testable import Offsite
+@testable import RootKeys
 
 /// A real store that counts in one row, its uploader, and a bucket in memory. The test moves the clock and takes each step.
 ///
@@ -23,6 +23,9 @@ final class UploadScene: @unchecked Sendable {
         let hasLease = Mutex(true)
         /// Whether the store has the row of a `RestoredBackup`.
         let isRestored = Mutex(false)
+        /// The reasons for which the uploader has asked for a new start.
+        let restarts = Mutex<[String]>([])
+        let pauseFailure = Mutex<StoreError?>(nil)
     }
 
     static let key = StoreKey(bytes: [UInt8](repeating: 7, count: 32))
@@ -31,6 +34,7 @@ final class UploadScene: @unchecked Sendable {
     let shared = Shared()
     let repository: Repository
     private(set) var uploader: Uploader!
+    private(set) var keyring: BackupKeyring!
     /// When each count was acknowledged.
     private(set) var written: [Timestamp] = []
 
@@ -62,9 +66,41 @@ final class UploadScene: @unchecked Sendable {
         try? FileManager.default.removeItem(atPath: folder)
     }
 
-    static func wrapped(by rootKey: String) -> WrappedStoreKey? {
-        let text = #"{"keyId":"k","holder":"file","rootKey":"\#(rootKey)","ciphertext":"c","time":"t"}"#
-        return try? WrappedStoreKey(decoding: Array(text.utf8))
+    static func wrapped(by rootKey: String, secret: [UInt8] = key.bytes) -> WrappedStoreKey? {
+        let holder = rootKey == "vault" ? "vault" : "file"
+        return WrappedStoreKey(
+            keyID: "k",
+            holder: holder,
+            rootKey: rootKey,
+            ciphertext: Base64.encode(secret),
+            time: "t"
+        )
+    }
+
+    /// Opens the bucket as another machine does.
+    func open(kit: RecipientKey? = nil, rootKey: String? = nil) throws -> OpenedRepository {
+        try Repository.open(ReadOnlyBucket(bucket), kit: kit) { wrapped in
+            guard wrapped.rootKey == rootKey else { throw RootKeyFailure("needs \(wrapped.rootKey)") }
+            return StoreKey(bytes: Array(try #require(Data(base64Encoded: wrapped.ciphertext))))
+        }
+    }
+
+    func edit(_ operation: (BackupKeyring, @escaping StoreCompletion<Void>) -> Void) throws {
+        try turns.wait { operation(keyring, $0) }
+    }
+
+    func configure(_ change: ConfigurationChange) throws {
+        let store = try #require(store)
+        try turns.wait { store.configure([change], completion: $0) }
+    }
+
+    /// Does what a node does before it serves. Returns the incarnation that supersedes it.
+    func withdrawSwitch() throws -> Incarnation? {
+        let store = try #require(store)
+        let row = try #require(try turns.wait { store.configuration(keys: [PlannedSwitch.row], completion: $0) }[0])
+        let successor = try #require(PlannedSwitch(row: row.value)).withdraw(in: repository, now: now)
+        if successor == nil { try configure(PlannedSwitch.removal) }
+        return successor?.incarnation
     }
 
     func close() {
@@ -85,23 +121,40 @@ final class UploadScene: @unchecked Sendable {
         )
         self.store = store
         _ = try turns.wait { store.recover(visit: { _ in }, completion: $0) }
+        keyring = BackupKeyring(store: store, cipher: OpenSSLCipher())
+        try edit { $0.load(completion: $1) }
         let clock: @Sendable () -> Timestamp = { [shared] in shared.time.withLock { $0 } }
         var ports = UploadPorts(
-            source: StoreSource(
-                StoreFeed(of: store, bufferBytes: 200_000, clock: clock),
-                origin: BackupManifest.Origin(cell: "hub", node: "hub-1", version: "1")
+            source: StoreUploads(
+                StoreSource(
+                    StoreFeed(of: store, bufferBytes: 200_000, clock: clock),
+                    origin: BackupManifest.Origin(cell: "hub", node: "hub-1", version: "1")
+                )
             ),
             isOfCell: isInCell,
+            tools: .system,
             open: { [bucket] in bucket },
-            key: { [shared] in shared.key.withLock { $0 }.map { (Self.key, $0) } },
+            key: { [shared] in shared.key.withLock { $0 }.map { StoreKeyForms(Self.key, $0) } },
+            backupKeys: keyring.shared,
+            wrap: { [shared] secret in
+                let root = try #require(shared.key.withLock { $0 })
+                return try #require(Self.wrapped(by: root.rootKey, secret: secret)).encoded
+            },
             clock: clock,
             onSuperseded: { [shared] record in shared.successors.withLock { $0.append(record.incarnation) } }
         )
         if shared.isRestored.withLock({ $0 }) {
             ports.clearRestored = { [shared] in shared.isRestored.withLock { $0 = false } }
         }
+        ports.switching = SwitchPorts { [unowned self] row in
+            if let failure = shared.pauseFailure.withLock({ $0 }) { throw failure }
+            try configure(row.change)
+            close()
+        } restart: { [shared] reason in
+            shared.restarts.withLock { $0.append(reason) }
+        }
         writer += 1
-        let log = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let log = TrustLog { _, _, _ in }
         uploader = Uploader(.first, policy: policy, ports: ports, writer: writer, log: log)
     }
 
@@ -178,11 +231,14 @@ final class UploadScene: @unchecked Sendable {
     func fail(_ fault: MemoryBucket.Fault?) { bucket.setFaults { _ in fault } }
 
     /// What a restore gives, up to a missing object. It does not use the bucket with the faults.
-    func restore(until: Timestamp? = nil) throws -> (count: Int, point: RecoveryPoint, isWhole: Bool) {
+    func restore(until: Timestamp? = nil, generations: [BackupGeneration]? = nil) throws -> (
+        count: Int, point: RecoveryPoint, isWhole: Bool
+    ) {
         let copy = MemoryBucket()
         copy.objects = bucket.objects
         let place = "\(folder)/\(UUID().uuidString)"
-        let chain = try Repository(bucket: copy, key: Self.key).restore(until: until, to: place)
+        let chain = try Repository(bucket: copy, key: Self.key, generations: generations ?? keyring.keys.generations)
+            .restore(until: until, to: place)
         var changes: [StoredChange] = []
         let outcome = try Repository.attempt {
             while let next = try chain.next() { changes += next }

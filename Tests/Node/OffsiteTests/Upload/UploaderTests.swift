@@ -6,6 +6,7 @@ import TLS
 import TestSupport
 import Testing
 
+@testable import Backups
 @testable import Offsite
 
 @Suite struct UploaderTests {
@@ -310,10 +311,11 @@ import Testing
 
     @Test func aStopUploadsTheLastChanges() async throws {
         let scene = try running()
-        scene.uploader.start()
+        let threads = UploadThreads(scene.uploader)
+        threads.start()
         try scene.write()
         scene.close()
-        await withCheckedContinuation { done in scene.uploader.stop(within: .seconds(300)) { done.resume() } }
+        await withCheckedContinuation { done in threads.stop(within: .seconds(300)) { done.resume() } }
         #expect(try scene.restore().count == scene.written.count)
     }
 
