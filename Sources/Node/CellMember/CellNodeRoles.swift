@@ -114,6 +114,10 @@ final class CellNode: Sendable {
         let rootKey = MemberRootKey(setup: setup, driver: driver)
         let watching = Task { await rootKey.watch(standby) }
         defer { watching.cancel() }
+        let checking: Task<Void, Never> = Task {
+            await setup.backupAccess.run(setup, driver) { setup.configuration.offsite?.bucket }
+        }
+        defer { checking.cancel() }
         shutdown.onRequest { [asked] in
             setup.cellLoop.execute { driver.value.isStopping = true }
             asked.yield(.stop)

@@ -25,6 +25,7 @@ struct CellSetup: Sendable {
     /// The known corruption of this member's store, in every role.
     let integrity: StoreIntegrity
     let keys: StoreKeyCache
+    let backupAccess: MemberBackupAccess = MemberBackupAccess()
     /// The event loop of the listeners and, on the active member, of the router.
     let shard: any EventLoop
     /// The event loop of the log and of what this member asks others. A busy shard does not delay it.

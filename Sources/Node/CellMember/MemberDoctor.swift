@@ -132,6 +132,7 @@ final class MemberDoctor {
                 var diagnosis = report.diagnosis
                 diagnosis.findings += findings + joinFindings + (leading?.placement.findings ?? [])
                 diagnosis.findings += setup.keys.findings(of: setup.configuration.node)
+                diagnosis.findings += setup.backupAccess.findings(of: setup.configuration.node)
                 let finish = { (diagnosis: Diagnosis) in completion(Report(diagnosis: diagnosis, facts: report.facts)) }
                 guard let core = leading?.core else { return finish(diagnosis) }
                 core.diagnose(adding: diagnosis, completion: finish)

@@ -25,6 +25,6 @@ enum OffsiteStatus {
             )
         }
         if let gap = view.lastGap { lines.append("Gaps: \(view.gaps), the last \(gap.span)") }
-        return lines + view.problems.map { "Problem: \($0)" }
+        return lines + view.problems.map { "Problem: \($0)" } + (view.warnings ?? []).map { "Warning: \($0)" }
     }
 }

@@ -1,6 +1,6 @@
 /// Why a member should not lead its cell. It still votes and replicates. The cases are in order of severity, the worst first.
 package enum UnfitCause: String, CaseIterable, Sendable {
-    case rootKey, store, disk, sealingKey, certificate, certificateCoverage, settings, drained, version, clock
+    case rootKey, store, disk, sealingKey, certificate, certificateCoverage, settings, drained, version, clock, backup
 
     /// A member's penalty is the sum of the weights of its causes, so one cause outweighs all lesser ones together.
     ///
@@ -19,6 +19,7 @@ package enum UnfitCause: String, CaseIterable, Sendable {
         case .drained: 1 << 12
         case .version: 1 << 9
         case .clock: 1 << 6
+        case .backup: 1 << 3
         }
     }
 
@@ -41,6 +42,7 @@ package enum UnfitCause: String, CaseIterable, Sendable {
         case .drained: "End the drain after the maintenance."
         case .version: "Upgrade it to the version of the other members."
         case .clock: "Set its clock, for example with NTP."
+        case .backup: "Give it the credentials, the network access and the permissions that the offsite backup needs."
         }
     }
 }

@@ -1,6 +1,8 @@
+import Consensus
 import EventModel
 import NodeSettings
 import Offsite
+import Replication
 import SansIO
 
 /// The offsite backup in the status, in `busbar doctor` and in the metrics.
@@ -11,12 +13,17 @@ package struct OffsiteReport {
     private static let gapMemory: Duration = .seconds(86_400)
     /// How long a call of the bucket may take before it explains a backup that is not current.
     private static let patience: Duration = .seconds(2)
+    /// A little longer than from one pruning to the next, which lists all objects.
+    private static let archiveMemory: Duration = .seconds(7 * 3_600)
 
     private let status: UploadStatus
     private let settings: OffsiteSettings
     private let now: Timestamp
+    /// Nil on a single node.
+    private let cell: CellStatus?
 
-    package init(_ status: UploadStatus, _ settings: OffsiteSettings, now: Timestamp) {
+    package init(_ status: UploadStatus, _ settings: OffsiteSettings, cell: CellStatus? = nil, now: Timestamp) {
+        self.cell = cell
         (self.status, self.settings, self.now) = (status, settings, now)
     }
 
@@ -38,6 +45,39 @@ package struct OffsiteReport {
         return failures + [(text: text, remedy: Self.remedy(for: .changes))]
     }
 
+    private struct Warning {
+        let text: String
+        let remedy: String
+    }
+
+    private var warnings: [Warning] {
+        var found: [Warning] = []
+        if status.isPausedForSwitch {
+            let remedy: String = "It serves again by itself if the standby goes away for two minutes."
+            found.append(Warning(text: "the cell has stopped serving for a planned switch", remedy: remedy))
+        }
+        if let seen: Timestamp = status.archivedSeenAt, now - seen < Self.archiveMemory {
+            let text: String =
+                "objects of the backup are archived, so a restore to an earlier time must retrieve them first"
+            let remedy: String =
+                "Exclude the prefix from the lifecycle rule. The leader uploads again what the latest state needs."
+            found.append(Warning(text: text, remedy: remedy))
+        }
+        if status.isPruningLocked {
+            let remedy: String =
+                "They are deleted when their locks end. Set `retentionDays` to at least the bucket's retention."
+            found.append(Warning(text: "the bucket has locked objects that have expired", remedy: remedy))
+        }
+        return found
+    }
+
+    /// The doctor has these from the members themselves.
+    private var membersWithoutAccess: [String] {
+        (cell?.members ?? []).flatMap { status in
+            (status.problems ?? []).filter { $0.cause == .backup }.map { "member \(status.member.name): \($0.text)" }
+        }
+    }
+
     private static func remedy(for job: UploadStatus.Job) -> String {
         switch job {
         case .changes, .checkpoint, .pruning, .watch:
@@ -51,7 +91,8 @@ package struct OffsiteReport {
     private static func text(_ time: Timestamp) -> String { CivilTime(time).iso8601 }
 
     package var view: OffsiteView {
-        OffsiteView(
+        let all: [String] = warnings.map(\.text) + membersWithoutAccess
+        return OffsiteView(
             url: settings.bucket.url.description,
             state: state,
             recoveryPoint: status.recoveryPoint.map { Self.text($0.time) },
@@ -60,12 +101,15 @@ package struct OffsiteReport {
             upload: status.progress.map { .init(doneBytes: $0.doneBytes, totalBytes: $0.totalBytes) },
             gaps: status.gaps,
             lastGap: status.lastGap.map { .init(from: $0.from.map(Self.text), to: $0.to.map(Self.text)) },
-            problems: problems.map(\.text)
+            problems: problems.map(\.text),
+            keysAreStored: status.hasStoredKeys,
+            warnings: all.isEmpty ? nil : all
         )
     }
 
     package func findings(of cell: String) -> [Finding] {
         var findings = problems.map { Finding(.warning, "offsite", cell, $0.text, remedy: $0.remedy) }
+        findings += warnings.map { Finding(.warning, "offsite", cell, $0.text, remedy: $0.remedy) }
         if isBehind || status.recoveryPoint == nil {
             let problem =
                 status.recoveryPoint.map { "the loss of the site would cost all changes since \(Self.text($0.time))" }

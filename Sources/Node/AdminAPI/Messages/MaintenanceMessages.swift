@@ -77,6 +77,10 @@ package struct OffsiteView: AdminView {
     package var gaps: Int
     package var lastGap: Gap?
     package var problems: [String]
+    /// Whether the bucket has all that the present recovery kits need.
+    package var keysAreStored: Bool?
+    /// What needs attention although the backup works.
+    package var warnings: [String]?
 }
 
 package struct ScrubInput: AdminBody {

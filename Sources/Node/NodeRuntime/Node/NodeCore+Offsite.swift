@@ -8,7 +8,16 @@ import Offsite
 import RootKeys
 import Router
 import SansIO
+import StorePorts
 import TLS
+
+/// How far a node has stopped for a planned switch.
+struct SwitchPause {
+    /// Completes when the store has closed.
+    var closed: EventLoopFuture<Void>?
+    /// Set while the node stops everything but its uploader.
+    var keepsUploader: Bool = false
+}
 
 /// The continuous backup, which runs wherever the store serves.
 extension NodeCore {
@@ -22,44 +31,91 @@ extension NodeCore {
         clearRestored: (@Sendable () throws -> Void)?,
         log: Logger
     ) {
+        precondition(uploader == nil, "the former uploader has ended")
         let source = StoreSource(
             StoreFeed(of: store),
             origin: BackupManifest.Origin(cell: configuration.cell, node: configuration.node, version: Release.version),
             others: { [configuration] in BackupEndpoint.others(configuration) }
         )
         var ports = UploadPorts(
-            source: source,
+            source: StoreUploads(source),
             isOfCell: configuration.cellMembers != nil,
+            tools: .system,
             open: { try settings.bucket.open(attempts: 6) },
-            key: {
-                let status = keys.status
-                return status.key.flatMap { key in status.wrapped.map { (key, $0) } }
-            },
+            key: { StoreKeyForms(keys.status) },
+            backupKeys: backupKeys.shared,
+            wrap: { [shard] secret in try shard.makeFutureWithTask { try await Self.wrap(secret, keys) }.wait() },
             clock: { .system },
             onSuperseded: { [cell = configuration.cell, data = configuration.dataDirectory] record in
-                // The record is sealed with the store key, so it counts even if its succession cannot be read.
-                let successor =
-                    CellSuccession(bytes: record.succession)
-                    ?? CellSuccession(cell: cell, incarnation: record.incarnation, time: record.time)
-                Superseded(by: successor).enter(in: data, log: log)
+                Superseded(record, of: cell).enter(in: data, log: log)
             }
         )
         ports.clearRestored = clearRestored
+        ports.switching = switchPorts(log: log)
         // A cell has its identities in the store.
-        if !ports.isOfCell, let file = configuration.identities?.file {
+        if !ports.isOfCell, identityMirror == nil, let file = configuration.identities?.file {
             identityMirror = IdentityMirror(of: file, store: store, side: side, clock: router.clock)
             identityMirror?.start()
         }
         let policy = UploadPolicy(interval: settings.interval, retention: settings.retention)
-        let uploader = Uploader(incarnation, policy: policy, ports: ports, writer: .random(in: .min ... .max), log: log)
+        let uploader: UploadThreads = UploadThreads(
+            Uploader(incarnation, policy: policy, ports: ports, writer: .random(in: .min ... .max), log: TrustLog(log))
+        )
         self.uploader = uploader
-        admin.offsite = { OffsiteReport(uploader.status, settings, now: .system) }
+        admin.offsite = { [board] in OffsiteReport(uploader.status, settings, cell: board?.status, now: .system) }
         uploader.start()
+    }
+
+    /// A file that names another root key than the store's may name one that a replaced kit has.
+    private static func wrap(_ secret: [UInt8], _ keys: StoreKeyCache) async throws -> [UInt8] {
+        let wrapped: WrappedStoreKey = try await keys.wrap(StoreKey(bytes: secret))
+        guard wrapped.fileFingerprint == keys.status.wrapped?.fileFingerprint else {
+            throw RootKeyFailure(
+                "the configured root key \(wrapped.rootKey) is not that of the store: finish its rotation"
+            )
+        }
+        return wrapped.encoded
+    }
+
+    /// Ends the uploader while the store stays open. Another one may start in the completion.
+    func endOffsite(completion: @escaping () -> Void) {
+        guard let ending: UploadThreads = uploader else { return completion() }
+        uploader = nil
+        admin.offsite = nil
+        let ended: EventLoopPromise<Void> = shard.makePromise()
+        ending.stop(within: Self.lastUploadTimeout) { ended.succeed(()) }
+        ended.futureResult.assumeIsolated().whenComplete { _ in completion() }
     }
 
     /// Call it after the store has closed.
     func stopOffsite(_ promise: EventLoopPromise<Void>) {
-        guard let uploader else { return promise.succeed(()) }
+        let keepsUploader: Bool = switchPause.keepsUploader
+        switchPause.keepsUploader = false
+        guard let uploader, !keepsUploader else { return promise.succeed(()) }
         uploader.stop(within: configuration.cellMembers == nil ? Self.lastUploadTimeout : .zero) { promise.succeed(()) }
+    }
+
+    private func switchPorts(log: Logger) -> SwitchPorts {
+        let core: NIOLoopBound<NodeCore> = NIOLoopBound(self, eventLoop: shard)
+        return SwitchPorts { row in
+            try core.eventLoop.flatSubmit { core.value.pause(for: row) }.wait()
+        } restart: { reason in
+            ServiceManager.own.beginningAnew()
+            CellRestart.now(.changed(reason), log: log)
+        }
+    }
+
+    /// Closes the store, so that no path can acknowledge anything. Only a new start serves again.
+    private func pause(for row: PlannedSwitch) -> EventLoopFuture<Void> {
+        let closed: EventLoopPromise<Void> = shard.makePromise()
+        store.configure([row.change]) { [self] result in
+            if case .failure(let error) = result { return closed.fail(error) }
+            guard admin.isReady else { return closed.fail(StoreError(.closed, "the node is stopping")) }
+            ServiceManager.own.show("stopped for a planned switch")
+            switchPause.keepsUploader = true
+            stop(closed)
+            switchPause.closed = closed.futureResult
+        }
+        return closed.futureResult
     }
 }

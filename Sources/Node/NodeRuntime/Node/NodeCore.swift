@@ -56,7 +56,12 @@ package final class NodeCore {
     /// Runs the functions that have an HTTP URL; nil without any, and before the start.
     private var functions: FunctionURLs?
     /// Nil without an offsite backup, and before the start.
-    var uploader: Uploader?
+    var uploader: UploadThreads?
+    package let backupKeys: BackupKeyring
+    var switchPause: SwitchPause = SwitchPause()
+    /// Nil for a lone node.
+    let board: CellBoard?
+    let shard: any EventLoop
     var identityMirror: IdentityMirror?
     let side: SideWork
 
@@ -93,6 +98,9 @@ package final class NodeCore {
             work in
             eventLoop.execute { loopClock.value.take(work) }
         }
+        backupKeys = BackupKeyring(store: store, cipher: OpenSSLCipher())
+        self.board = board
+        shard = eventLoop
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
         let side = SideWork(eventLoop: eventLoop)
         self.side = side
@@ -275,6 +283,9 @@ package final class NodeCore {
     }
 
     func stop(_ promise: EventLoopPromise<Void>) {
+        if let closed: EventLoopFuture<Void> = switchPause.closed {
+            return closed.assumeIsolated().whenComplete { [self] _ in stopOffsite(promise) }
+        }
         admin.isReady = false
         gateway?.stop()
         router.stop()

@@ -154,6 +154,7 @@ package final class RunningNode: Sendable {
         }.get()
         let encryption = EncryptionStart(core: core, keys: keys, configuration: configuration, log: log)
         try await encryption.unlock()
+        try await OffsiteStart(core: core, keys: keys, configuration: configuration, log: log).run()
         try await eventLoop.submit { try core.value.openFleet(on: eventLoop) }.get().get()
         let started = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { core.value.start(started) }
