@@ -27,6 +27,11 @@ extension CellDriver {
         _ = clock.schedule(after: .milliseconds(20), for: .node) { [self] in awaitResponses(since: start, completion) }
     }
 
+    /// Has the leader end its role, for a setting that it reads only when it takes over. Without a successor, it is elected again.
+    package func restartRole() {
+        if setup.board.status.isActive, !isStopping { onEvent?(.handOver(to: nil)) }
+    }
+
     /// Adds a node that waits to be added. Completes with nil, or with why it failed.
     package func add(_ member: CellSettings.Member, completion: @escaping (String?) -> Void) {
         guard let replica else { return completion("this member does not take part in the cell yet") }
