@@ -95,10 +95,13 @@ package final class AdminEndpoints: HTTPRequestHandler {
         routes.serve(\.certificates) { [unowned self] in $1.send(CertificateReport.json(certificates)) }
         routes.serve(\.map) { [unowned self] filter, reply in map(filter) { reply.send($0) } }
         routes.serve(\.offsite) { [unowned self] _, reply in
-            guard let offsite else { return reply.refuse("the node was started without `offsite`", status: 404) }
+            guard let offsite else {
+                return reply.refuse("the offsite backup is off: see `busbar backup enable`", status: 404)
+            }
             reply.send(offsite().view)
         }
         reloads.serve(routes)
+        SettingsEndpoints.withoutFile(on: side.eventLoop).serve(self)
         StoreEndpoints(integrity: store.integrity).serve(routes)
         PolicyEndpoints(node: node).serve(routes)
         WatchEndpoints(node: node).serve(routes)

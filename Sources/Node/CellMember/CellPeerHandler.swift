@@ -89,6 +89,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         case StateRequest.listsPath: state?.acceptLists(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
         case SupersededProcess.path: supersession?.take(request.body, reply)
+        case BucketTrial.path: state?.tryBucket(request.body, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)
         case RootKeyVerification.path: RootKeyVerification.respond(to: request.body, reply, setup: setup)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }

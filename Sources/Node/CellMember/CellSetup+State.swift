@@ -33,7 +33,10 @@ extension CellSetup {
         } broadcast: { lists in
             shard.execute { entrance.value.state.broadcast(lists) }
         }
-        shard.execute { entrance.value.state.service = service }
+        shard.execute {
+            entrance.value.state.service = service
+            entrance.value.state.restartRole = { cellLoop.execute { driver.value.restartRole() } }
+        }
         return service
     }
 

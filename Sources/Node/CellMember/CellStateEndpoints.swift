@@ -14,9 +14,11 @@ final class CellStateEndpoints {
     var service: CellStateService?
     /// The report of this member's last reload.
     var lastReport: ReloadReport?
-    private let setup: CellSetup
+    /// Hands over to the fittest member, or begins anew if there is none.
+    var restartRole: () -> Void = {}
+    let setup: CellSetup
     private let relay: CellRelay
-    private let links: PeerLinks
+    let links: PeerLinks
     private var nextBroadcast: ContinuousClock.Instant = .now
 
     init(_ setup: CellSetup, relay: CellRelay) throws {
@@ -77,6 +79,7 @@ final class CellStateEndpoints {
     /// Makes the endpoints of a new leader change the cell instead of its files.
     func connect(_ admin: AdminEndpoints) {
         admin.reloads.last = lastReport
+        serveSettings(admin)
         admin.reloads.start = { [weak self] in self?.reload(overwrites: false, completion: $0) ?? false }
         admin.clusterEndpoints?.changeSharedRing = { [weak self] change, completion in
             self?.withState({ try $0.changeRing(change) }, then: completion)

@@ -85,7 +85,10 @@ package enum ConfigurationFile {
     ///
     /// - Throws: ``Invalid`` when it is empty, is not YAML, or has a key twice.
     package static func read(_ text: String, file: String, environment: [String: String]) throws -> Reading {
-        let node: Node = try root(of: text, file: file)
+        read(try root(of: text, file: file), file: file, environment: environment)
+    }
+
+    static func read(_ node: Node, file: String, environment: [String: String]) -> Reading {
         let problems = ConfigurationReader.Problems(folder: FileFolder(of: file))
         let reader = ConfigurationReader(node, path: "", problems: problems)
         var configuration = NodeConfiguration()
@@ -101,7 +104,7 @@ package enum ConfigurationFile {
         let data = reader.valueIfAny("data")?.string.flatMap { $0.isEmpty ? nil : problems.folder.path($0) }
         configuration.encryption = EncryptionReader(data: data, environment: environment).read(reader)
         configuration.offsite = OffsiteReader(data: data, environment: environment, proxy: configuration.proxy)
-            .read(reader)
+            .read(reader, isSuspended: &configuration.suspendsOffsite)
         readLogs(reader, into: &configuration)
         if let seconds = reader.integer("stopTimeoutSeconds", in: 0...3_600) {
             configuration.stopTimeout = .seconds(seconds)

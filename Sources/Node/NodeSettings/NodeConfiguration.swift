@@ -132,6 +132,8 @@ package struct NodeConfiguration: Sendable {
     package var encryption: EncryptionSettings?
     /// Nil without continuous backup.
     package var offsite: OffsiteSettings?
+    /// Whether this node stays out of the bucket, whatever its file and its store say.
+    package var suspendsOffsite: Bool = false
     /// How to call HTTP endpoints that accounts choose.
     package var endpoints = Endpoints()
     /// The services of AWS that are elsewhere.

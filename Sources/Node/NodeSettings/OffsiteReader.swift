@@ -1,4 +1,5 @@
 import SansIO
+import Yams
 
 /// Reads the section `offsite`. It does not touch the bucket, not even a directory: a mount that hangs must not stop a start.
 struct OffsiteReader {
@@ -9,23 +10,32 @@ struct OffsiteReader {
 
     private static let maximumStandbys: Int = 8
 
-    func read(_ root: ConfigurationReader) -> OffsiteSettings? {
+    func read(_ root: ConfigurationReader, isSuspended: inout Bool) -> OffsiteSettings? {
         guard let reader = root.nested("offsite", expecting: "url") else { return nil }
         defer { reader.finish() }
+        isSuspended = reader.bool("suspended") ?? false
+        if reader.has("suspended"), root.value("offsite")?.mapping?.count == 1 { return nil }
         if !root.has("encryption") {
             reader.note("needs encryption.rootKey, which protects what is uploaded", unless: ["encryption"])
         }
+        return settings(reader, needsCredentials: true)
+    }
+
+    /// Reads the keys of the section. The cell's copy of it has no credentials.
+    func settings(_ reader: ConfigurationReader, needsCredentials: Bool) -> OffsiteSettings? {
         let days = reader.integer("retentionDays", in: 1...3_650)
         let seconds = reader.integer("intervalSeconds", in: 1...300)
         let standby = standby(reader)
-        guard var settings = bucket(reader).map(OffsiteSettings.init) else { return nil }
+        guard var settings = bucket(reader, needsCredentials: needsCredentials).map(OffsiteSettings.init) else {
+            return nil
+        }
         if let days { settings.retention = .seconds(days * 86_400) }
         if let seconds { settings.interval = .seconds(seconds) }
         settings.standby = standby
         return settings
     }
 
-    private func bucket(_ reader: ConfigurationReader) -> BucketSettings? {
+    private func bucket(_ reader: ConfigurationReader, needsCredentials: Bool) -> BucketSettings? {
         let given = ["endpoint", "region", "credentials", "roots"].filter(reader.has)
         guard let text = reader.string("url") else {
             reader.miss("url", "is missing: s3://BUCKET/PREFIX or file:///DIRECTORY")
@@ -51,7 +61,7 @@ struct OffsiteReader {
         }
         if let region = reader.string("region") {
             settings.region = region
-            if region.wholeMatch(of: #/[A-Za-z0-9_-]{1,64}/#) == nil {
+            if !BucketSettings.isRegion(region) {
                 reader.note("must be the name of a region, like us-east-1", key: "region")
             }
         } else if !given.contains("endpoint") {
@@ -61,6 +71,7 @@ struct OffsiteReader {
                 unless: [reader.name("endpoint")]
             )
         }
+        guard needsCredentials else { return settings }
         settings.credentials = reader.nested("credentials").flatMap { ServiceReader.readCredentials($0, environment) }
         if settings.credentials == nil { reader.miss("credentials", "is missing: the access key for the bucket") }
         return settings
@@ -68,14 +79,15 @@ struct OffsiteReader {
 
     private func endpoint(_ reader: ConfigurationReader) -> String? {
         guard let text = reader.string("endpoint") else { return nil }
-        guard let request = HTTPClientRequest(method: "GET", url: text), request.target == "/" else {
+        guard let request = HTTPClientRequest(method: "GET", url: text), let endpoint = BucketSettings.endpoint(text)
+        else {
             reader.noteURL("endpoint", like: "https://minio.example.com:9000")
             return nil
         }
         if request.scheme == .http, !HostCheck.isLoopback(request.host) {
             reader.warn("has no TLS: objects are encrypted, but the network can hide or drop them", key: "endpoint")
         }
-        return "\(request.scheme.rawValue)://\(request.authority)"
+        return endpoint
     }
 
     private func standby(_ reader: ConfigurationReader) -> [String] {

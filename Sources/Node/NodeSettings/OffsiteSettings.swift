@@ -1,4 +1,5 @@
 import Foundation
+import SansIO
 
 /// The section `offsite`: continuous backup to a bucket (docs/operations/offsite.md).
 package struct OffsiteSettings: Equatable, Sendable {
@@ -21,7 +22,9 @@ package struct OffsiteSettings: Equatable, Sendable {
         let root = ConfigurationReader(node, path: "", problems: problems)
         let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
         let proxy = ProxyReader.read(root.nested("proxy"), environment)
-        let settings = OffsiteReader(data: root.path("data"), environment: environment, proxy: proxy).read(root)
+        var isSuspended: Bool = false
+        let settings = OffsiteReader(data: root.path("data"), environment: environment, proxy: proxy)
+            .read(root, isSuspended: &isSuspended)
         guard problems.remarks.isEmpty else {
             throw ConfigurationFile.Invalid(file: file, problems: problems.remarks.map(\.description))
         }
@@ -41,4 +44,12 @@ package struct BucketSettings: Equatable, Sendable {
     package var proxy: ProxySettings = ProxySettings()
 
     package init(url: BucketURL) { self.url = url }
+
+    /// The value for ``endpoint``; nil unless a text is an HTTP URL without a path.
+    package static func endpoint(_ text: String) -> String? {
+        guard let request = HTTPClientRequest(method: "GET", url: text), request.target == "/" else { return nil }
+        return "\(request.scheme.rawValue)://\(request.authority)"
+    }
+
+    package static func isRegion(_ text: String) -> Bool { text.wholeMatch(of: #/[A-Za-z0-9_-]{1,64}/#) != nil }
 }

@@ -5,8 +5,8 @@ import Replication
 struct ConfigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config",
-        abstract: "Check and reload the configuration.",
-        subcommands: [Check.self, Reload.self]
+        abstract: "Check, reload and change the configuration.",
+        subcommands: [Check.self, Reload.self, Get.self, Assign.self, Unset.self, History.self]
     )
 
     struct Check: AsyncParsableCommand {

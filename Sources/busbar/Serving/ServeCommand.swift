@@ -5,6 +5,7 @@ import NodeRuntime
 import NodeSettings
 import NodeSupport
 import Offsite
+import SansIO
 
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -30,6 +31,9 @@ struct ServeCommand: AsyncParsableCommand {
         guard configuration.cellMembers == nil else { return try await CellProcess(loaded).run() }
         try configuration.addIdentities(environment: ProcessInfo.processInfo.environment)
         try await CellDeparture.run(configuration)
-        try await NodeProcess(configuration, file: config).run()
+        let settings: SingleNodeSettings = SingleNodeSettings(loaded, at: .system)
+        // The node logs what it cannot use of them once it serves.
+        _ = settings.apply(to: &configuration)
+        try await NodeProcess(configuration, file: config, settings: settings).run()
     }
 }

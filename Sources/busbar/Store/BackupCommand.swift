@@ -11,8 +11,8 @@ import StorePorts
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Make or check a backup of a running node.",
-        subcommands: [Make.self, Verify.self],
+        abstract: "Make or check a backup of a running node, or turn its offsite backup on or off.",
+        subcommands: [Make.self, Verify.self, Enable.self, Disable.self],
         defaultSubcommand: Make.self
     )
 

@@ -66,6 +66,7 @@ import Transport
     private let standby: Member
     private var members: [UInt64] = [1]
     private var state = CellState()
+    private var hasEarlierMember = false
 
     init() throws {
         store = MemoryStore { [shard] in shard.post($0) }
@@ -79,7 +80,15 @@ import Transport
         var submission = StateSubmission()
         (submission.edits, submission.traits) = (member.files.edits, leader.files.traits)
         submission.offers = try member.files.offers(to: state, revocationLists: [:])
-        let context = StateMerge.Context(members: members, submissions: [submission], files: leader.files) {
+        submission.declarations = member.files.settledDeclarations
+        if hasEarlierMember { submission.sharesOffsite = nil }
+        let context = StateMerge.Context(
+            members: members,
+            submissions: [submission],
+            files: leader.files,
+            submitter: "one",
+            time: shard.now
+        ) {
             $0.description != "000000000000"
         }
         let merge = StateMerge(submission, into: state, context)
@@ -245,11 +254,12 @@ import Transport
         }
     }
 
-    @Test func aRestoredBackupBringsBackNoDeclaredKey() throws {
+    @Test func aRestoredBackupBringsBackNoDeclaredKeyThatALaterFileLacks() throws {
         try standby.configure(declared)
         let id = try standby.addKey(first)
         try reload(standby)
         members = [2]
+        try leader.configure(#"accounts: [{id: "999988887777"}]"#)
         try reload(leader)
         #expect(try keys(leader) == [id])
     }
@@ -324,31 +334,135 @@ import Transport
         #expect(try leader.files.leave(state).isEmpty && ConfigurationFile.load(leader.files.file).accounts.count == 1)
     }
 
-    @Test func aMemberThatWouldNotContinueTheOffsiteBackupIsUnfit() throws {
+    private func offsite(_ fields: String?) throws -> String {
         let rootKey = try TemporaryFolders.make("busbar-root").path + "/root.key"
-        let section = { (name: String) in
-            "encryption: {rootKey: {file: \(rootKey)}}\noffsite: {url: 'file:///mnt/\(name)'}"
-        }
         try DurableFile.write(key, to: rootKey)
-        try leader.configure(section("a"))
-        try leader.restart()
+        return "encryption: {rootKey: {file: \(rootKey)}}\n" + (fields.map { "offsite: {\($0)}" } ?? "")
+    }
+
+    private func configure(_ member: Member, offsite fields: String?) throws {
+        try member.configure(offsite(fields))
+        try member.restart()
+    }
+
+    private func run(_ command: SettingsCommand) throws {
+        state = try leader.files.editor.draft(command, on: state, by: "user ada", at: shard.now).state
+        var rows: [ConfigurationEntry] = []
+        store.configuration(prefix: "", within: .nodeWithoutLimit) { rows = (try? $0.get()) ?? [] }
+        shard.run()
+        store.configure(try CellState(rows: rows).rowChanges(to: state)) { _ in }
+        shard.run()
+    }
+
+    private func enable(_ url: String) throws {
+        var request = OffsiteRequest(url: url)
+        request.endpoint = "https://store.example.com"
+        request.key = SealedBucketKey(id: "CELL", secret: "the-secret-of-the-cell", roots: nil)
+        try run(.enableOffsite(request))
+    }
+
+    @Test func untilAllMembersAreUpgradedEachUsesItsOwnOffsiteSection() throws {
+        hasEarlierMember = true
+        state.set("cell/sharesOffsite", to: nil)
+        try run(.set(name: "maximumHops", value: 4))
+        try configure(leader, offsite: "url: 'file:///mnt/a', retentionDays: 3")
         try reload(leader)
-        #expect(try follow(leader).problems.isEmpty)
+        #expect(try follow(leader).problems.isEmpty && follow(leader).node.offsite?.bucket.url == .directory("/mnt/a"))
+        #expect(!state.entries.keys.contains { $0.hasPrefix("offsite/") || $0.hasPrefix("setting/offsite") })
         let problem: [UnfitCause: String] = [
-            .settings: "it has not started with the cell's `offsite.url`, file:///mnt/a"
+            .settings: "its configuration lacks the cell's `offsite.url`, file:///mnt/a"
         ]
         #expect(try follow(standby).problems == problem)
-        try standby.configure(section("b"))
-        try standby.restart()
-        try standby.configure(section("a"))
-        standby.files.configuration = try LoadedConfiguration(standby.files.file, environment: [:]).configuration
+        try configure(standby, offsite: "url: 'file:///mnt/b'")
         #expect(try follow(standby).problems == problem)
-        try standby.restart()
-        #expect(try follow(standby).problems.isEmpty)
-        try leader.configure("")
-        try leader.restart()
+        try configure(standby, offsite: nil)
+        hasEarlierMember = false
         try reload(leader)
-        #expect(try follow(leader).problems.isEmpty)
+        let shared = try follow(standby)
+        #expect(shared.problems.isEmpty && shared.node.offsite?.retention == .seconds(3 * 86_400))
+    }
+
+    @Test func anEditOfTheOffsiteSectionReachesAllMembers() throws {
+        try configure(standby, offsite: "url: 'file:///mnt/a', standby: [dr.example.com]")
+        #expect(try reload(standby).applied == ["offsite.standby: changed", "offsite.url: changed"])
+        #expect(try follow(leader).node.offsite?.standby == ["dr.example.com"])
+        #expect(state.entries["requires/offsite"] == "file:///mnt/a")
+        #expect(leader.files.overwriting(state).isEmpty)
+        // A clone stays out of the bucket before the edit is submitted.
+        try configure(standby, offsite: nil)
+        #expect(try follow(standby).node.offsite == nil && follow(standby).problems[.settings] != nil)
+        try reload(standby)
+        #expect(try follow(leader).node.offsite == nil && follow(standby).problems.isEmpty)
+    }
+
+    @Test func membersGetTheSealedCredentialsAndTheirOwnWin() throws {
+        try enable("s3://backups/hub")
+        #expect(!state.entries.values.contains { $0.contains("the-secret") })
+        #expect(try follow(standby).node.offsite?.bucket.credentials?.secret == "the-secret-of-the-cell")
+        #expect(standby.files.differences(from: state).isEmpty)
+        let own =
+            "url: 's3://backups/hub', endpoint: 'https://store.example.com', credentials: {id: OWN, secretFile: key}"
+        try configure(standby, offsite: own)
+        try reload(standby)
+        #expect(try follow(standby).node.offsite?.bucket.credentials?.id == "OWN")
+        // Tidying the file does not end the backup.
+        try configure(standby, offsite: nil)
+        try reload(standby)
+        #expect(try follow(standby).node.offsite?.bucket.credentials?.id == "CELL")
+        try configure(standby, offsite: "suspended: true")
+        #expect(try follow(standby).node.offsite == nil && follow(standby).problems[.settings] != nil)
+        let odd = try follow(Member(key: String(repeating: "cd", count: 32)))
+        #expect(odd.node.offsite?.bucket.credentials == nil && odd.problems[.settings]?.contains("credentials") == true)
+    }
+
+    @Test func credentialsAreNotSentToAnotherEndpoint() throws {
+        try enable("s3://backups/hub")
+        try run(.enableOffsite(OffsiteRequest(url: "s3://backups/other")))
+        #expect(try follow(standby).node.offsite?.bucket.credentials?.id == "CELL")
+        var request = OffsiteRequest(url: "s3://backups/other")
+        request.endpoint = "https://elsewhere.example.com"
+        #expect(throws: SettingsRefusal.self) { try self.run(.enableOffsite(request)) }
+        try run(.disableOffsite)
+        #expect(try follow(standby).node.offsite == nil && state.ledger.bucketAccess == nil)
+    }
+
+    @Test func theLaterOfACommandAndAnEditWins() throws {
+        try standby.configure("maximumHops: 2")
+        try reload(standby)
+        try run(.set(name: "maximumHops", value: 3))
+        try reload(standby)
+        #expect(
+            try follow(standby).node.maximumHops == 3 && state.overridden(in: standby.files.settings) == ["maximumHops"]
+        )
+        try standby.configure("maximumHops: 4")
+        try reload(standby)
+        #expect(try follow(leader).node.maximumHops == 4 && state.ledger.held.isEmpty)
+        try run(.set(name: "maximumHops", value: nil))
+        #expect(try follow(standby).node.maximumHops == 16)
+        let authors = ["the file of one", "user ada", "the file of one", "user ada"]
+        #expect(state.settingsHistory.map(\.author) == authors)
+        #expect(state.settingsHistory.map(\.after) == [#""2""#, #""3""#, #""4""#, nil])
+    }
+
+    @Test func aRestoredCellKeepsTheSettingsAndAccountsOfItsBackup() throws {
+        try standby.configure(declared + "\nendpoints: {allowedNetworks: [10.0.0.0/8]}")
+        try reload(standby)
+        try enable("s3://backups/hub")
+        let restored = try Member(key: key)
+        let loaded = try LoadedConfiguration(restored.files.file, environment: [:])
+        let rows = try CellState().rowChanges(to: state).compactMap { change in
+            change.value.map { ConfigurationEntry(key: change.key, value: $0, revision: 1) }
+        }
+        let foreseen = try StoredSettings(rows: rows).configuration(for: loaded)
+        members = [2]
+        try reload(restored)
+        let shared = try follow(restored)
+        for node in [shared.node, foreseen.node] {
+            #expect(node.endpoints.allowedNetworks.count == 1 && node.offsite?.bucket.credentials?.id == "CELL")
+            #expect(node.accounts.first?.keys.first?.secret == "a-secret-of-many-letters")
+        }
+        #expect(shared.problems.isEmpty && foreseen.problems.isEmpty)
+        #expect(foreseen.differences.contains("endpoints.allowedNetworks: only in the cell"))
     }
 
     @Test func theLastGoodConfigurationLoadsWithoutItsFiles() throws {

@@ -3,11 +3,14 @@ import EventModel
 import NodeSettings
 import NodeSupport
 import SansIO
+import Synchronization
 
 /// Serves `/console/` in front of the handler of a listener. It needs no leader, and grants nothing that the listener does not.
 package final class ConsoleFront: HTTPSenderDirectory {
     private static let prefix: String = "/console"
     private static let sessionHeader: String = "x-busbar-session"
+    /// The listeners outlive the roles of a member, in each of which the backup can be turned on or off.
+    private static let hasOffsite: Atomic<Bool> = Atomic(false)
 
     private let next: any HTTPRequestHandler
     private let directory: (any HTTPSenderDirectory)?
@@ -42,9 +45,10 @@ package final class ConsoleFront: HTTPSenderDirectory {
             "sessionMinutes": .integer(settings.sessionMinutes),
             "hasMembers": .bool(servesOperators && configuration.cellMembers != nil),
             "hasCluster": .bool(servesOperators && configuration.cluster != nil),
-            "hasOffsite": .bool(servesOperators && configuration.offsite != nil),
         ]
     }
+
+    package static func show(offsite isOn: Bool) { hasOffsite.store(isOn, ordering: .relaxed) }
 
     package var knowsSenders: Bool { directory?.knowsSenders ?? false }
 
@@ -61,6 +65,7 @@ package final class ConsoleFront: HTTPSenderDirectory {
         case ("GET", ""): reply.send(HTTPResponse(status: 308, headers: [HTTPField("location", "/console/")], body: []))
         case ("GET", "/settings"):
             var facts = facts
+            facts["hasOffsite"] = .bool(servesOperators && Self.hasOffsite.load(ordering: .relaxed))
             facts["time"] = .integer(Timestamp.system.milliseconds)
             send(facts, reply)
         case ("POST", "/link") where !settings.links.isEmpty: redeemLink(request, reply)

@@ -2,12 +2,14 @@ import Consensus
 import NodeSettings
 import Replication
 
-/// What becomes of a running node whose `cell.members` have come or gone.
+/// What becomes of a running node whose `cell.members` have come or gone, or that needs a restart for a command.
 package enum CellChange: Equatable, Sendable, CustomStringConvertible {
     /// A lone node becomes the first member of a cell.
     case member(of: String, with: [String])
     /// The last member of a cell becomes a lone node.
     case lone
+    /// A single node begins anew to use these settings.
+    case settings([String])
 
     /// A change with the configuration that the node would have.
     package struct Plan: Sendable {
@@ -36,13 +38,14 @@ package enum CellChange: Equatable, Sendable, CustomStringConvertible {
             "this node becomes a member of the cell \(cell)"
                 + (others.isEmpty ? "" : ", with \(others.joined(separator: ", "))")
         case .lone: "this node becomes a single node"
+        case .settings(let names): "a command has changed \(names.joined(separator: ", "))"
         }
     }
 
     /// What to say when it cannot be.
     package func refusal(_ reason: String) -> String {
         switch self {
-        case .member: "this node stays alone: \(reason)"
+        case .member, .settings: "this node stays alone: \(reason)"
         case .lone: "this node stays a member of its cell: \(reason)"
         }
     }
@@ -74,7 +77,7 @@ extension CellChange {
         }
         let listeners = configuration.allListeners.filter { !ports.contains($0.port) }
         var problems = AddressCheck.problems(of: reading) + AddressCheck.takenPorts(of: listeners)
-        if self != .lone { problems += configuration.obstacles }
+        if case .member = self { problems += configuration.obstacles }
         return problems.isEmpty ? nil : problems.joined(separator: "; ")
     }
 

@@ -31,6 +31,10 @@ package struct ReloadReport: Equatable, Sendable {
         (self.needsRestart, self.notes, self.change) = (needsRestart, notes, change)
     }
 
+    package static func note(overridden setting: String, in file: String) -> String {
+        "\(setting) in \(file) is not in force, because a command or a restore has set another value"
+    }
+
     /// The answer of the admin address.
     package var view: ReloadView {
         ReloadView(

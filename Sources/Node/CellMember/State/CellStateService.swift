@@ -46,6 +46,13 @@ final class CellStateService: @unchecked Sendable {
         try await thread.runIfActive { [self] in try body(member) }
     }
 
+    /// See ``MemberState/offsite``. It is also nil while the process ends.
+    var offsite: OffsiteSettings? {
+        get async {
+            do { return try await withState { $0.offsite } } catch { return nil }
+        }
+    }
+
     /// Queues a reload; false if too many wait.
     @discardableResult
     func reload(overwrites: Bool = false, completion: @escaping @Sendable (ReloadReport) -> Void = { _ in }) -> Bool {
@@ -140,9 +147,12 @@ final class CellStateService: @unchecked Sendable {
         } catch {
             report.refused.append(.init(file: file, reason: "\(ReloadReport.notShared): \(error)"))
         }
-        guard let (node, differences, failures) = try? await withState(Self.conclude) else { return report }
+        guard let ending = try? await withState(Ending.init) else { return report }
+        let differences: [String] = ending.differences
+        let failures: [String] = ending.writeFailures
+        report.notes += ending.overridden.map { ReloadReport.note(overridden: $0, in: file) }
         report.notes += differences.map { "\(file) differs from the cell, which prevails: \($0)" } + failures
-        if var plan, let node {
+        if var plan, let node = ending.node {
             if !differences.isEmpty || !failures.isEmpty {
                 plan.obstacle = "its files differ from the state of the cell"
             }
@@ -152,9 +162,20 @@ final class CellStateService: @unchecked Sendable {
         return report
     }
 
-    @Sendable private static func conclude(_ member: MemberState) -> (RunningNode?, [String], [String]) {
-        member.cancelOverwrite()
-        return (member.leader?.node, member.differences, member.writeFailures)
+    /// Ends a reload, and tells how the member's files stand after it.
+    private struct Ending: Sendable {
+        let node: RunningNode?
+        let differences: [String]
+        let overridden: [String]
+        let writeFailures: [String]
+
+        init(_ member: MemberState) {
+            member.cancelOverwrite()
+            node = member.leader?.node
+            differences = member.differences
+            overridden = member.overridden
+            writeFailures = member.writeFailures
+        }
     }
 
     /// The change is committed whatever happens here. Waiting lets the operator's next command find it on any member.

@@ -39,7 +39,7 @@ extension MemberState {
             throw StateFailure.unavailable("the leader cannot store changes at the moment")
         }
         if let member { leader.note(request, from: member) }
-        let merge = merge(request.submission, into: former)
+        let merge = merge(request.submission, from: member, into: former)
         if merge.state.revision != former.revision {
             do {
                 try leader.commit(merge.state, after: former)
@@ -84,12 +84,14 @@ extension MemberState {
 
     private var memberNames: [String] { board.status.members.map(\.member.name) }
 
-    private func merge(_ submission: StateSubmission, into state: CellState) -> StateMerge {
+    private func merge(_ submission: StateSubmission, from member: String? = nil, into state: CellState) -> StateMerge {
         let submissions = [standing] + (leader?.requests(of: memberNames).map(\.submission) ?? [])
         let context = StateMerge.Context(
             members: memberIDs,
             submissions: submissions,
             files: files,
+            submitter: member ?? files.configuration.node,
+            time: .system,
             covers: local.coverage
         )
         return StateMerge(submission, into: state, context)

@@ -174,10 +174,11 @@ final class MemberState {
         )
         relayedLists = relayedLists.filter { standing.offers[$0.key] == $0.value }
         (standing.traits, standing.revocationLists) = (files.traits, Array(lists.keys))
+        standing.declarations = files.settledDeclarations
         let open = Dictionary((files.edits + files.initialProposals).map { ($0.key, $0.value) }) { $1 }
         standing.proposals.removeAll { open[$0.key] != .some($0.value) }
 
-        let isInitialized = StateMerge.isInitialized(state, members: memberIDs)
+        let isInitialized = state.origin(members: memberIDs) == .own
         let failures = isInitialized ? files.write(state) : []
         for failure in failures where !writeFailures.contains(failure) {
             log.warning("a file of this member does not follow the cell", metadata: ["reason": "\(failure)"])
@@ -194,6 +195,7 @@ final class MemberState {
     func resolve(_ state: CellState) throws -> CellConfiguration {
         let resolved = try CellConfiguration(state, files: files, after: lastResolved, covers: local.coverage)
         lastResolved = resolved
+        ConsoleFront.show(offsite: offsite != nil)
         return resolved
     }
 
@@ -209,6 +211,12 @@ final class MemberState {
     }
 
     var memberIDs: [UInt64] { Array(Set(board.status.members.map(\.member.id) + [id])) }
+
+    /// The offsite backup that this member runs if it leads; nil if it is off, or the state is not known yet.
+    var offsite: OffsiteSettings? { lastResolved?.node.offsite }
+
+    /// The settings of this member's file that a command has replaced.
+    var overridden: [String] { state?.overridden(in: files.settings) ?? [] }
 
     var differences: [String] { state.map(files.differences) ?? [] }
 

@@ -45,7 +45,11 @@ package struct LocalReload: Sendable {
     }
 
     /// Reads and applies the configuration file, which blocks. Returns nil if the file is not readable as a whole.
-    package mutating func run(_ report: inout ReloadReport) -> ConfigurationFile.Reading? {
+    /// `complete` adds what a single node has from elsewhere.
+    package mutating func run(
+        _ report: inout ReloadReport,
+        complete: (ConfigurationFile.Reading) -> ConfigurationFile.Reading = { $0 }
+    ) -> ConfigurationFile.Reading? {
         var reading: ConfigurationFile.Reading?
         do {
             let environment = ProcessInfo.processInfo.environment
@@ -53,6 +57,7 @@ package struct LocalReload: Sendable {
         } catch {
             report.refused.append(ReloadRefusal(unreadable: file, error))
         }
+        reading = reading.map(complete)
         reloadCertificates(reading, &report)
         if let reading {
             report.applied += listeners.gate.apply(reading)
@@ -70,7 +75,7 @@ package struct LocalReload: Sendable {
         var live =
             Self.logSettings + [
                 "identities", "quotas", "services", "issuers", "serviceEvents", "partners", "schedules", "admin.users",
-                "admin.allowedHosts", "encryption", "mqtt",
+                "admin.allowedHosts", "encryption", "mqtt", "offsite",
             ]
         if certificates != nil, reading.tree["peers"] != nil {
             live += Self.certificateFiles + ["cells", "relay"]

@@ -11,6 +11,7 @@ import UnixSignals
 package struct NodeProcess {
     private let configuration: NodeConfiguration
     private let file: String?
+    private let shared: SingleNodeSettings?
     private let ready: @Sendable (RunningNode) async -> Void
 
     /// Creates the process of a node.
@@ -18,14 +19,17 @@ package struct NodeProcess {
     /// - Parameters:
     ///   - configuration: the node's configuration.
     ///   - file: the file of the configuration, which is read again on SIGHUP; nil to leave the signal alone.
+    ///   - settings: those that the configuration has from the file and from commands; nil without a file.
     ///   - ready: called once when the node serves.
     package init(
         _ configuration: NodeConfiguration,
         file: String? = nil,
+        settings: SingleNodeSettings? = nil,
         ready: @escaping @Sendable (RunningNode) async -> Void = { _ in }
     ) {
         self.configuration = configuration
         self.file = file
+        shared = settings
         self.ready = ready
     }
 
@@ -49,9 +53,11 @@ package struct NodeProcess {
         ) {
             if $1 { node.take($0) } else { node.report($0) }
         }
-        if let file, let hangUps {
+        if let file, let hangUps, let shared {
             services.append(
-                ReloadService(node: node, signals: hangUps, file: file, log: settings) { asked.yield($0) }
+                ReloadService(node: node, signals: hangUps, file: file, settings: shared, log: settings) {
+                    asked.yield($0)
+                }
             )
         }
         try await Self.run(services, log: log)

@@ -22,8 +22,9 @@ import Webhooks
 /// Reads the files of a lone node again and applies what is right. Everything that takes long happens beside the shard,
 /// which then replaces its tables in one step.
 struct NodeReload: Sendable {
-    private let node: RunningNode
-    private let file: String
+    let node: RunningNode
+    let file: String
+    var shared: SingleNodeSettings
     private var local: LocalReload
     /// The settings that are in force, as far as reloads apply them.
     private var settings: FileSettings
@@ -47,6 +48,9 @@ struct NodeReload: Sendable {
         var plan: CellChange.Plan?
         /// The registered partners; nil to keep the present ones.
         var partners: PartnerRegistry?
+        var offsite: OffsiteSettings?
+        /// What the node cannot use of the settings that commands have set.
+        var problems: [String]
     }
 
     /// What a reload replaces of the links to other cells; nil to keep what is there.
@@ -57,8 +61,9 @@ struct NodeReload: Sendable {
         var relay: RelaySettings?
     }
 
-    init(_ node: RunningNode, file: String, log: LogSettings) {
+    init(_ node: RunningNode, file: String, shared: SingleNodeSettings, log: LogSettings) {
         self.node = node
+        self.shared = shared
         self.file = file
         local = LocalReload(
             node.configuration,
@@ -90,6 +95,7 @@ struct NodeReload: Sendable {
         }
         self = next
         var work = done
+        await saveSettings(problems: work.problems, &work.report)
         if let plan = work.plan { await node.decide(plan, file: file, &work.report) }
         let core = node.core
         let outcome = try? await node.eventLoop.submit {
@@ -106,6 +112,7 @@ struct NodeReload: Sendable {
             core.value.parts.brokers.grants = brokers
             if let partners = work.partners { core.value.parts.partners.registry = partners }
             core.value.parts.webIdentities.issuers = issuers
+            core.value.offsiteControl?.use(work.offsite)
             core.value.admin.reloads.last = report
             core.value.audit?.changes.record(report)
             return (former, report)
@@ -118,7 +125,19 @@ struct NodeReload: Sendable {
     private mutating func prepare() -> Work {
         var report = ReloadReport(time: .system)
         // First, because a new certificate may cover new accounts.
-        let reading = local.run(&report)
+        var next: SingleNodeSettings = shared
+        let reading = local.run(&report) { reading in
+            var reading: ConfigurationFile.Reading = reading
+            next.take(reading, at: .system)
+            _ = next.apply(to: &reading.configuration)
+            return reading
+        }
+        shared = next
+        var inForce: NodeConfiguration = shared.editor.own
+        let problems: [String] = shared.apply(to: &inForce)
+        if let reading, reading.isSound("offsite") {
+            report.applied += settings.take(["offsite"], from: reading.configuration.settings)
+        }
         let former = AccountFacts(accounts.accounts)
         report.refused += accounts.update(
             reading,
@@ -147,7 +166,9 @@ struct NodeReload: Sendable {
             services: changed,
             missed: missed,
             plan: plan,
-            partners: partners
+            partners: partners,
+            offsite: inForce.offsite,
+            problems: problems
         )
     }
 

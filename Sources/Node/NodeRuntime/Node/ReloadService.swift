@@ -1,13 +1,22 @@
 import AdminAPI
+import Logging
 import NIOCore
+import NodeSettings
 import NodeSupport
 import UnixSignals
 
-/// Reloads on every SIGHUP and whenever the admin address is asked to, one reload after the other.
+/// Runs the reloads of a single node and the commands about its settings, one after the other. SIGHUP asks for a reload too.
 package struct ReloadService: Service {
+    private enum Request: Sendable {
+        case reload(@Sendable (ReloadReport) -> Void)
+        case read(CheckedContinuation<SettingsSnapshot, any Error>)
+        case write(SettingsCommand, author: String, CheckedContinuation<SettingsOutcome, any Error>)
+    }
+
     let node: RunningNode
     let signals: UnixSignalsSequence
     let file: String
+    let settings: SingleNodeSettings
     let log: LogSettings
     /// Has the node become something else.
     let become: @Sendable (CellChange) -> Void
@@ -17,39 +26,77 @@ package struct ReloadService: Service {
 
     package func run(until shutdown: Shutdown) async throws {
         let (requests, asked) = AsyncStream.makeStream(
-            of: (@Sendable (ReloadReport) -> Void).self,
+            of: Request.self,
             bufferingPolicy: .bufferingOldest(Self.maximumWaiting)
         )
-        let (core, eventLoop) = (node.core, node.eventLoop)
-        try await eventLoop.submit {
-            core.value.admin.reloads.start = { completion in
-                let completion = NIOLoopBound(completion, eventLoop: eventLoop)
-                let result = asked.yield { report in eventLoop.execute { completion.value(report) } }
-                if case .enqueued = result { return true }
-                return false
-            }
-        }.get()
+        try await node.eventLoop.submit { connect(asked) }.get()
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
-                if EarlySignals.askForReload { asked.yield { _ in } }
-                await shutdown.cancelling { for await _ in signals { asked.yield { _ in } } }
+                if EarlySignals.askForReload { asked.yield(.reload { _ in }) }
+                await shutdown.cancelling { for await _ in signals { asked.yield(.reload { _ in }) } }
                 asked.finish()
             }
-            var reload = NodeReload(node, file: file, log: log)
+            var reload = NodeReload(node, file: file, shared: settings, log: log)
+            do { try await reload.resumeSettings() } catch {
+                node.log.error("the stored settings cannot be read", metadata: ["reason": "\(error)"])
+            }
             var last: ReloadReport?
-            for await answer in requests {
-                // The new image reads the files again.
-                if let last {
-                    answer(last)
+            for await request in requests {
+                guard let report = await answer(request, &reload, after: last), let change = report.change else {
                     continue
                 }
-                let report = await ServiceManager.own.reloading { await reload.run() }
-                answer(report)
-                guard let change = report.change else { continue }
                 last = report
                 asked.finish()
                 become(change)
             }
         }
+    }
+
+    /// Returns the report of a reload. After `last`, the node begins anew, and the new image reads the files again.
+    private func answer(_ request: Request, _ reload: inout NodeReload, after last: ReloadReport?) async
+        -> ReloadReport?
+    {
+        switch request {
+        case .reload(let completion):
+            if let last {
+                completion(last)
+                return nil
+            }
+            let report: ReloadReport = await ServiceManager.own.reloading { await reload.run() }
+            completion(report)
+            return report
+        case .read(let continuation):
+            continuation.resume(returning: reload.snapshot)
+        case .write(let command, let author, let continuation):
+            do {
+                guard last == nil else { throw ReloadEndpoint.busy }
+                let done: NodeReload.Commanded = try await reload.run(command, by: author)
+                continuation.resume(returning: done.outcome)
+                return done.report
+            } catch {
+                continuation.resume(throwing: error)
+            }
+        }
+        return nil
+    }
+
+    /// Called on the shard.
+    private func connect(_ asked: AsyncStream<Request>.Continuation) {
+        let eventLoop: any EventLoop = node.eventLoop
+        let enqueue: @Sendable (Request) -> Bool = { if case .enqueued = asked.yield($0) { true } else { false } }
+        node.core.value.admin.reloads.start = { completion in
+            let completion = NIOLoopBound(completion, eventLoop: eventLoop)
+            return enqueue(.reload { report in eventLoop.execute { completion.value(report) } })
+        }
+        let endpoints: SettingsEndpoints = SettingsEndpoints(on: eventLoop) {
+            try await withCheckedThrowingContinuation {
+                if !enqueue(.read($0)) { $0.resume(throwing: ReloadEndpoint.busy) }
+            }
+        } write: { command, author in
+            try await withCheckedThrowingContinuation {
+                if !enqueue(.write(command, author: author, $0)) { $0.resume(throwing: ReloadEndpoint.busy) }
+            }
+        }
+        endpoints.serve(node.core.value.admin)
     }
 }

@@ -1,6 +1,4 @@
-import Brokers
 import EventModel
-import MQTT
 import Replication
 
 /// The configuration with which a member leads: the state of its cell, and its own settings for everything else.
@@ -24,15 +22,9 @@ package struct CellConfiguration: Sendable {
         if let error = try SharedSettings.apply(entries, to: &node).first {
             problems[.settings] = "it cannot read a setting of the cell: \(error)"
         }
-        for (index, service) in node.services.enumerated() {
-            if let credentials = secrets.credentials(for: service) {
-                node.services[index].credentials = credentials
-            } else {
-                problems[.settings] = "its configuration has no key for \(service)"
-            }
-        }
-        addAuthorities(secrets)
+        if let problem = secrets.complete(&node).last { problems[.settings] = problem }
         node.endpoints.sealing = secrets.sealingKey(for: entries)
+        addOffsite(state, files)
         if let ring = entries[EntryKind.ringKey] {
             node.cluster?.gossip?.sharedRing = try GossipKeyRing(ring)
         } else if let gossip = node.cluster?.gossip {
@@ -45,7 +37,8 @@ package struct CellConfiguration: Sendable {
                 problems[.sealingKey] =
                     traits[key] == nil ? "it has no sealing key" : "its sealing key is not the cell's"
             } else if key == MemberSecrets.offsiteTrait {
-                problems[.settings] = "it has not started with the cell's `offsite.url`, \(value)"
+                guard !state.sharesOffsite else { continue }
+                problems[.settings] = "its configuration lacks the cell's `offsite.url`, \(value)"
             } else {
                 problems[.settings] = "its configuration lacks `\(EntryPath(key).name)`, which the cell uses"
             }
@@ -56,15 +49,18 @@ package struct CellConfiguration: Sendable {
         }
     }
 
-    /// Gives the cell's grants this member's files. Without one, connections fail rather than trust other CAs.
-    private mutating func addAuthorities(_ secrets: MemberSecrets) {
-        for (index, grant) in node.brokers.enumerated() where grant.authorities != nil {
-            let file = secrets.brokerAuthorities[grant.url.description]
-            node.brokers[index].authorities = file ?? ""
-            if file == nil {
-                problems[.settings] = "its configuration has no `authorities` for the broker \(grant.url)"
-            }
-        }
+    private mutating func addOffsite(_ state: CellState, _ files: StateFiles) {
+        if SettingsLedger(in: state) == nil { problems[.settings] = "it cannot read what commands have set" }
+        let found: SharedOffsite = SharedOffsite(state, own: node)
+        node.offsite = Isolation.isOn ? nil : found.settings
+        if let problem = found.problem { problems[.settings] = problem }
+        guard let url = found.settings?.bucket.url else { return }
+        // A copy of a member must stay out of the bucket before a majority has agreed.
+        let key: String = SettingKey.entry(of: SettingKey.offsiteURL)
+        let isRemoved: Bool = state.admitted(files.edits.filter { $0.key == key && $0.value == nil }).count == 1
+        guard node.suspendsOffsite || isRemoved else { return }
+        node.offsite = nil
+        problems[.settings] = "its configuration \(isRemoved ? "has removed" : "suspends") the offsite backup to \(url)"
     }
 
     /// An account is hosted even if its secrets are not readable here, so that its events and messages are kept.

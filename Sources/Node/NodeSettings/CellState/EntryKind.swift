@@ -5,6 +5,8 @@ import Replication
 package enum EntryKind: String, Sendable {
     /// A setting of the configuration file; see ``SharedSettings``.
     case setting
+    /// A setting of the section `offsite`; see ``SharedOffsite``.
+    case offsite
     /// An account, principal, access key or client certificate of the configuration file.
     case declared
     /// An account, principal or access key of the identity file.
@@ -19,7 +21,6 @@ package enum EntryKind: String, Sendable {
     case cell
 
     package static let ringKey: String = gossip.key("ring")
-    static let membersKey: String = cell.key("members")
     static let identityVersionKey: String = cell.key("identityVersion")
 
     package init?(key: String) { self.init(rawValue: String(key.prefix { $0 != "/" })) }
@@ -34,7 +35,9 @@ package enum EntryKind: String, Sendable {
     func entries(in all: [String: String]) -> [String: String] { all.filter { contains($0.key) } }
 
     /// Whether an entry comes from the configuration file, which a node never writes.
-    package static func isConfigured(_ key: String) -> Bool { setting.contains(key) || declared.contains(key) }
+    package static func isConfigured(_ key: String) -> Bool {
+        setting.contains(key) || offsite.contains(key) || declared.contains(key)
+    }
 }
 
 /// The key of an account, or of something in it.

@@ -53,6 +53,7 @@ package struct MemberSecrets: Sendable {
             Self.sealingTrait: endpointKey?.fingerprint,
             Self.gossipTrait: configuration.cluster?.gossip.map { _ in "" },
             Self.authoritiesTrait: configuration.endpoints.authorities.map { _ in "" },
+            Self.offsiteTrait: configuration.offsite?.bucket.url.description,
         ]
         return traits.compactMapValues { $0 }
     }
@@ -81,7 +82,26 @@ package struct MemberSecrets: Sendable {
         }
     }
 
-    func credentials(for service: NodeConfiguration.Service) -> NodeConfiguration.Service.Credentials? {
+    /// Gives the cell's services and brokers this member's keys and files, and returns what it lacks.
+    func complete(_ node: inout NodeConfiguration) -> [String] {
+        var problems: [String] = []
+        for (index, service) in node.services.enumerated() {
+            if let credentials = credentials(for: service) {
+                node.services[index].credentials = credentials
+            } else {
+                problems.append("its configuration has no key for \(service)")
+            }
+        }
+        // Without a file, connections fail rather than trust other CAs.
+        for (index, grant) in node.brokers.enumerated() where grant.authorities != nil {
+            let file: String? = brokerAuthorities[grant.url.description]
+            node.brokers[index].authorities = file ?? ""
+            if file == nil { problems.append("its configuration has no `authorities` for the broker \(grant.url)") }
+        }
+        return problems
+    }
+
+    private func credentials(for service: NodeConfiguration.Service) -> NodeConfiguration.Service.Credentials? {
         if let same = services.first(where: service.isSame) { return same.credentials }
         // The cell's entry was edited on another member. With several candidates, one might have more rights than intended.
         let similar = services.filter { $0.account == service.account && $0.endpoint == service.endpoint }

@@ -6,7 +6,7 @@ import Yams
 /// The settings that decide deliveries. In a cell they are entries of the cell state; all others belong to the node.
 package enum SharedSettings {
     /// Settings that are shared as one value.
-    private static let values: [String] = [
+    static let values: [String] = [
         "services", "functions", "cells", "regions", "strictCompatibility", "maximumHops", "endpoints.allowedNetworks",
         "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
         "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
@@ -14,21 +14,21 @@ package enum SharedSettings {
         "mqtt", "endpoints.maximumTimeoutSeconds", "endpoints.maximumConcurrency",
     ]
     /// Sections whose keys are shared one by one.
-    private static let sections: [String] = ["quotas", "limits", "schedules", "archives", "keptLetters"]
+    static let sections: [String] = ["quotas", "limits", "schedules", "archives", "keptLetters"]
     /// What a leader applies while it runs.
     private static let live: [String] = [
         "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules", "issuers", "mqtt",
     ]
 
     /// Credentials and files stay on their machine. These are their keys by section, and what the cell has instead.
-    private static let local: [String: [String: String?]] = [
+    static let local: [String: [String: String?]] = [
         "services": ["key": nil], "mqtt": ["authorities": BrokerReader.ownFile],
     ]
 
     /// Whether a place of the configuration file, such as `limits.rulesPerBus`, is shared.
     package static func covers(_ place: String) -> Bool {
         let limitsListener = place.isWithin("limits.http") || place.hasPrefix("limits.maximum")
-        return !limitsListener && (values + sections).contains(where: place.isWithin)
+        return !limitsListener && (values + sections + SharedOffsite.names).contains(where: place.isWithin)
     }
 
     /// The settings that differ between two states, and that a leader reads only when it takes over.
@@ -37,10 +37,17 @@ package enum SharedSettings {
             .map { EntryPath($0).name }.filter { !live.contains(where: $0.isWithin) }
     }
 
+    /// The entries of a file with errors. A truncated file lacks required keys, and must not remove the settings that it has lost.
+    static func entries(of reading: ConfigurationFile.Reading, former: [String: String]) -> [String: String] {
+        entries(of: reading.tree, former: former) { section in
+            reading.isSound(section) && (reading.tree[section] != nil || reading.problems.isEmpty)
+        }
+    }
+
     /// The entries of a configuration file. A section that is not valid keeps its former ones.
     static func entries(of tree: FileNode, former: [String: String], isValid: (String) -> Bool) -> [String: String] {
-        var entries = EntryKind.setting.entries(in: former).filter { entry in
-            !isValid(String(EntryPath(entry.key).name.prefix { $0 != "." }))
+        var entries = former.filter { entry in
+            SettingKey.name(of: entry.key).map { !isValid(String($0.prefix { $0 != "." })) } ?? false
         }
         guard case .mapping(let fields) = tree.content else { return entries }
         for (section, node) in fields where isValid(section) {
@@ -48,7 +55,7 @@ package enum SharedSettings {
                 entries[EntryKind.setting.key(section)] = json(node, replacing: local[section] ?? [:]).text
             } else if case .mapping(let fields) = node.content {
                 for (name, node) in fields where covers("\(section).\(name)") {
-                    entries[EntryKind.setting.key("\(section).\(name)")] = json(node, replacing: [:]).text
+                    entries[SettingKey.entry(of: "\(section).\(name)")] = json(node, replacing: [:]).text
                 }
             }
         }
@@ -59,20 +66,9 @@ package enum SharedSettings {
     ///
     /// - Returns: what this version of the program cannot read.
     static func apply(_ entries: [String: String], to configuration: inout NodeConfiguration) throws -> [String] {
-        var root = Node.Mapping([])
-        for (key, value) in EntryKind.setting.entries(in: entries).sorted(by: { $0.key < $1.key }) {
-            let names = EntryPath(key).name.split(separator: ".").map(String.init)
-            guard let section = names.first else { continue }
-            var node = node(try JSONValue(parsing: Array(value.utf8)))
-            if names.count > 1 {
-                var fields = root[section]?.mapping ?? Node.Mapping([])
-                fields[names[1]] = node
-                node = .mapping(fields)
-            }
-            root[section] = node
-        }
+        let root: Node = try document(with: SettingKey.settings(in: EntryKind.setting.entries(in: entries)))
         let problems = ConfigurationReader.Problems(folder: FileFolder(of: "/"))
-        let reader = ConfigurationReader(.mapping(root), path: "", problems: problems)
+        let reader = ConfigurationReader(root, path: "", problems: problems)
         ConfigurationFile.readDelivery(reader, into: &configuration)
         configuration.issuers = IssuerReader.read(reader, checksFiles: false)
         configuration.brokers = BrokerReader.read(reader, checksFiles: false)
@@ -90,7 +86,25 @@ package enum SharedSettings {
         return problems.remarks.map(\.description)
     }
 
-    private static func json(_ node: FileNode, replacing local: [String: String?]) -> JSONValue {
+    /// The YAML of a file that has `base` and these settings. A setting without a value is removed.
+    static func document(_ base: JSONObject = [:], with settings: [Setting]) throws -> Node {
+        var root: JSONValue? = .object(base)
+        for setting in settings {
+            let value: JSONValue? = try setting.value.map { try JSONValue(parsing: $0) }
+            root = replacing(setting.name.split(separator: ".")[...], in: root, with: value)
+        }
+        return node(root ?? .object([:]))
+    }
+
+    /// Replaces or removes the value at a path of keys. A mapping goes with its last key.
+    static func replacing(_ path: ArraySlice<Substring>, in whole: JSONValue?, with part: JSONValue?) -> JSONValue? {
+        guard let key = path.first.map(String.init) else { return part }
+        var object: JSONObject = whole?.object ?? [:]
+        object[key] = replacing(path.dropFirst(), in: object[key], with: part)
+        return object.members.isEmpty ? nil : .object(JSONObject(object.members.sorted { $0.key < $1.key }))
+    }
+
+    static func json(_ node: FileNode, replacing local: [String: String?]) -> JSONValue {
         switch node.content {
         case .nothing: return .null
         case .text(let text): return .string(text)
@@ -104,7 +118,7 @@ package enum SharedSettings {
         }
     }
 
-    private static func node(_ value: JSONValue) -> Node {
+    static func node(_ value: JSONValue) -> Node {
         if let elements = value.array { return Node(elements.map(node)) }
         if let object = value.object { return Node(object.members.map { (Node($0.key), node($0.value)) }) }
         let scalar = Node(value.string ?? "")

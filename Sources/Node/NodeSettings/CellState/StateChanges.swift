@@ -22,7 +22,7 @@ package enum StateChanges {
             let change = values[0] == nil ? "added" : values[1] == nil ? "removed" : "changed"
             switch EntryKind(key: key) {
             case .declared, .identity: return "\(subject(of: key)): \(change)"
-            case .setting, .gossip: return "\(subject(of: key)): changed"
+            case .setting, .offsite, .gossip: return "\(subject(of: key)): changed"
             case .crl: return "the revocation list of \(SharedRevocations.list(in: value)?.issuer ?? "?"): \(change)"
             case .secret, .requires, .cell, nil: return nil
             }

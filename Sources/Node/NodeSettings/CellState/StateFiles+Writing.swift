@@ -37,7 +37,7 @@ extension StateFiles {
         if let path = configuration.identities?.file, failures.isEmpty, !FileManager.default.fileExists(atPath: path) {
             try IdentityFile.edit(path) { _ in }
         }
-        let isShared = state.entries[EntryKind.membersKey] != nil
+        let isShared = state.entries[CellState.membersKey] != nil
         let grants = overwriting(state).filter { edit in
             isShared && EntryKind.declared.contains(edit.key) && edit.value != nil
                 && (edit.isAddition || EntryPath(edit.key).kind == "key")

@@ -1,12 +1,13 @@
 import Foundation
 import Replication
+import SansIO
 
 /// Reads the files of a member as entries of the cell state, and finds what was edited in them. Its methods block.
 package struct StateFiles: Sendable {
     /// The member's last good configuration.
     package var configuration: NodeConfiguration
-    /// The bucket to which this process uploads if it leads. A reload does not change it.
-    private let offsiteURL: String?
+    /// The configuration file as it was last read without errors.
+    private var tree: FileNode
     package let file: String
     /// What was edited and is not submitted yet.
     package private(set) var edits: [StateEdit] = []
@@ -29,7 +30,7 @@ package struct StateFiles: Sendable {
 
     package init(_ loaded: LoadedConfiguration) throws {
         (configuration, file, environment) = (loaded.configuration, loaded.file, loaded.environment)
-        offsiteURL = loaded.configuration.offsite?.bucket.url.description
+        tree = loaded.tree
         secrets.readKeys(of: configuration, environment: environment)
         entries = try DeclaredEntries.encode(secrets.learn(configuration))
         entries.merge(SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }) { $1 }
@@ -38,10 +39,25 @@ package struct StateFiles: Sendable {
         savedBaseline = baseline
     }
 
-    package var traits: [String: String] {
-        var traits = secrets.traits(of: configuration)
-        traits[MemberSecrets.offsiteTrait] = offsiteURL
-        return traits
+    package var traits: [String: String] { secrets.traits(of: configuration) }
+
+    /// The shared settings in the configuration file.
+    package var settings: [Setting] { SettingKey.settings(in: entries) }
+
+    /// The digest of the declared accounts in the configuration file.
+    var declarations: String {
+        let lines: [String] = EntryKind.declared.entries(in: entries).map { "\($0.key)\n\($0.value)\n" }.sorted()
+        return Hexadecimal.text(Array(OpenSSLDigest.sha256(Array(lines.joined().utf8)).prefix(8)))
+    }
+
+    /// The same; nil while edits of them are not submitted.
+    package var settledDeclarations: String? {
+        edits.contains { EntryKind.declared.contains($0.key) } ? nil : declarations
+    }
+
+    /// Validates commands as if the configuration file had their values.
+    package var editor: SettingsEditor {
+        SettingsEditor(file: file, tree: tree, environment: environment, own: configuration, secrets: secrets)
     }
 
     /// Changes whenever one of the main files does.
@@ -74,6 +90,8 @@ package struct StateFiles: Sendable {
             }
             return edit
         }
+        // These wait until the cell shares the section.
+        if !state.sharesOffsite { edits.removeAll { EntryKind.offsite.contains($0.key) } }
         initialProposals.removeAll { $0.value != found[$0.key] || $0.value == state.entries[$0.key] }
         (entries, self.baseline) = (found, baseline)
     }
@@ -93,14 +111,23 @@ package struct StateFiles: Sendable {
     }
 
     /// The edits that make the cell's settings and declared accounts those of the configuration file.
-    package func overwriting(_ state: CellState) -> [StateEdit] {
+    func differing(from state: CellState) -> [StateEdit] {
         entries.keysDiffering(from: state.entries).filter(EntryKind.isConfigured)
             .map { StateEdit(key: $0, value: entries[$0], isAddition: state.entries[$0] == nil) }
     }
 
-    /// How the configuration file differs from the cell, one line each.
+    /// The same for `--overwrite`. A file without the section `offsite` does not end the backup.
+    package func overwriting(_ state: CellState) -> [StateEdit] {
+        let hasOffsite: Bool = state.sharesOffsite && entries[SettingKey.entry(of: SettingKey.offsiteURL)] != nil
+        return differing(from: state).filter { hasOffsite || !EntryKind.offsite.contains($0.key) }
+    }
+
+    /// How the configuration file differs from the cell, one line each. It is not expected to have what commands have set.
     package func differences(from state: CellState) -> [String] {
-        overwriting(state).map { edit in
+        let held: [String] = state.ledger.held.map(\.key)
+        return differing(from: state).filter { edit in
+            !held.contains(edit.key) && (state.sharesOffsite || !EntryKind.offsite.contains(edit.key))
+        }.map { edit in
             let how = edit.value == nil ? "only in the cell" : edit.isAddition ? "only in the file" : "another value"
             return "\(StateChanges.subject(of: edit.key)): \(how)"
         }
@@ -113,10 +140,13 @@ package struct StateFiles: Sendable {
             .merging(secrets.offers(digests, to: state.entries)) { $1 }
     }
 
+    /// Takes the key ring alone. Unlike ``read(against:)``, it changes no file.
+    mutating func readRing() { entries[EntryKind.ringKey] = ringInFile?.text }
+
     var ringInFile: GossipKeyRing? { configuration.cluster?.gossip.flatMap { try? GossipKeyRing.load($0.keyRing) } }
 
     private mutating func firstBaseline(_ found: [String: String], _ state: CellState) throws -> StateBaseline {
-        initialProposals = found.filter { EntryKind.isConfigured($0.key) }
+        initialProposals = found.filter { EntryKind.isConfigured($0.key) && !EntryKind.offsite.contains($0.key) }
             .map { StateEdit(key: $0.key, value: $0.value, since: 0) }
         var known = found.merging(try adoptIdentityFile(state)) { $1 }
         if state.entries[EntryKind.ringKey] == nil { known[EntryKind.ringKey] = nil }
@@ -140,10 +170,8 @@ package struct StateFiles: Sendable {
         before.accounts = before.fileAccounts
         var accounts = AccountFiles(before, file: file)
         errors += accounts.updateWritten(reading) { _ in true }
-        // A truncated file lacks required keys, and must not remove the settings that it has lost.
-        let settings = SharedSettings.entries(of: reading.tree, former: former) { section in
-            reading.isSound(section) && (reading.tree[section] != nil || reading.problems.isEmpty)
-        }
+        if reading.problems.isEmpty { tree = reading.tree }
+        let settings = SharedSettings.entries(of: reading, former: former)
         return try DeclaredEntries.encode(accounts.written).merging(settings) { $1 }
     }
 

@@ -1,5 +1,6 @@
 import EventModel
 import Replication
+import SansIO
 
 /// The leader's decision about a submission.
 package struct StateMerge {
@@ -13,14 +14,21 @@ package struct StateMerge {
         let files: StateFiles
         /// Whether the leader's certificate covers an account.
         let covers: (AccountID) -> Bool
+        /// The name of the member that submits, and the time, for the history of the settings.
+        let submitter: String
+        let time: Timestamp
 
         package init(
             members: [UInt64],
             submissions: [StateSubmission],
             files: StateFiles,
+            submitter: String,
+            time: Timestamp,
             covers: @escaping (AccountID) -> Bool
         ) {
             (self.members, self.submissions, self.files, self.covers) = (members, submissions, files, covers)
+            self.submitter = submitter
+            self.time = time
         }
     }
 
@@ -30,23 +38,20 @@ package struct StateMerge {
     package private(set) var needsHandOver: Bool = false
     private let context: Context
 
-    /// Whether a state belongs to this cell. That of a restored backup, or of a node that was alone since, is older than the files.
-    package static func isInitialized(_ state: CellState, members: [UInt64]) -> Bool {
-        let known = (state.entries[EntryKind.membersKey] ?? "").split(separator: " ").compactMap { UInt64($0) }
-        return members.contains(where: known.contains)
-    }
-
     package init(_ submission: StateSubmission, into former: CellState, _ context: Context) {
         (state, self.context) = (former, context)
-        if !Self.isInitialized(former, members: context.members) { initialize() }
-        set([EntryKind.membersKey: context.members.sorted().map(String.init).joined(separator: " ")])
+        adopt()
         agreeOnTraits()
-        apply(submission.edits)
+        shareOffsite()
+        apply(state.admitted(submission.edits), by: "the file of \(context.submitter)")
         let edited = state
-        apply(StateEdit.agreed(among: context.submissions.map(\.proposals), memberCount: context.members.count))
+        let agreed = StateEdit.agreed(among: context.submissions.map(\.proposals), memberCount: context.members.count)
+        apply(state.admitted(proposals: agreed), by: "the files of most members")
         if state.revision != edited.revision {
             needsHandOver = !SharedSettings.needingRestart(from: edited.entries, to: state.entries).isEmpty
         }
+        state.noteDeclarations(context.submissions.compactMap(\.declarations))
+        SharedOffsite.requireLocation(in: &state)
         if submission.dropsUnusedLists, context.submissions.count == context.members.count {
             let used = Set(context.submissions.flatMap(\.revocationLists))
             remove(.crl) { !used.contains($0) }
@@ -59,12 +64,28 @@ package struct StateMerge {
         verdict.applied = StateChanges.lines(from: former, to: state)
     }
 
-    private mutating func initialize() {
-        state.initialize(with: context.files.overwriting(state)) {
-            EntryKind.declared.contains($0) && EntryPath($0).kind != "account"
+    private mutating func adopt() {
+        let files: StateFiles = context.files
+        let origin: CellState.Origin = state.origin(members: context.members)
+        guard origin != .own else { return state.adopt(files: [], declarations: "", members: context.members) }
+        state.adopt(files: files.differing(from: state), declarations: files.declarations, members: context.members)
+        // Without its sealing key, a restored cell would drop the secrets of its declared accounts.
+        let sealing: String? = state.entries[MemberSecrets.sealingTrait]
+        let keepsSealing: Bool = origin == .restored && sealing.map { files.secrets.sealingKeys[$0] != nil } == true
+        remove(.requires) { !keepsSealing || $0 != MemberSecrets.sealingTrait }
+        if let ring = files.entries[EntryKind.ringKey] { set([EntryKind.ringKey: ring]) }
+        if state.ledger.held.contains(where: { SettingKey.isOffsite($0.name) }) {
+            state.shareOffsite(startingWith: files.settings)
         }
-        remove(.requires) { _ in true }
-        if let ring = context.files.entries[EntryKind.ringKey] { set([EntryKind.ringKey: ring]) }
+    }
+
+    /// The cell takes the leader's section `offsite` once all members would follow it, and agree that its URL is the right one.
+    private mutating func shareOffsite() {
+        guard !state.sharesOffsite, context.submissions.count == context.members.count,
+            context.submissions.allSatisfy({ $0.sharesOffsite == true }),
+            state.entries[MemberSecrets.offsiteTrait] == context.files.traits[MemberSecrets.offsiteTrait]
+        else { return }
+        state.shareOffsite(startingWith: context.files.settings)
     }
 
     private mutating func set(_ values: [String: String?]) {
@@ -78,7 +99,7 @@ package struct StateMerge {
 
     /// A majority establishes a requirement. Only all members together change it, because stored data may depend on it.
     private mutating func agreeOnTraits() {
-        for key in MemberSecrets.traitKeys {
+        for key in MemberSecrets.traitKeys where key != MemberSecrets.offsiteTrait || !state.sharesOffsite {
             let values = context.submissions.map { $0.traits[key] }
             let needed = state.entries[key] == nil ? context.members.count / 2 + 1 : context.members.count
             if let value = values.first(where: { value in values.count { $0 == value } >= needed }) {
@@ -99,8 +120,9 @@ package struct StateMerge {
         )
     }
 
-    private mutating func apply(_ edits: [StateEdit]) {
+    private mutating func apply(_ edits: [StateEdit], by author: String) {
         guard !edits.isEmpty else { return }
+        let former: CellState = state
         var trial = state
         trial.apply(edits)
         var counts: [String: Int] = [:]
@@ -115,6 +137,7 @@ package struct StateMerge {
             verdict.invalid[edit.key] = inherited ?? error(in: edit, counts)
         }
         verdict.stale += state.apply(edits.filter { verdict.invalid[$0.key] == nil })
+        state.noteFileEdits(since: former, by: author, at: context.time)
     }
 
     private static func isOfAccount(_ key: String) -> Bool {

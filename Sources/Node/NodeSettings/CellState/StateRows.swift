@@ -11,7 +11,7 @@ extension CellState {
     private static let accountPrefix: String = "identity/account/"
     fileprivate static let versionRow: String = "identity/version"
     private static let declaredRow: String = "identity/declared"
-    private static let entryPrefix: String = "cell-state/entry/"
+    static let entryPrefix: String = "cell-state/entry/"
     private static let historyRow: String = "cell-state/history"
 
     /// Reads rows. If `known` has the same version of the identities, they need no decoding.
@@ -61,6 +61,24 @@ extension CellState {
         put(Self.declaredRow, declared.sorted().joined(separator: " "))
         put(Self.historyRow, try CanonicalJSON.encode(next.history))
         return changes
+    }
+
+    /// The changes of the store for some entries alone, none of which is of the identity file.
+    func rowChanges(to next: CellState, keys: [String]) -> [ConfigurationChange] {
+        keys.filter { entries[$0] != next.entries[$0] }.map { key in
+            ConfigurationChange(key: Self.entryPrefix + key, value: next.entries[key].map { Array($0.utf8) })
+        }
+    }
+}
+
+extension [ConfigurationChange] {
+    /// The same changes for what a command has set, which version 0.3.0 would ignore or undo.
+    package var requiringHeldSettings: [ConfigurationChange] {
+        map { change in
+            var change: ConfigurationChange = change
+            change.minimumFormat = StoreMark.formatWithKeptLetters
+            return change
+        }
     }
 }
 

@@ -13,6 +13,10 @@ package struct StateSubmission: Codable, Sendable {
     package var revocationLists: [String] = []
     /// Whether to drop the revocation lists that no member has in its files.
     package var dropsUnusedLists: Bool = false
+    /// The digest of the declared accounts in the member's file; nil while it has unsubmitted edits of them.
+    package var declarations: String?
+    /// Nil from a member of version 0.3.0, which takes the section `offsite` from its own file.
+    package var sharesOffsite: Bool? = true
 
     package init() {}
 }

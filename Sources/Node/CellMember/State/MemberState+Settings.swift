@@ -1,0 +1,50 @@
+import AdminAPI
+import Consensus
+import NodeSettings
+import NodeSupport
+import Replication
+import SansIO
+import StorePorts
+
+/// The leader's part in the commands about settings.
+extension MemberState {
+    private static let unavailable: AdminRefusal = AdminRefusal(
+        "the leader cannot store changes at the moment",
+        status: 503
+    )
+
+    func settingsSnapshot() throws -> SettingsSnapshot {
+        guard let leader, let state = uncommitted ?? state else { throw Self.unavailable }
+        return SettingsSnapshot(state: state, editor: files.editor, pending: leader.needsRestart)
+    }
+
+    /// Returns once a quorum has the change, and the node uses what it can change while it runs.
+    func run(_ command: SettingsCommand, by author: String) throws -> SettingsOutcome {
+        guard uncommitted == nil, let leader, let former = state else { throw Self.unavailable }
+        var draft: SettingsDraft = try files.editor.draft(command, on: former, by: author, at: .system)
+        SharedOffsite.requireLocation(in: &draft.state)
+        if draft.state.revision != former.revision {
+            do {
+                try leader.commit(draft.state, after: former, isOfCommand: true)
+            } catch let error as StoreError where error.message == StoreError.upgradeRequired {
+                throw AdminRefusal(upgradeAdvice, status: 409)
+            }
+            state = draft.state
+            version?.revision = draft.state.revision
+            try refresh()
+            let report: ReloadReport = ReloadReport(
+                time: .system,
+                applied: StateChanges.lines(from: former, to: draft.state).map { "\($0) (by \(author))" }
+            )
+            ReloadLog.writeChanges(report, to: log)
+        }
+        return SettingsOutcome(draft, after: former, pending: leader.needsRestart)
+    }
+
+    private var upgradeAdvice: String {
+        let behind: [String] = board.status.members
+            .filter { $0.member.id != id && $0.format ?? 0 < StoreMark.formatWithKeptLetters }.map(\.member.name)
+        let who: String = behind.isEmpty ? "all members" : behind.joined(separator: ", ")
+        return "upgrade \(who) first, because an earlier release would undo this; until then, edit a file and reload"
+    }
+}

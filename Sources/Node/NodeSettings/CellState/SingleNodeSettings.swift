@@ -1,0 +1,136 @@
+import EmbeddedStore
+import Foundation
+import Replication
+import SansIO
+import StorePorts
+
+/// The shared settings of a single node: those of its file, and what commands or a restore have set. Its methods block.
+package struct SingleNodeSettings: Sendable {
+    /// The rows that ``resume(from:at:)`` needs.
+    package static let rows: [String] = keys.map { CellState.entryPrefix + $0 }
+    /// A single node removes the entry of the members, so that a later cell does not take its store for a backup.
+    private static let keys: [String] = [SettingsLedger.key, SettingChange.key, CellState.membersKey]
+
+    package private(set) var state: CellState
+    package private(set) var editor: SettingsEditor
+    /// Why the store could not be read before it was opened. Opening it reports any corruption.
+    package private(set) var earlyFailure: String?
+    /// The entries with which the node has started.
+    private let initial: [String: String]
+    /// What the store has of ``keys``.
+    private var stored: CellState = CellState()
+    private var inFile: [String: String]
+    private var isRestored: Bool
+
+    /// No backup has this file, so a store with a ledger and without the file was restored.
+    private static func marker(in data: String) -> String { data + "/settings.seen" }
+
+    /// Reads the store before the node opens it, because the node is built from these settings.
+    package init(_ loaded: LoadedConfiguration, at time: Timestamp) {
+        let data: String = loaded.configuration.dataDirectory
+        var early: CellState = CellState()
+        var failure: String?
+        do {
+            early = try StoredSettings.read([SettingsLedger.key], in: data)
+        } catch {
+            failure = "\(error)"
+        }
+        self.init(loaded, stored: early, isRestored: access(Self.marker(in: data), F_OK) != 0, at: time)
+        earlyFailure = failure
+    }
+
+    init(_ loaded: LoadedConfiguration, stored: CellState, isRestored: Bool, at time: Timestamp) {
+        var secrets: MemberSecrets = MemberSecrets()
+        secrets.readKeys(of: loaded.configuration, environment: loaded.environment)
+        _ = secrets.learn(loaded.configuration)
+        editor = SettingsEditor(
+            file: loaded.file,
+            tree: loaded.tree,
+            environment: loaded.environment,
+            own: loaded.configuration,
+            secrets: secrets
+        )
+        let entries: [String: String] = SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }
+        inFile = entries
+        self.isRestored = isRestored
+        state = CellState(single: stored, file: SettingKey.settings(in: entries), isRestored: isRestored, at: time)
+        initial = state.entries
+    }
+
+    /// Takes the ``rows`` of the open store. Returns whether they change a setting with which the node has started.
+    package mutating func resume(from rows: [ConfigurationEntry], at time: Timestamp) throws -> Bool {
+        let former: CellState = state
+        stored = try CellState(rows: rows)
+        state = CellState(single: stored, file: SettingKey.settings(in: inFile), isRestored: isRestored, at: time)
+        return state.settings != former.settings || state.ledger.bucketAccess != former.ledger.bucketAccess
+    }
+
+    /// Takes the edits of the file. A section with an error counts as unchanged.
+    package mutating func take(_ reading: ConfigurationFile.Reading, at time: Timestamp) {
+        inFile = SharedSettings.entries(of: reading, former: inFile)
+        state = CellState(single: state, file: SettingKey.settings(in: inFile), isRestored: false, at: time)
+        var secrets: MemberSecrets = editor.secrets
+        _ = secrets.learn(reading.configuration)
+        var own: NodeConfiguration = editor.own
+        if reading.problems.isEmpty {
+            secrets.readKeys(of: reading.configuration, environment: editor.environment)
+            own = reading.configuration
+        }
+        editor = SettingsEditor(
+            file: editor.file,
+            tree: reading.problems.isEmpty ? reading.tree : editor.tree,
+            environment: editor.environment,
+            own: own,
+            secrets: secrets
+        )
+    }
+
+    /// Puts the settings into the configuration of the file, and returns what the node cannot use of them.
+    package func apply(to node: inout NodeConfiguration) -> [String] {
+        let offsite: SharedOffsite = editor.offsite(in: state)
+        var problems: [String] = offsite.problem.map { [$0] } ?? []
+        node.offsite = editor.own.suspendsOffsite || Isolation.isOn ? nil : offsite.settings
+        if SettingsLedger(in: stored) == nil { problems.append("it cannot read what commands have set") }
+        let edits: [Setting] = SettingKey.settings(in: inFile).edits(to: state.settings)
+        guard !edits.isEmpty else { return problems }
+        do {
+            problems += try SharedSettings.apply(state.entries, to: &node) + editor.secrets.complete(&node)
+            let places: FileSettings = FileSettings(FileNode(try SharedSettings.document(with: edits)))
+            node.settings.values = node.settings.values
+                .filter { place in !edits.contains { place.key.isWithin($0.name) } }.merging(places.values) { $1 }
+        } catch {
+            problems.append("it cannot read what commands have set: \(error)")
+        }
+        return problems
+    }
+
+    /// The settings of the file that are not in force.
+    package var overridden: [String] { state.overridden(in: SettingKey.settings(in: inFile)) }
+
+    /// The settings of a state that the node would use only after a restart.
+    package func pending(in state: CellState) -> [String] {
+        SharedSettings.needingRestart(from: initial, to: state.entries)
+    }
+
+    /// The same settings after a command.
+    package func accepting(_ draft: SettingsDraft) -> SingleNodeSettings {
+        var next: SingleNodeSettings = self
+        next.state = draft.state
+        next.state.ledger.file = SettingKey.settings(in: inFile)
+        return next
+    }
+
+    /// What the store lacks.
+    package var unsaved: [ConfigurationChange] {
+        let rows: [ConfigurationChange] = stored.rowChanges(to: state, keys: Self.keys)
+        return state.ledger.held.isEmpty ? rows : rows.requiringHeldSettings
+    }
+
+    /// Call it when the store has ``unsaved``.
+    package mutating func noteSaved() throws {
+        stored = CellState(entries: state.entries.filter { Self.keys.contains($0.key) })
+        guard isRestored, state.ledger.file != nil else { return }
+        try DurableFile.write("", to: Self.marker(in: editor.own.dataDirectory))
+        isRestored = false
+    }
+}

@@ -1,0 +1,143 @@
+import AdminAPI
+import ArgumentParser
+import EventModel
+import NodeSettings
+import NodeSupport
+
+extension ConfigCommand {
+    private static let applying: String = """
+        The change is in force when the command returns. For a setting that a node reads only when it begins to serve, the \
+        leader hands over, and a node without a standby begins anew while its clients wait. A single node also reloads its files.
+        """
+
+    struct Get: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "get",
+            abstract: "Show the shared settings that are set.",
+            discussion: CommandScope.cell.help(
+                "For one setting, it prints only the value, or nothing if the default applies."
+            )
+        )
+
+        @Argument(help: "A setting such as limits.rulesPerBus, or a section such as quotas; by default all.")
+        var name: String = ""
+
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
+
+        @OptionGroup var node: AdminOptions
+
+        func validate() throws {
+            guard name.wholeMatch(of: #/[A-Za-z0-9.]*/#) != nil else {
+                throw ValidationError("The name of a setting looks like limits.rulesPerBus.")
+            }
+        }
+
+        func run() async throws {
+            let view: SettingsView = try node.client().call(\.settings, name)
+            guard !json else { return print(JSONValue.object(view.json).text) }
+            for setting in view.settings {
+                print((setting.name == name ? "" : "\(setting.name): ") + SettingText.show(setting.value))
+            }
+            if view.settings.isEmpty { StandardStreams.say("Not set, so the default applies.") }
+            for pending in view.pending where name.isEmpty || pending.isWithin(name) || name.isWithin(pending) {
+                StandardStreams.say("\(pending) is in force only after a hand-over or a restart.")
+            }
+        }
+    }
+
+    struct Assign: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Change a shared setting, without editing a file.",
+            discussion: CommandScope.cell.help(applying)
+        )
+
+        @Argument(help: "The setting, such as endpoints.allowedNetworks.")
+        var name: String
+
+        @Argument(help: "Its value in YAML or JSON, such as '[10.0.0.0/8]'. A list is replaced as a whole.")
+        var value: String
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            var input: SetInput = try .with { $0.name = name }
+            input.value = try SettingText.parse(value)
+            let client: AdminClient = try node.client()
+            try await finish(try client.call(\.setSetting, input), name, client)
+        }
+    }
+
+    struct Unset: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "unset",
+            abstract: "Return a shared setting to its default, even if a file has it.",
+            discussion: CommandScope.cell.help(applying)
+        )
+
+        @Argument(help: "The setting, such as endpoints.allowedNetworks.")
+        var name: String
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let client: AdminClient = try node.client()
+            try await finish(try client.call(\.unsetSetting, .with { $0.name = name }), name, client)
+        }
+    }
+
+    struct History: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "history",
+            abstract: "List the last changes of shared settings, with who made them and when.",
+            discussion: CommandScope.cell.help()
+        )
+
+        @Argument(help: "Only the changes of this setting or section.")
+        var name: String?
+
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            var view: SettingsHistoryView = try node.client().call(\.settingsHistory)
+            if let name { view.changes.removeAll { !$0.name.isWithin(name) && !name.isWithin($0.name) } }
+            guard !json else { return print(JSONValue.object(view.json).text) }
+            for change in view.changes {
+                print(
+                    "\(change.time)  \(change.author)  \(change.name): \(Self.show(change.before)) -> \(Self.show(change.after))"
+                )
+            }
+            if view.changes.isEmpty { StandardStreams.say("No change is recorded.") }
+        }
+
+        private static func show(_ text: String?) -> String {
+            guard let text else { return "(not set)" }
+            // A long value is cut off, and is no JSON then.
+            do { return SettingText.show(try JSONValue(parsing: text)) } catch { return text }
+        }
+    }
+
+    /// Waits until the node uses a stored change.
+    private static func finish(_ view: SettingsChangeView, _ name: String, _ client: AdminClient) async throws {
+        for warning in view.warnings { StandardStreams.say("warning: \(warning)") }
+        guard !view.pending.isEmpty else {
+            return print(view.changed.isEmpty ? "\(name) has this value already." : "\(name) is changed, and in force.")
+        }
+        StandardStreams.say("\(name) is stored. The node hands over or begins anew to use it.")
+        let deadline: ContinuousClock.Instant = .now + .seconds(300)
+        while try client.ifAvailable(\.settings, name)?.pending.contains(where: view.pending.contains) != false {
+            guard .now < deadline else {
+                throw AdminClient.Failure(
+                    description:
+                        "\(name) is stored, but no node serves with it yet: run `busbar doctor`, and this command again."
+                )
+            }
+            try await Task.sleep(for: .milliseconds(200))
+        }
+        print("\(name) is changed, and in force.")
+    }
+}
