@@ -115,7 +115,7 @@ final class CellNode: Sendable {
         let watching = Task { await rootKey.watch(standby) }
         defer { watching.cancel() }
         let checking: Task<Void, Never> = Task {
-            await setup.backupAccess.run(setup, driver) { setup.configuration.offsite?.bucket }
+            await setup.backupAccess.run(setup, driver) { await state.offsite?.bucket }
         }
         defer { checking.cancel() }
         shutdown.onRequest { [asked] in

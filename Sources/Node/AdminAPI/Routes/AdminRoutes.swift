@@ -17,6 +17,13 @@ package struct AdminRoutes: Sendable {
     let consoleSession: Page<JSONObject> = .init("POST /console/session", .viewer, audit: .never)
     package let doctor: Page<Diagnosis> = .init("GET /doctor", .viewer, audit: .never)
     package let reload: Route<ReloadInput, ReloadView> = .init("POST /config/reload", .operator, audit: .change)
+    // The URL of a function may contain a token, so viewers do not see settings.
+    package let settings: Route<String, SettingsView> = .init("GET /config/settings/NAME", .operator, audit: .never)
+    package let settingsHistory: Page<SettingsHistoryView> = .init("GET /config/history", .operator, audit: .never)
+    package let setSetting: Route<SetInput, SettingsChangeView> =
+        .init("POST /config/set", .operator, audit: .init(hide: { $0.hideSecrets() }))
+    package let unsetSetting: Route<UnsetInput, SettingsChangeView> =
+        .init("POST /config/unset", .operator, audit: .change)
 
     package let map: Route<BusMapFilter, MapView> = .init("GET /map", .viewer, audit: .never)
     package let overview: Route<OverviewInput, JSONObject> = .init("POST /overview", .viewer, audit: .never)
@@ -62,6 +69,10 @@ package struct AdminRoutes: Sendable {
     package let backup: Route<BackupInput, BackupView> = .init("POST /backup", .operator, audit: .change)
     package let backupStatus: Page<BackupView> = .init("GET /backup", .viewer, audit: .never)
     package let offsite: Page<OffsiteView> = .init("GET /backup/offsite", .viewer, audit: .never)
+    package let enableOffsite: Route<EnableOffsiteInput, SettingsChangeView> =
+        .init("POST /backup/enable", .operator, audit: .init(hide: { $0.hideSecrets() }))
+    package let disableOffsite: Route<DisableOffsiteInput, SettingsChangeView> =
+        .init("POST /backup/disable", .operator, audit: .change)
     package let encryption: Page<EncryptionView> = .init("GET /encryption", .viewer, audit: .never)
     package let checkRootKey: Page<EncryptionView> = .init("GET /encryption/check", .viewer, audit: .never)
     package let encrypt: Route<ForceInput, EncryptionView> = .init("POST /encryption/enable", .operator, audit: .change)

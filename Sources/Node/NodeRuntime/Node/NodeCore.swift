@@ -62,6 +62,8 @@ package final class NodeCore {
     /// Nil for a lone node.
     let board: CellBoard?
     let shard: any EventLoop
+    /// Nil before the start.
+    var offsiteControl: OffsiteControl?
     var identityMirror: IdentityMirror?
     let side: SideWork
 
@@ -170,6 +172,7 @@ package final class NodeCore {
         parts.webhookSources.grants.all = configuration.serviceEvents
         parts.brokers.grants = configuration.brokers
         parts.partners.registry = configuration.partners
+        offsiteControl?.use(configuration.offsite)
     }
 
     /// The handler of the API listeners.

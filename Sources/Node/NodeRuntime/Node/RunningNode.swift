@@ -160,7 +160,24 @@ package final class RunningNode: Sendable {
         eventLoop.execute { core.value.start(started) }
         try await started.futureResult.get()
         try await encryption.enable()
-        guard let offsite = configuration.offsite else { return core }
+        let offsite: OffsiteSettings? = configuration.offsite
+        if let offsite { try await startOffsite(offsite, core, keys: keys, log: log) }
+        try await eventLoop.submit {
+            core.value.offsiteControl = OffsiteControl(core.value, started: offsite, log: log) {
+                try await startOffsite($0, core, keys: keys, log: log)
+            }
+        }.get()
+        return core
+    }
+
+    /// Runs at the start, and after each change of the settings.
+    private static func startOffsite(
+        _ offsite: OffsiteSettings,
+        _ core: NIOLoopBound<NodeCore>,
+        keys: StoreKeyCache,
+        log: Logger
+    ) async throws {
+        let eventLoop: any EventLoop = core.eventLoop
         let rows = try await core.perform {
             $0.store.configuration(prefix: SuccessionRows.prefix, within: .nodeWithoutLimit, completion: $1)
         }
@@ -177,7 +194,6 @@ package final class RunningNode: Sendable {
             let clearRestored = restored.isEmpty ? nil : clear
             core.value.startOffsite(offsite, as: incarnation, keys: keys, clearRestored: clearRestored, log: log)
         }.get()
-        return core
     }
 
     /// Connects an open core with its listeners and with other nodes.
