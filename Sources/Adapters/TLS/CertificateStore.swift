@@ -152,7 +152,7 @@ public final class CertificateStore: Sendable {
     public var status: CertificateStatus {
         state.withLock { state in
             var status = CertificateStatus()
-            status.validities = Self.validities(state.material)
+            status.validities = Self.validities(state, now: clock())
             status.reloads = state.reloads
             status.reloadFailures = state.reloadFailures
             status.usesFormerFiles = state.problem != nil
@@ -246,7 +246,7 @@ public final class CertificateStore: Sendable {
         return state.withLock { state in
             var events = takeChange(files, found, takesAtOnce: takesAtOnce, now: now, &state)
             events += checkOwnCertificate(now: now, &state)
-            let validities = Self.validities(state.material)
+            let validities = Self.validities(state, now: now)
             let aged = state.monitor.check(
                 validities,
                 maximumStaleness: policy.maximumRevocationStaleness,
@@ -382,7 +382,8 @@ public final class CertificateStore: Sendable {
         }
     }
 
-    private static func validities(_ material: TLSMaterial) -> [CertificateValidity] {
+    private static func validities(_ state: State, now: Timestamp) -> [CertificateValidity] {
+        let material: TLSMaterial = state.material
         var found: [CertificateValidity] = []
         func add(_ kind: CertificateValidity.Kind, _ name: String, _ start: Timestamp, _ end: Timestamp) {
             let item = CertificateValidity(kind: kind, name: name, notBefore: start, notAfter: end)
@@ -395,7 +396,7 @@ public final class CertificateStore: Sendable {
         for authority in material.authorities {
             add(.authority, authority.subject, authority.notBefore, authority.notAfter)
         }
-        for list in material.revocationLists {
+        for list in material.revocationLists where !isOfReplacedAuthority(list, state, now: now) {
             // The cell may still have the list of a retired authority, which nobody renews.
             guard
                 material.ownRevocationLists.contains(where: {
@@ -406,5 +407,14 @@ public final class CertificateStore: Sendable {
             add(.revocationList, list.issuer, list.thisUpdate, list.nextUpdate)
         }
         return found
+    }
+
+    /// Whether an overdue list is one that cells distribute, of a CA that is not in this node's chain. Nobody can renew the list of a
+    /// replaced CA, and its entries must stay. If the CA is still in use, its own cell reports the failure.
+    private static func isOfReplacedAuthority(_ list: X509RevocationList, _ state: State, now: Timestamp) -> Bool {
+        let own: [X509Certificate] = state.material.chain.dropFirst() + state.material.authorities
+        guard list.nextUpdate < now, !own.contains(where: { list.isIssued(by: $0.pointer) }) else { return false }
+        let id: String = RevocationList(list).id
+        return state.renewal != nil || state.relayedLists.contains { $0.id == id }
     }
 }
