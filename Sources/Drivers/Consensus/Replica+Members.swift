@@ -45,6 +45,16 @@ extension Replica {
         pendingRemoval = (member, completion)
     }
 
+    /// Gives a member another address. Returns why that is not possible now.
+    package func move(_ member: UInt64, to endpoint: NodeEndpoint) -> String? {
+        defer { callOthers() }
+        guard case .active = role, !isHandingOver else { return "this member is not the leader" }
+        guard let place = members.firstIndex(where: { $0.id == member }) else { return "it is no member" }
+        var new: [CellMember] = members
+        new[place].endpoint = endpoint
+        return change(to: new)
+    }
+
     private static var busy: String { "another change of members is in progress" }
 
     /// Submits new members. Returns why that is not possible.

@@ -70,10 +70,10 @@ extension CellDriver {
     private func compareAddresses() {
         for member in replica?.members ?? [] {
             guard let configured = setup.members.members.first(where: { $0.name == member.name }),
-                configured.endpoint != member.endpoint
+                configured.endpoint != member.endpoint, !setup.moves.contains(where: { $0.name == member.name })
             else { continue }
             setup.log.warning(
-                "the cell knows a member at another address than `cell.members`: remove the member, and add it with an empty disk",
+                "the cell knows a member at another address than `cell.members`: correct the file, or run `busbar cell set-address` on that member",
                 metadata: ["member": "\(member.name)", "known": "\(member.endpoint)"]
             )
         }

@@ -98,6 +98,7 @@ package final class CellDriver {
         gathering = CellGathering(setup, links: ports.links, clock: ports.clock)
         fitness = CellFitness(setup, ports: ports, channels: channels)
         succession = Succession(fitness, clock: ports.clock)
+        for move in setup.moves { channels.moves.note(move) }
         channels.onMessage = { [weak self] in self?.receive($0, from: $1) }
         channels.onConnection = { [weak self] member, isUp in
             self?.fitness.connectionChanged(to: member, isUp: isUp)
@@ -482,6 +483,7 @@ package final class CellDriver {
         ticks += 1
         guard ticks % Self.ticksPerSecond == 1 else { return }
         channels.connect(to: replica.members.filter { $0.id != setup.own.id })
+        recordMoves(in: replica)
         if let cellLog { reach.look(at: cellLog) }
         room.look(replica, queue)
         fitness.exchange()

@@ -24,13 +24,16 @@ package struct CellGreeting: Equatable, Sendable {
     package var members: [UInt64] = []
     /// The members with which the cell began; empty when the log does not tell it any more.
     var first: [Member] = []
+    /// The host that an operator has just given it. The log may still have the former one.
+    var movedTo: String?
 
     package var encoded: [UInt8] {
-        let object: JSONObject = [
+        var object: JSONObject = [
             "version": .integer(version), "name": .string(name), "id": .integer(id),
             "configured": .array(configured.map(JSONValue.string)), "hasStore": .bool(hasStore),
             "members": .array(members.map { .integer($0) }), "first": .array(first.map(\.json)),
         ]
+        if let movedTo { object["movedTo"] = .string(movedTo) }
         return JSONValue.object(object).bytes
     }
 
@@ -50,6 +53,7 @@ package struct CellGreeting: Equatable, Sendable {
         self.init(name: name, id: id)
         (self.version, self.configured, self.hasStore) = (version, configured, hasStore)
         (self.members, self.first) = (members, first)
+        movedTo = object["movedTo"]?.string.flatMap { (1...253).contains($0.utf8.count) ? $0 : nil }
     }
 }
 

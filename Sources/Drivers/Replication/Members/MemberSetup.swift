@@ -8,7 +8,11 @@ package struct MemberSetup: Sendable {
     package let members: CellSettings
     package let identities: CellIdentities
     /// This member's greeting while it has no log.
-    let greeting: CellGreeting
+    private(set) var greeting: CellGreeting
+    /// The changes of address that an operator has begun on this machine.
+    package var moves: [MemberMove] = [] {
+        didSet { greeting.movedTo = moves.first { $0.name == own.name }?.host }
+    }
     package let board: CellBoard
     let log: CellLogger
     /// The disk counts as full below this many free bytes.

@@ -12,6 +12,8 @@ package protocol CellCaller: AnyObject {
 /// What happens on a channel that another member has dialled.
 package enum CallerEvent: Sendable {
     case began
+    /// The member's greeting names a new address.
+    case moved(MemberMove)
     case received([UInt8])
     case ended
 }
@@ -50,6 +52,7 @@ package final class CellCallers<Caller: CellCaller>: PeerChannelAcceptor {
                 let known = makeCaller(greeting.id, channel)
                 caller = known
                 deliver(.began, known)
+                if let host = greeting.movedTo { deliver(.moved(MemberMove(name: greeting.name, host: host)), known) }
             } else {
                 channel.close()
             }

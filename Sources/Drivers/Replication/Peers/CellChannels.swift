@@ -13,6 +13,9 @@ package final class CellChannels {
     /// Hears that the channel which this member dials was opened or lost.
     var onConnection: ((_ member: UInt64, _ isUp: Bool) -> Void)?
 
+    /// The members that are dialled at other hosts than the log has.
+    var moves: MemberMoves = MemberMoves()
+
     /// A channel that this member dials.
     private final class Line {
         let member: CellMember
@@ -53,7 +56,8 @@ package final class CellChannels {
     }
 
     /// Keeps channels to these members, and ends those to others.
-    func connect(to members: [CellMember]) {
+    func connect(to known: [CellMember]) {
+        let members: [CellMember] = known.map(moves.relocate)
         let wanted = Dictionary(members.map { ($0.name, $0) }) { first, _ in first }
         // Sorted, so that simulated runs are reproducible.
         for (name, line) in lines.sorted(by: { $0.key < $1.key })
@@ -86,7 +90,7 @@ package final class CellChannels {
             else { return }
             channel.send(message)
         } else {
-            connect(to: member)
+            connect(to: moves.relocate(member))
         }
     }
 
@@ -141,6 +145,7 @@ package final class CellChannels {
     package func handle(_ event: CallerEvent, from caller: any CellCaller) {
         switch event {
         case .began: callers[caller.member] = caller
+        case .moved(let move): moves.note(move)
         case .received(let message):
             callers[caller.member] = caller
             onMessage?(message, caller.member)
