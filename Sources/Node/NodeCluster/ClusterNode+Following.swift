@@ -9,12 +9,12 @@ import Transport
 
 /// Following the leaders of other cells.
 extension ClusterNode {
-    /// Follows the cells that the configuration names, beginning with what the cache remembers of them.
+    /// Follows the cells that the configuration names, beginning with what the address book remembers of them.
     func startFollowing() {
         follower.onChange = { [weak self] in self?.cellChanged($0, from: $1) }
         forwarder.mayBeAway = { [weak self] in self?.mayBeAway($0) ?? true }
-        follower.use(seeds: seeds, remembering: cache.load())
-        cache.save(follower.cells)
+        follower.use(seeds: seeds, remembering: remembered + cache.take(isReplaced: !remembered.isEmpty))
+        remembered = []
     }
 
     private func mayBeAway(_ account: AccountID) -> Bool {
@@ -47,7 +47,7 @@ extension ClusterNode {
         }
         forwarder.cellChanged(identity)
         keeper?.follow(follower.cells)
-        if cell?.members != former?.members || cell?.seeds != former?.seeds { cache.save(follower.cells) }
+        onNeighbours()
     }
 }
 

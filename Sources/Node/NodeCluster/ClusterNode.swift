@@ -38,8 +38,10 @@ package final class ClusterNode {
         acceptsGateways: configuration.peers.acceptsGateways,
         clock: router.clock
     )
-    /// Keeps what the follower learns across restarts.
     let cache: RemoteCellCache
+    /// What the address book knew at the start.
+    var remembered: [RemoteCell] = []
+    package var onNeighbours: () -> Void = {}
     /// Further handlers for the requests of other nodes, by path.
     package var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
     /// The follower's requests stay open, so they have links that can close without waiting for them.
@@ -123,6 +125,7 @@ package final class ClusterNode {
     private func watch(_ keeper: UplinkKeeper) throws {
         keeper.onChange = { [weak self, log] change in
             self?.restFollower()
+            self?.onNeighbours()
             switch change {
             case .up(let address):
                 // The uplink is up again, and so are all cells that are reached through it.
@@ -173,6 +176,7 @@ package final class ClusterNode {
         clockCheck?.watch()
         startFollowing()
         clockWatch = watchClocks()
+        onNeighbours()
     }
 
     /// Takes part in gossip through an open socket.
@@ -191,6 +195,7 @@ package final class ClusterNode {
         gossip.accounts = router.catalog.state.accounts.sorted()
         gossip.pressure = { [receiver] in receiver.pressure }
         gossip.onReturn = { [weak self] in self?.isBack($0) }
+        gossip.onMembers = { [weak self] in self?.onNeighbours() }
         learned.gossip = gossip
         self.gossip = gossip
         gossip.start()
@@ -246,6 +251,7 @@ package final class ClusterNode {
         let former = self.cells.routes
         self.cells.routes = changed.routes
         follower.use(seeds: seeds)
+        onNeighbours()
         router.retryForwards(to: changed.routes.filter { former[$0.key] != $0.value }.keys.sorted())
     }
 
@@ -254,13 +260,19 @@ package final class ClusterNode {
         configuredSeeds = seeds
         keeper?.use(uplinkSeeds.map { PeerAddress(endpoint: $0, uri: nil) })
         follower.use(seeds: self.seeds)
+        onNeighbours()
     }
 
-    /// Sends to promoted cells, and dials them, where they have responded.
+    /// Sends to promoted or moved cells, and dials them, where they have responded.
     package func follow(homes: [CellIdentity: PeerNode], cellsOfSeeds: [NodeEndpoint: CellIdentity]) {
         guard isStarted, homes != promoted.homes || cellsOfSeeds != promoted.cellsOfSeeds else { return }
         for (cell, home) in homes where home != promoted.homes[cell] {
-            log.notice("following a promoted cell", metadata: ["cell": "\(cell)", "address": "\(home.endpoint)"])
+            let prefix: String = "spiffe://\(cell.authority)/cell/\(cell.cell)/node/"
+            let isPromoted: Bool = certificates.incarnations.others[prefix] != nil
+            log.notice(
+                isPromoted ? "following a promoted cell" : "following a cell to its new address",
+                metadata: ["cell": "\(cell)", "address": "\(home.endpoint)"]
+            )
             links.reconnectSoon(to: [home.endpoint])
         }
         (promoted.homes, promoted.cellsOfSeeds) = (homes, cellsOfSeeds)

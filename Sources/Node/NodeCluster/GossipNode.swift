@@ -27,6 +27,8 @@ package final class GossipNode {
     package let recent: ClusterLog
     /// Called with nodes that accept connections again, or for the first time.
     var onReturn: (Member) -> Void = { _ in }
+    /// Called when a node has joined, gone or changed.
+    var onMembers: () -> Void = {}
     /// The load of this node, 0 to 255.
     var pressure: () -> UInt8 = { 0 }
 
@@ -110,6 +112,10 @@ package final class GossipNode {
                 recent.write(event, now: clock.now)
             }
             if let member = event.returned { onReturn(member) }
+            switch event {
+            case .joined, .suspected, .recovered, .died, .left, .ejected, .changed: onMembers()
+            case .directory, .alarm, .leaveCompleted: break
+            }
         }
         driver.start(seeds: place.settings.seeds)
         watchPressure()

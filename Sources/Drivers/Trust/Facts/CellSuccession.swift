@@ -1,14 +1,15 @@
+import Certificates
 import EventModel
-import Foundation
+import JSONRecords
 import Membership
 import SansIO
-import TLS
 
 /// A cell's signed statement of its incarnation and of where it is. Any node can verify it, so any node may pass it on.
 ///
 /// A promotion makes the first one of an incarnation. The leader signs it anew when its addresses change or its certificate ends. A
-/// cell that was never promoted signs one for ``Incarnation/first``, which only announces its standby addresses.
-package struct CellSuccession: Codable, Equatable, Sendable {
+/// cell that was never promoted signs one for ``Incarnation/first``, which announces its names and standby addresses, and
+/// its addresses only after an operator has changed one.
+package struct CellSuccession: JSONRecord, Equatable, Sendable {
     /// `authority/cell`; only the name for a node without peers.
     package private(set) var cell: String
     package private(set) var incarnation: Incarnation
@@ -20,7 +21,8 @@ package struct CellSuccession: Codable, Equatable, Sendable {
     package private(set) var standby: [String]
     /// The signer's certificates as PEM text. Nil for a node without peers.
     private var chain: String?
-    private var signature: Data?
+    /// In Base64.
+    private var signature: String?
 
     package static let maximumAddresses: Int = 16
     private static let maximumBytes: Int = 96 << 10
@@ -39,29 +41,10 @@ package struct CellSuccession: Codable, Equatable, Sendable {
         (self.addresses, self.standby) = (Self.texts(addresses), Self.texts(standby))
     }
 
-    /// The succession for a promotion of this node, signed with its certificate for peers if it has one.
-    package init(promoting node: NodeConfiguration, to incarnation: Incarnation, now: Timestamp) throws {
-        let peers = node.cluster?.peers
-        let own = NodeEndpoint(
-            host: peers?.advertiseHost ?? peers?.listener?.host ?? "",
-            port: UInt16(clamping: peers?.advertisePort ?? peers?.listener?.port ?? 0)
-        )
-        self.init(cell: node.cell, incarnation: incarnation, time: now, addresses: [own])
-        guard let peers else { return }
-        self = try signed(by: CertificateStore(files: peers.certificateFiles, policy: peers.certificatePolicy))
-    }
-
     /// Nil if the bytes are malformed. It does not verify the signature.
-    package init?(bytes: [UInt8]) {
-        guard let value = try? JSONDecoder().decode(Self.self, from: Data(bytes)) else { return nil }
-        self = value
-    }
+    package init?(bytes: [UInt8]) { self.init(json: bytes) }
 
-    package var bytes: [UInt8] {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return (try? encoder.encode(self)).map { [UInt8]($0) } ?? []
-    }
+    package var bytes: [UInt8] { jsonBytes }
 
     /// Leaves out what nobody can dial.
     private static func texts(_ endpoints: [NodeEndpoint]) -> [String] {
@@ -80,10 +63,11 @@ package struct CellSuccession: Codable, Equatable, Sendable {
         return parts.count == 2 ? CellIdentity(authority: parts[0], cell: parts[1]) : nil
     }
 
-    /// The certificates of the signer, leaf first.
-    package var signer: [X509Certificate] {
-        chain.flatMap { try? X509Certificate.parse($0, name: "a succession") } ?? []
-    }
+    /// Whether the cell may have left the addresses at which others have known it.
+    package var isRelocated: Bool { incarnation > .first || !addresses.isEmpty }
+
+    /// Whether it was signed with this certificate. Nothing is verified.
+    func isSigned(with leaf: Certificate) -> Bool { chain?.utf8.starts(with: leaf.pem.utf8) == true }
 
     /// No field contains a space or a line break. The first line keeps it apart from all else that the key signs.
     private var signedBytes: [UInt8] {
@@ -92,21 +76,27 @@ package struct CellSuccession: Codable, Equatable, Sendable {
     }
 
     /// The same for the cell in a node's certificate, with the signature of its key.
-    package func signed(by certificates: CertificateStore) throws -> CellSuccession {
-        let signer = try NodeSigner(anyKeyOf: certificates)
-        guard let node = signer.chain.first?.identity.uris.first.flatMap(NodeIdentity.init(uri:)) else {
+    package func signed(by trust: any TrustStorePort) throws -> CellSuccession {
+        guard let node = trust.ownChain.first?.identity.uris.first.flatMap(NodeIdentity.init(uri:)) else {
             throw JoinFailure("the certificate of peers names no node")
         }
-        var signed = self
-        (signed.cell, signed.chain) = (CellIdentity(of: node).description, signer.chain.map(\.pem).joined())
-        signed.signature = Data(try signer.sign(signed.signedBytes))
+        var signed: CellSuccession = self
+        signed.cell = CellIdentity(of: node).description
+        let signature: NodeSignature = try trust.sign(signed.signedBytes)
+        signed.chain = signature.chain.map(\.pem).joined()
+        signed.signature = Base64.encode(signature.bytes)
         return signed
     }
 
     /// Throws unless a node of the cell itself has signed it, with a certificate that is valid now.
     ///
     /// An expired certificate does not count, because revocation lists drop it.
-    package func verify(with verifier: ChainVerifier, trustDomain: String, now: Timestamp) throws {
+    package func verify(
+        with trust: any TrustStorePort,
+        certificates: any CertificatePort,
+        trustDomain: String,
+        now: Timestamp
+    ) throws {
         let refusal = "the succession of \(cell.prefix(320).debugDescription)"
         guard bytes.count <= Self.maximumBytes, max(addresses.count, standby.count) <= Self.maximumAddresses,
             (addresses + standby).allSatisfy(Self.isAddress), incarnation.epoch > 0 || incarnation == .first, time >= 0
@@ -115,14 +105,16 @@ package struct CellSuccession: Codable, Equatable, Sendable {
         guard time <= (now + Self.toleratedSkew).milliseconds, incarnation.epoch <= UInt64(clamping: now.seconds) else {
             throw JoinFailure("\(refusal) is from the future; check the clocks")
         }
-        let verified: ChainVerifier.Chain
+        let signer: [Certificate]
         do {
-            verified = try verifier.verify(signer, usage: .client, now: now)
+            signer = try certificates.certificates(in: chain ?? "", name: "a succession")
+            try trust.verify(signer, now: now)
         } catch {
             throw JoinFailure("\(refusal) has no valid certificate: \(error)")
         }
-        guard let node = NodeIdentity(verified.identity, trustDomain: trustDomain), CellIdentity(of: node) == identity,
-            let signature, verified.leaf.verifies(signature, withAnyKeyOf: signedBytes)
+        let encoded: [UInt8] = Array((signature ?? "").utf8)
+        guard let node = NodeIdentity(signer[0].identity, trustDomain: trustDomain), CellIdentity(of: node) == identity,
+            let decoded = Base64.decode(encoded.span), certificates.verifies(decoded, of: signedBytes, by: signer[0])
         else { throw JoinFailure("\(refusal) is not signed by a node of that cell") }
     }
 
