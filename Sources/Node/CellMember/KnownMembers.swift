@@ -33,7 +33,9 @@ package struct KnownMembers: JSONRecord, Equatable, Sendable {
     }
 
     /// The settings with the members that the node last knew.
-    static func applied(to settings: CellSettings, in data: String) throws(StartFailure) -> CellSettings {
+    package static func applied(to settings: CellSettings, in data: String, moves: [MemberMove] = [])
+        throws(StartFailure) -> CellSettings
+    {
         guard FileManager.default.fileExists(atPath: path(in: data)) else { return settings }
         guard let known = (try? TextFile.read(path(in: data))).flatMap({ KnownMembers(json: Array($0.utf8)) }) else {
             throw StartFailure(
@@ -41,10 +43,17 @@ package struct KnownMembers: JSONRecord, Equatable, Sendable {
                     "\(path(in: data)) cannot be read; write the present members into `cell.members`, and delete it"
             )
         }
-        guard known.configured == settings.configured else { return settings }
+        // A change of address edits the configuration too, which must not make it prevail.
+        let isSame: (String, String) -> Bool = { former, present in
+            former == present || moves.contains { former.hasPrefix($0.name + " ") && present.hasPrefix($0.name + " ") }
+        }
+        guard known.configured.elementsEqual(settings.configured, by: isSame) else { return settings }
         var settings = settings
         settings.members = known.present.sorted { $0.key < $1.key }.compactMap { name, address in
-            NodeEndpoint(text: address).map { CellSettings.Member(name: name, endpoint: $0) }
+            NodeEndpoint(text: address).map { endpoint in
+                let host: String = moves.first { $0.name == name }?.host ?? endpoint.host
+                return CellSettings.Member(name: name, endpoint: NodeEndpoint(host: host, port: endpoint.port))
+            }
         }
         return settings
     }
