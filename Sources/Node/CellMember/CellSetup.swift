@@ -64,15 +64,17 @@ struct CellSetup: Sendable {
             inherited: LastGoodConfiguration.storeKey.withLock { $0 },
             log: log
         )
+        let moves: [MemberMove] = try PendingAddress.take(for: configuration)
         var member = MemberSetup(
             own: CellMember(id: directory.id, name: place.name, endpoint: place.endpoint),
             members: configuration.remembersMembers
-                ? try KnownMembers.applied(to: members, in: configuration.dataDirectory) : members,
+                ? try KnownMembers.applied(to: members, in: configuration.dataDirectory, moves: moves) : members,
             identities: CellIdentities(own: identity, trustDomain: cluster.trustDomain),
             hasStore: directory.hasStore,
             log: CellLogger(writingTo: log)
         )
         member.minimumFreeBytes = configuration.store.minimumFreeBytes
+        member.moves = moves
         self.member = member
         self.configuration = configuration.withRoomForRelays()
         self.certificates = certificates

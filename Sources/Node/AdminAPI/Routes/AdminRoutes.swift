@@ -56,6 +56,10 @@ package struct AdminRoutes: Sendable {
         .operator,
         audit: .change
     )
+    package let setAddress: Route<AddressInput, AddressView> =
+        .init("POST /cell/addresses", .operator, audit: .init(isIdle: { $0.isWaiting }))
+    package let retire: Route<RetireInput, RetireView> =
+        .init("POST /cell/retirements", .operator, audit: .init(effect: { $0?.confirm == true ? .change : .none }))
 
     package let drain: Route<DrainInput, DrainView> = .init("POST /drain", .operator, audit: .change)
     package let drainNode: Route<DrainInput, DrainView> = .init("POST /drain/node", .operator, audit: .change)
