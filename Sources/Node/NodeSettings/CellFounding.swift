@@ -62,12 +62,7 @@ package struct CellFounding: Sendable {
     }
 
     /// Whether a text is an IP address or a host name that can be in a certificate.
-    package static func isHost(_ text: String) -> Bool {
-        if text.isAddress { return !["0.0.0.0", "::"].contains(text) && !text.contains("%") }
-        let labels = text.split(separator: ".", omittingEmptySubsequences: false)
-        return text.utf8.count <= 253 && labels.last?.allSatisfy(\.isNumber) == false
-            && labels.allSatisfy { $0.wholeMatch(of: #/[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?/#) != nil }
-    }
+    package static func isHost(_ text: String) -> Bool { text.isHost }
 
     /// The text of the configuration file.
     package var configuration: String {

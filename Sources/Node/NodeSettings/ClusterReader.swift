@@ -383,25 +383,3 @@ extension ConfigurationReader {
         return nil
     }
 }
-
-extension String {
-    /// Whether the text is an IP address.
-    package var isAddress: Bool { (try? SocketAddress(ipAddress: self, port: 1)) != nil }
-}
-
-extension NodeEndpoint {
-    /// Reads `HOST:PORT`, with brackets around an IPv6 address; nil for any other text.
-    package init?(text: String) {
-        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]), port > 0 else {
-            return nil
-        }
-        var host = String(text[..<colon])
-        if host.hasPrefix("["), host.hasSuffix("]") {
-            host = String(host.dropFirst().dropLast())
-        } else if host.contains(":") {
-            return nil
-        }
-        guard !host.isEmpty, host.allSatisfy({ $0.isASCII && !$0.isWhitespace && $0 != "/" }) else { return nil }
-        self.init(host: host, port: port)
-    }
-}

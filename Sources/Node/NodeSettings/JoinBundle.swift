@@ -77,7 +77,7 @@ package struct JoinBundle: Codable, Equatable, Sendable {
     }
 
     /// The values of keys such as `secretEnvironment`. The names of tags are free, and mean nothing.
-    private static func variables(in node: FileNode) -> [String] {
+    static func variables(in node: FileNode) -> [String] {
         guard case .mapping(let members) = node.content else { return (node.list ?? []).flatMap(variables) }
         return members.filter { $0.key != "tags" }.flatMap { key, value -> [String] in
             guard key.hasSuffix("Environment"), let name = value.text else { return variables(in: value) }

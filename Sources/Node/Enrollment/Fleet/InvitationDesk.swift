@@ -186,13 +186,6 @@ package final class InvitationDesk {
     }
 }
 
-extension HTTPConnectionInfo {
-    /// The caller's IP address. A listener on `::` sees IPv4 callers as mapped addresses.
-    package var callerHost: String {
-        remoteAddress.contains(".") ? String(remoteAddress.trimmingPrefix("::ffff:")) : remoteAddress
-    }
-}
-
 extension FleetNode {
     /// Sends an order to the issuing cell. A refusal has status 409, and a failure that may pass has 503.
     package func send(

@@ -21,7 +21,7 @@ package struct EdgeCoverage: Sendable {
         if let label = AccountRange(text)?.prefix ?? AccountID(text)?.description {
             return "\(label).account.\(trustDomain)"
         }
-        let isOrganization = text.wholeMatch(of: #/o-[a-z0-9]{1,32}/#) != nil
+        let isOrganization = OrganizationScope.isCertifiable(text)
         return isOrganization ? OrganizationScope.name(of: text, trustDomain: trustDomain) : nil
     }
 
@@ -44,5 +44,13 @@ package struct EdgeCoverage: Sendable {
 
     private func permitsPlainName(of account: AccountID) -> Bool {
         !subtrees.isDisjoint(with: ["\(account)\(suffix)", suffix, String(suffix.dropFirst())])
+    }
+}
+
+extension OrganizationScope {
+    /// Whether a CA can be limited to an organization, and a cell be granted it.
+    static func isCertifiable(_ id: String) -> Bool {
+        id.hasPrefix("o-") && (3...34).contains(id.utf8.count)
+            && id.dropFirst(2).allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber) }
     }
 }

@@ -33,7 +33,7 @@ package struct EdgeInvitation: Codable, Equatable, Sendable {
         guard NodeIdentity(authority: "d", cell: name, node: name) != nil, !name.hasPrefix("-") else {
             return "a name has 1 to 64 letters, digits, '-', '_' and '.', and does not begin with '-'"
         }
-        if let organization, !organization.hasPrefix("o-") || !organization.isRegionName || organization.count > 34 {
+        if let organization, !Self.isOrganization(organization) {
             return "an organization is like o-a1b2c3"
         }
         guard seeds.count <= Self.maximumSeeds, Set(seeds.compactMap { NodeEndpoint(text: $0) }).count == seeds.count
@@ -41,6 +41,11 @@ package struct EdgeInvitation: Codable, Equatable, Sendable {
             return "an edge has up to \(Self.maximumSeeds) different seeds like hub.example.com:7401"
         }
         return nil
+    }
+
+    private static func isOrganization(_ text: String) -> Bool {
+        text.hasPrefix("o-") && text.utf8.count <= 34
+            && text.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }
     }
 
     /// The DNS names of the edge's certificate.

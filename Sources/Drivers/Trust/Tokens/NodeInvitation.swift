@@ -1,5 +1,4 @@
 import EventModel
-import NIOCore
 import SansIO
 
 /// The part of a ``JoinToken`` with which a node gets its certificates. The issuing cell believes it because it has the digest of
@@ -17,6 +16,8 @@ package struct NodeInvitation: Codable, Equatable, Sendable {
     package var hosts: [String]
     /// The host at which others reach the node; nil for the IP address from which it enrolls.
     package var address: String?
+    /// True if the node begins a cell that is a gateway.
+    package var isGateway: Bool?
 
     package init(
         name: String,
@@ -37,12 +38,4 @@ package struct NodeInvitation: Codable, Equatable, Sendable {
 
     package static let nameRule: String =
         "a name has 1 to 64 letters, digits, '-', '_' and '.', and does not begin with '-' or '.'"
-}
-
-extension String {
-    /// The one spelling of a host name or an IP address.
-    package var canonicalHost: String {
-        guard let address = (try? SocketAddress(ipAddress: self, port: 1))?.ipAddress else { return lowercased() }
-        return address.contains(".") ? String(address.trimmingPrefix("::ffff:")) : address
-    }
 }

@@ -1,13 +1,12 @@
 import EventModel
-import Foundation
 import SansIO
 
 /// An invitation as the operator carries it to a new machine: `busbar1.PAYLOAD.CHECKSUM`.
 ///
 /// The payload is JSON in base64url, and readers skip unknown fields. The checksum only detects copying errors. The cell stores a
 /// digest of the whole text, which detects deliberate changes.
-package struct JoinToken: Codable, Equatable, Sendable {
-    /// What the invited node becomes: ``memberKind``, ``nodeKind`` or ``edgeKind``.
+package struct JoinToken: JSONRecord, Equatable, Sendable {
+    /// What the invited node becomes: ``memberKind``, ``nodeKind``, ``repeatKind`` or ``edgeKind``.
     package var kind: String = JoinToken.memberKind
     /// Identifies the invitation in the store and in the audit log.
     package var id: String
@@ -28,6 +27,8 @@ package struct JoinToken: Codable, Equatable, Sendable {
     static let memberKind: String = "member"
     /// A member that gets its certificates with the token.
     package static let nodeKind: String = "node"
+    /// A node that gets new certificates in place, and keeps its configuration and data.
+    package static let repeatKind: String = "again"
     package static let edgeKind: String = "edge"
     private static let prefix: String = "busbar"
     private static let version: Int = 1
@@ -58,27 +59,24 @@ package struct JoinToken: Codable, Equatable, Sendable {
         let altered = JoinFailure("the token is incomplete or was altered; copy it again, and put it in quotes")
         guard parts.count == 3, Self.checksum("\(head).\(parts[1])") == parts[2] else { throw altered }
         let padding = String(repeating: "=", count: (4 - parts[1].count % 4) % 4)
-        let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/") + padding
-        guard let payload = Data(base64Encoded: base64),
-            let kind = (try? JSONValue(parsing: [UInt8](payload)))?.object?["kind"]?.string
+        let base64: [UInt8] = Array((Self.translated(parts[1], from: "-_", to: "+/") + padding).utf8)
+        guard let payload = Base64.decode(base64.span, allowsStrayBits: true),
+            let kind = (try? JSONValue(parsing: payload))?.object?["kind"]?.string
         else { throw altered }
-        guard [Self.memberKind, Self.nodeKind, Self.edgeKind].contains(kind) else {
+        let hasCertificates: Bool = [Self.nodeKind, Self.repeatKind].contains(kind)
+        guard hasCertificates || [Self.memberKind, Self.edgeKind].contains(kind) else {
             throw JoinFailure("the token invites a kind of node that this program cannot set up; upgrade Busbar here")
         }
-        guard let token = try? JSONDecoder().decode(Self.self, from: payload),
-            !token.members.isEmpty || kind == Self.nodeKind,
+        guard let token = Self(untrustedJSON: payload), !token.members.isEmpty || hasCertificates,
             token.peers.count == token.members.count, Hexadecimal.bytes(token.id)?.count == 8,
             (token.edge != nil) == (kind == Self.edgeKind), token.edge?.problem == nil,
-            (token.node != nil) == (kind == Self.nodeKind), token.node.map(token.isValid) != false
+            (token.node != nil) == hasCertificates, token.node.map(token.isValid) != false
         else { throw altered }
         self = token
     }
 
     package func text() throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        let payload = try encoder.encode(self).base64EncodedString()
-            .replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
+        let payload: String = Self.translated(Base64.encode(jsonBytes).prefix { $0 != "=" }, from: "+/", to: "-_")
         let body = "\(Self.prefix)\(Self.version).\(payload)"
         return "\(body).\(Self.checksum(body))"
     }
@@ -110,15 +108,20 @@ package struct JoinToken: Codable, Equatable, Sendable {
 
     /// What the cell stores in place of a token or another secret.
     package static func digest(_ text: String) -> String {
-        Hexadecimal.text(OpenSSLDigest.sha256(Array(compact(text).utf8)))
+        Hexadecimal.text(Digest.sha256(Array(compact(text).utf8)))
     }
 
     /// Whether a text begins like a token.
     package static func isStart(_ text: String) -> Bool {
         // Every payload begins with `{"`.
         let start: Substring = text.drop(while: \.isWhitespace)
-        // Every argument of every command comes here, and compiling the expression takes milliseconds.
-        return start.hasPrefix("busbar") && start.prefixMatch(of: #/busbar\d+\.ey/#) != nil
+        let rest: Substring = start.dropFirst(prefix.count)
+        return start.hasPrefix(prefix) && rest.first?.isNumber == true && rest.drop(while: \.isNumber).hasPrefix(".ey")
+    }
+
+    private static func translated(_ text: Substring, from former: String, to next: String) -> String {
+        let table: [Character: Character] = Dictionary(uniqueKeysWithValues: zip(former, next))
+        return String(text.map { table[$0] ?? $0 })
     }
 
     private static func checksum(_ body: String) -> Substring { digest(body).prefix(8) }
