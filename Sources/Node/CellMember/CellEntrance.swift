@@ -25,6 +25,7 @@ final class CellEntrance {
     let state: CellStateEndpoints
     /// What this member remembers of events, also while it is a standby; nil if the configuration wants none.
     let history: NodeHistory?
+    let secrets: SecretKeeper
     /// The node; nil unless the member is active.
     private(set) var core: NodeCore?
     /// The certificates of the listeners, for the metrics of a standby.
@@ -63,6 +64,11 @@ final class CellEntrance {
         rootKeys = RootKeyVerification(setup: setup, links: fetchLinks)
         let requests = RelayedRequests(side: relay.side)
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
+        secrets = try setup.makeKeeper(file: file, gate: gate, clock: clock) { [weak doctor] in
+            doctor?.leading?.core.cluster?.certificatesReloaded()
+        }
+        peers.secrets = secrets
+        secrets.catchUp()
         (peers.history, peers.state) = (history, state)
         operations.members = CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)
         peers.operations = operations
@@ -108,6 +114,7 @@ final class CellEntrance {
     /// Passes requests to another member, or holds them while none is active.
     func follow(_ active: CellMember?) {
         relay.active = active.flatMap { setup.identities.address(of: $0.name, at: $0.endpoint) }
+        if active != nil { secrets.catchUp() }
     }
 
     /// Has the node of this member answer from now on.
@@ -117,6 +124,7 @@ final class CellEntrance {
         core.admin.cellStatus = { [control] in control.status }
         state.connect(core.admin)
         core.admin.encryption?.askMembers = rootKeys.ask
+        core.admin.rotation?.rotator.start()
         core.gateway?.api.member = ({ [weak api] in api?.isServing ?? false }, { [weak api] in api?.serve($0, $1) })
         api.own = core.api
         admin.own = core.admin

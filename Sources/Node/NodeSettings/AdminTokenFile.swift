@@ -21,7 +21,7 @@ package enum AdminTokenFile {
         for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             let token = String(line).asSecret
             if token.isEmpty || token.hasPrefix("#") { continue }
-            guard lengths.contains(token.utf8.count), token.utf8.allSatisfy(isTokenByte) else {
+            guard isToken(token) else {
                 let rule = "\(lengths.lowerBound) to \(lengths.upperBound) letters, digits and -._~+/="
                 throw TextFile.Failure(description: "line \(index + 1) is not a token of \(rule); \(advice)")
             }
@@ -29,6 +29,10 @@ package enum AdminTokenFile {
         }
         guard !tokens.isEmpty else { throw TextFile.Failure(description: "it contains no token; \(advice)") }
         return tokens
+    }
+
+    package static func isToken(_ text: String) -> Bool {
+        lengths.contains(text.utf8.count) && text.utf8.allSatisfy(isTokenByte)
     }
 
     private static func isTokenByte(_ byte: UInt8) -> Bool {

@@ -19,7 +19,11 @@ struct EncryptionReader {
         }
         let current = reader.nested("rootKey", expecting: "file, vault or awsKms")
         if current == nil { reader.miss("rootKey") }
-        return current.flatMap(source).map { .init(rootKey: $0, previousRootKeys: previous) }
+        var settings: EncryptionSettings? = current.flatMap(source).map {
+            .init(rootKey: $0, previousRootKeys: previous)
+        }
+        settings?.secrets = RotatedSecrets(root)
+        return settings
     }
 
     private func source(_ reader: ConfigurationReader) -> RootKeySource? {

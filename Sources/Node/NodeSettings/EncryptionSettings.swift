@@ -6,6 +6,8 @@ package struct EncryptionSettings: Equatable, Sendable {
     package var rootKey: RootKeySource
     /// Keys that only decrypt: during a rotation, or for an older backup.
     package var previousRootKeys: [RootKeySource]
+    /// Where the keys are that `busbar rotate root-key` has generated.
+    package var secrets: RotatedSecrets?
 
     package init(rootKey: RootKeySource, previousRootKeys: [RootKeySource] = []) {
         (self.rootKey, self.previousRootKeys) = (rootKey, previousRootKeys)

@@ -14,6 +14,8 @@ extension NodeConfiguration {
         package var key: String
         /// What that CA permitted when the configuration was read.
         package var coverage: EdgeCoverage = EdgeCoverage()
+        /// Where the CAs are that have replaced those of the files.
+        package var secrets: RotatedSecrets?
         /// Nil unless this is the issuing cell.
         package var nodes: NodeAuthority?
         /// Where edges reach the listener of a member, if not at its advertised host with this node's port.
@@ -65,6 +67,7 @@ enum EnrollmentReader {
             nodes: nodes,
             addresses: addresses
         )
+        enrollment.secrets = configuration.secrets
         if let seconds { enrollment.lifetime = .seconds(seconds) }
         if let days { enrollment.grace = .seconds(days * 86_400) }
         configuration.cluster?.enrollment = enrollment

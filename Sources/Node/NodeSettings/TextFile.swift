@@ -18,6 +18,12 @@ package enum TextFile {
     /// - Returns: the text without its byte-order mark, in which every line ends with a line feed.
     package static func read(_ path: String) throws(Failure) -> String { try text(FileSnapshot.read(path, or: bytes)) }
 
+    /// Whether a path leads to a file that can be read repeatedly, unlike a pipe.
+    package static func isRegular(_ path: String) -> Bool {
+        var status: stat = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
     private static func bytes(_ path: String) throws(Failure) -> [UInt8] {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)
         if descriptor < 0, let own = ownDescriptor(path) { descriptor = dup(own) }

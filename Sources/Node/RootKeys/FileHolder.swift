@@ -6,29 +6,52 @@ import TLS
 /// A root key in a file. A ciphertext is the Base64 of a random nonce and the output of AES-256-GCM.
 struct FileHolder: RootKeyHolder {
     let path: String
+    /// A rotation may have put a key there that stands in for the one in the file.
+    var secrets: RotatedSecrets?
+    /// A former or staged key of `secrets`, to be used instead.
+    var spare: String?
 
     func wrap(_ key: [UInt8], context: String) throws(RootKeyFailure) -> (ciphertext: String, rootKey: String) {
-        let root = try read()
+        let found: Key = try read()
+        let root: [UInt8] = found.bytes
         try synchronize()
         var message = key
         guard let nonce = AEADKey.randomBytes(AEADKey.nonceBytes),
             AEADKey(root)?.seal(&message, nonce: nonce, associated: Array(context.utf8)) == true
         else { throw RootKeyFailure("OpenSSL cannot encrypt") }
-        return (Base64.encode(nonce + message), "\(path) (fingerprint \(Self.fingerprint(root)))")
+        return (Base64.encode(nonce + message), found.name)
     }
 
     func unwrap(_ ciphertext: String, context: String) throws(RootKeyFailure) -> [UInt8] {
-        let (root, bytes) = (try read(), Data(base64Encoded: ciphertext) ?? Data())
+        let root: Key = try read()
+        let bytes: Data = Data(base64Encoded: ciphertext) ?? Data()
         let nonce = Array(bytes.prefix(AEADKey.nonceBytes))
         var message = Array(bytes.dropFirst(AEADKey.nonceBytes))
-        guard AEADKey(root)?.open(&message, nonce: nonce, associated: Array(context.utf8)) == true else {
-            throw RootKeyFailure("the key in \(path) (fingerprint \(Self.fingerprint(root))) does not open it")
+        guard AEADKey(root.bytes)?.open(&message, nonce: nonce, associated: Array(context.utf8)) == true else {
+            throw RootKeyFailure("the key in \(root.name) does not open it")
         }
         return message
     }
 
-    private func read() throws(RootKeyFailure) -> [UInt8] {
-        do { return try RootKeySource.key(inFile: path) } catch { throw RootKeyFailure("\(path): \(error)") }
+    private struct Key {
+        let bytes: [UInt8]
+        let place: String
+
+        var name: String { "\(place) (fingerprint \(FileHolder.fingerprint(bytes)))" }
+    }
+
+    private func read() throws(RootKeyFailure) -> Key {
+        if let spare { return Key(bytes: Hexadecimal.bytes(spare) ?? [], place: path) }
+        let configured: Secret
+        do { configured = try .rootKey(inFile: path) } catch { throw RootKeyFailure("\(path): \(error)") }
+        let present: Secret
+        do { present = try secrets?.load().present(for: configured) ?? configured } catch {
+            throw RootKeyFailure("\(error)")
+        }
+        return Key(
+            bytes: Hexadecimal.bytes(present.key) ?? [],
+            place: present == configured ? path : secrets?.file ?? path
+        )
     }
 
     /// A shell may have written the file a moment ago. A power failure must not take it once a store depends on it.

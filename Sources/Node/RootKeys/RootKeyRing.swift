@@ -18,7 +18,7 @@ package final class RootKeyRing {
         self.settings = settings
         holders = (settings.map { [$0.rootKey] + $0.previousRootKeys } ?? []).map { source in
             switch source {
-            case .file(let path): (source.kind, FileHolder(path: path))
+            case .file(let path): (source.kind, FileHolder(path: path, secrets: settings?.secrets))
             case .vault(let vault): (source.kind, VaultHolder(settings: vault, client: client, refusals: refusals))
             case .awsKms(let kms): (source.kind, KMSHolder(settings: kms, client: client))
             }
@@ -26,7 +26,7 @@ package final class RootKeyRing {
     }
 
     /// Wraps a key with the current root key, and unwraps it again: a holder may permit only one of the two.
-    func wrap(_ key: StoreKey) throws(RootKeyFailure) -> WrappedStoreKey {
+    package func wrap(_ key: StoreKey) throws(RootKeyFailure) -> WrappedStoreKey {
         guard let (kind, holder) = holders.first else {
             throw RootKeyFailure("the configuration has no encryption.rootKey")
         }
@@ -43,6 +43,13 @@ package final class RootKeyRing {
         for (index, entry) in holders.enumerated() where entry.kind == wrapped.holder {
             do { return (try Self.unwrap(wrapped, with: entry.holder), index > 0) } catch { failures.append(error) }
         }
+        if wrapped.holder == RootKeySource.file("").kind, let secrets = settings?.secrets {
+            do {
+                if let key = try Self.unwrap(wrapped, withSpareKeysIn: secrets) { return (key, true) }
+            } catch {
+                if !failures.contains(error) { failures.append(error) }
+            }
+        }
         if failures.isEmpty {
             failures = [RootKeyFailure("the configuration has no encryption.rootKey.\(wrapped.holder)")]
         }
@@ -50,6 +57,18 @@ package final class RootKeyRing {
             "the store needs the root key \(wrapped.rootKey), but \(failures.map(\.description).joined(separator: "; "))",
             isTemporary: failures.contains(where: \.isTemporary)
         )
+    }
+
+    /// Tries the keys that rotations have replaced or not yet taken into use. Nil if none of them opens it.
+    private static func unwrap(_ wrapped: WrappedStoreKey, withSpareKeysIn secrets: RotatedSecrets)
+        throws(RootKeyFailure) -> StoreKey?
+    {
+        let keys: [String]
+        do { keys = try secrets.load().rootKeys } catch { throw RootKeyFailure("\(error)") }
+        for key in keys {
+            do { return try unwrap(wrapped, with: FileHolder(path: secrets.file, spare: key)) } catch { continue }
+        }
+        return nil
     }
 
     private static func unwrap(_ wrapped: WrappedStoreKey, with holder: any RootKeyHolder) throws(RootKeyFailure)

@@ -39,8 +39,7 @@ package final class StoreKeyCache: Sendable {
         state = Mutex(Status(cached: inherited))
         ring = Mutex(RootKeyRing(configuration.encryption, proxy: configuration.proxy, dataDirectory: dataDirectory))
         // A pipe can be read only once.
-        var facts = stat()
-        self.file = file.flatMap { stat($0, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG ? $0 : nil }
+        self.file = file.flatMap { TextFile.isRegular($0) ? $0 : nil }
         (proxy, self.log) = (configuration.proxy, log)
     }
 
@@ -54,6 +53,9 @@ package final class StoreKeyCache: Sendable {
             if key != nil { status.nextCheck += Self.checkInterval }
         }
     }
+
+    /// Makes a check due, because the node has other root keys now.
+    package func checkSoon() { state.withLock { $0.nextCheck = .now } }
 
     /// Checks when it is due, until the task is cancelled.
     package func monitor() async {

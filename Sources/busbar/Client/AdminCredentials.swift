@@ -50,7 +50,12 @@ struct AdminCredentials: ParsableArguments {
         default: throw ValidationError("A client certificate needs --cert, --key and an https address.")
         }
         if let file = tokenFile.first ?? (cert == nil ? environment["BUSBAR_ADMIN_TOKEN_FILE"] : nil) {
-            client.token = try Self.token(in: file)
+            let owner: LocalNode? = Self.owner(
+                of: file,
+                node,
+                LocalNode.files(environment: environment, folder: folder)
+            )
+            client.token = try Self.token(in: file, secrets: owner?.secrets)
         } else if client.certificate == nil {
             Self.findToken(for: &client, node, LocalNode.files(environment: environment, folder: folder))
         }
@@ -58,20 +63,22 @@ struct AdminCredentials: ParsableArguments {
     }
 
     private static func findToken(for client: inout AdminClient, _ named: LocalNode?, _ files: [String]) {
-        var tokenFiles = named?.tokenFiles ?? []
+        var nodes: [LocalNode] = named.map { [$0] } ?? []
         var problem: String?
         for file in files where named == nil {
             guard let node = try? LocalNode(file: file) else {
                 problem = "\(file) cannot be read as the configuration of a node"
                 continue
             }
-            if node.listens(atHost: client.host, port: client.port) { tokenFiles += node.tokenFiles }
+            if node.listens(atHost: client.host, port: client.port) { nodes.append(node) }
         }
-        for file in tokenFiles where client.token == nil {
-            do {
-                client.token = try token(in: file)
-            } catch {
-                problem = error.description
+        for node in nodes {
+            for file in node.tokenFiles where client.token == nil {
+                do {
+                    client.token = try token(in: file, secrets: node.secrets)
+                } catch {
+                    problem = error.description
+                }
             }
         }
         guard client.token == nil else { return }
@@ -80,12 +87,31 @@ struct AdminCredentials: ParsableArguments {
             + ". Run the command as root on the node, or use --config, --token-file, or --cert with --key."
     }
 
-    private static func token(in file: String) throws(AdminClient.Failure) -> String? {
+    /// The node of this machine whose configuration names a token file.
+    private static func owner(of file: String, _ named: LocalNode?, _ files: [String]) -> LocalNode? {
+        let resolved: (String) -> String = { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path }
+        let isOwner: (LocalNode) -> Bool = { $0.tokenFiles.map(resolved).contains(resolved(file)) }
+        if let named { return isOwner(named) ? named : nil }
+        for path in files {
+            // A configuration that the user may not read is that of a node whose secrets are unreadable too.
+            do { if case let node = try LocalNode(file: path), isOwner(node) { return node } } catch { continue }
+        }
+        return nil
+    }
+
+    /// The first token of a file, or the one that a rotation has put in its place.
+    private static func token(in file: String, secrets: RotatedSecrets?) throws(AdminClient.Failure) -> String? {
+        let configured: [String]
         do {
-            return try AdminTokenFile.tokens(in: try TextFile.read(file)).first
+            configured = try AdminTokenFile.tokens(in: try TextFile.read(file))
         } catch {
             let reason = file.unreadable("\(error)", writtenAs: file)
             throw AdminClient.Failure(description: "the token file cannot be used: \(reason)")
+        }
+        // A user may be allowed to read one token file, but not all secrets of the node.
+        guard let secrets, access(secrets.file, R_OK) == 0 else { return configured.first }
+        do { return try secrets.load().tokens(for: configured).first } catch {
+            throw AdminClient.Failure(description: "the token cannot be found: \(error)")
         }
     }
 }

@@ -10,6 +10,8 @@ struct LocalNode {
     let apiPorts: [Int]
     /// The token files, those of operators first.
     let tokenFiles: [String]
+    /// Where the tokens are that stand in for those of the files; nil if the file names no data directory.
+    let secrets: RotatedSecrets?
 
     init(file: String) throws {
         let text = try ConfigurationFile.text(file)
@@ -29,6 +31,7 @@ struct LocalNode {
         let users = AdminAccess(admin).users ?? []
         tokenFiles = (users.filter { $0.role == .operator } + users.filter { $0.role == .viewer })
             .compactMap(\.tokenFile)
+        secrets = RotatedSecrets(root)
     }
 
     /// The configuration files of this machine: that of `BUSBAR_CONFIG`, then those in a folder.

@@ -30,7 +30,7 @@ import Testing
     @Test func eachChangeLeavesOneRecordOfItsInput() throws {
         let questions = [
             "/console/session", "/overview", "/policy/explain", "/policy/simulate", "/archives/export", "/tail",
-            "/moves/check", "/fleet/previews",
+            "/moves/check", "/fleet/previews", "/rotations/previews",
         ]
         let drain = #"{"drain":true}"#
         let changes = [
@@ -45,6 +45,7 @@ import Testing
             "/encryption/rotate": #"{"force":true}"#, "/cluster/leave": "{}", "/cluster/keys": #"{"use":"0a"}"#,
             "/edges/invitations": #"{"accounts":["1"],"seconds":5}"#, "/edges/revocations": #"{"name":"e"}"#,
             "/edges/labels": #"{"name":"e","labels":["a=b"]}"#, "/fleet/changes": #"{"action":"resume","name":"t"}"#,
+            "/rotations": #"{"id":"r","subject":"root-key"}"#, "/rotations/changes": #"{"id":"r","cancel":true}"#,
             "/replays": #"{"archive":"a","from":1,"before":2}"#, "/archives/import": #"{"archive":"a"}"# + "\n",
             "/dead-letters": #"{"action":"purge","queue":"q"}"#,
         ]
@@ -54,7 +55,10 @@ import Testing
             #expect(lines.records.last?["eventName"]?.string == route.name)
             #expect(lines.records.last?["requestParameters"] == (try JSONValue(parsing: body)))
         }
-        let bodies = ["/moves/check": #"{"account":"1"}"#, "/fleet/previews": #"{"action":"remove","name":"t"}"#]
+        let bodies = [
+            "/moves/check": #"{"account":"1"}"#, "/fleet/previews": #"{"action":"remove","name":"t"}"#,
+            "/rotations/previews": #"{"id":"r","subject":"root-key"}"#,
+        ]
         for path in questions { #expect(post(path, bodies[path] ?? "{}") == 0) }
     }
 

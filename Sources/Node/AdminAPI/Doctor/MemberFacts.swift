@@ -76,6 +76,7 @@ extension MemberFacts {
     /// Reads the token files.
     package init(
         users: [AdminUser],
+        held: HeldSecrets,
         roots: [X509Certificate],
         settings: FileSettings?,
         enrollment: NodeConfiguration.Enrollment? = nil
@@ -85,7 +86,7 @@ extension MemberFacts {
         }
         for user in users {
             let tokens = user.tokenFile.flatMap { try? AdminTokenFile.read($0) } ?? []
-            adminUsers[user.name] = digest([user.role.rawValue] + tokens + user.certificates)
+            adminUsers[user.name] = digest([user.role.rawValue] + held.tokens(for: tokens) + user.certificates)
         }
         self.roots = roots.map(\.fingerprint).sorted()
         guard let values = settings?.values else { return }
@@ -94,8 +95,8 @@ extension MemberFacts {
         for section in Self.optionalSections where values.keys.contains(where: { $0.isWithin(section) }) {
             digests[section] = "present"
         }
-        for (key, file) in [("certificate", enrollment?.certificate), ("nodes", enrollment?.nodes?.certificate)] {
-            digests["enrollment.\(key)"] = file.flatMap { try? TextFile.read($0) }.map(JoinToken.digest)
+        for (key, kind) in [("certificate", Secret.Kind.edgeAuthority), ("nodes", .nodeAuthority)] {
+            digests["enrollment.\(key)"] = (try? enrollment?.authority(kind).certificate).map(JoinToken.digest)
         }
         self.settings = digests
     }

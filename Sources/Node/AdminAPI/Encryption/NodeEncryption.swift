@@ -48,6 +48,18 @@ package final class NodeEncryption {
         routes.serve(\.rotate) { [self] in change($0.force == true, $1, rotate) }
     }
 
+    /// Wraps the store key with the present root key, for a rotation that has given this key to the members.
+    func rewrap(completion: @escaping ((any Error)?) -> Void) {
+        guard !isChanging else { return completion(RootKeyFailure(Self.busy)) }
+        isChanging = true
+        rotate(force: true) { [self] error in
+            isChanging = false
+            completion(error.map { RootKeyFailure($0) })
+        }
+    }
+
+    private static let busy: String = "another change of the root key is in progress"
+
     private typealias Completion = (_ error: String?) -> Void
 
     private func change(
@@ -55,9 +67,7 @@ package final class NodeEncryption {
         _ reply: AdminReply<EncryptionView>,
         _ operation: (Bool, @escaping Completion) -> Void
     ) {
-        guard !isChanging else {
-            return reply.refuse("another change of the root key is in progress", status: 409)
-        }
+        guard !isChanging else { return reply.refuse(Self.busy, status: 409) }
         isChanging = true
         operation(force) { [self] error in
             isChanging = false
@@ -101,8 +111,9 @@ package final class NodeEncryption {
             [self] result in
             let wrapped: WrappedStoreKey
             do { wrapped = try result.get() } catch { return completion("nothing was changed: \(error)") }
-            askMembers(wrapped) { [self] problems in
-                guard force || problems.isEmpty else {
+            let ask: (WrappedStoreKey, @escaping ([String]) -> Void) -> Void = force ? { $1([]) } : askMembers
+            ask(wrapped) { [self] problems in
+                guard problems.isEmpty else {
                     return completion(
                         "nothing was changed, because not all members can use the root key. \(problems.joined(separator: ". "))"
                     )

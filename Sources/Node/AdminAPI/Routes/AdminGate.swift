@@ -13,6 +13,7 @@ package final class AdminGate: Sendable {
     private let access: Mutex<AdminAccess>
     /// The token files whose failure is logged already.
     private let unusable: Mutex<Set<String>> = Mutex([])
+    private let secrets: RotatedSecrets
     private let node: String
     private let host: String
     private let isInCell: Bool
@@ -20,6 +21,7 @@ package final class AdminGate: Sendable {
 
     package init(_ configuration: NodeConfiguration, log: Logger) {
         access = Mutex(configuration.adminAccess)
+        secrets = configuration.secrets
         node = configuration.node
         host = configuration.admin?.host ?? "localhost"
         isInCell = configuration.cellMembers != nil
@@ -84,11 +86,31 @@ package final class AdminGate: Sendable {
         guard words.count == 2, words[0].lowercased() == "bearer" else { return [] }
         // Digests are compared, so the time taken reveals nothing about a token.
         let digest = OpenSSLDigest.sha256(Array(words[1].utf8))
-        return users.filter { user in tokens(of: user).contains { OpenSSLDigest.sha256(Array($0.utf8)) == digest } }
+        guard let held = heldSecrets() else { return [] }
+        return users.filter { user in
+            held.tokens(for: configuredTokens(of: user)).contains { OpenSSLDigest.sha256(Array($0.utf8)) == digest }
+        }
+    }
+
+    /// Nil if they cannot be read. The token files alone would then bring replaced tokens back.
+    package func heldSecrets() -> HeldSecrets? {
+        do {
+            let held: HeldSecrets = try secrets.load()
+            unusable.withLock { _ = $0.remove(secrets.file) }
+            return held
+        } catch {
+            if unusable.withLock({ $0.insert(secrets.file).inserted }) {
+                log.error(
+                    "the rotated secrets cannot be read; all tokens are refused",
+                    metadata: ["reason": "\(error)"]
+                )
+            }
+            return nil
+        }
     }
 
     /// Read for each request, so that a token is rotated or revoked at once, also on a standby.
-    private func tokens(of user: AdminUser) -> [String] {
+    func configuredTokens(of user: AdminUser) -> [String] {
         guard let file = user.tokenFile else { return [] }
         do {
             let tokens = try AdminTokenFile.read(file)

@@ -60,6 +60,7 @@ extension NodeCore {
         var diagnosis = found
         diagnosis.findings += servingFindings + (fleet?.findings ?? [])
         diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
+        diagnosis.findings += admin.rotation?.findings(of: configuration.cell) ?? []
         diagnosis.findings += admin.offsite?().findings(of: configuration.cell) ?? []
         UnreadableValueCheck(parts, cell: configuration.cell).run { [self] findings in
             diagnosis.findings += findings
