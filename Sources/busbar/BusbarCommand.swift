@@ -15,7 +15,7 @@ struct BusbarCommand: AsyncParsableCommand {
             PrincipalCommand.self,
             KeyCommand.self, IAMCommand.self,
             VersionCommand.self, SimulateCommand.self, BenchCommand.self, BackupCommand.self, RestoreCommand.self,
-            PromoteCommand.self, ExportCommand.self, StoreCommand.self, EncryptionCommand.self,
+            PromoteCommand.self, ExportCommand.self, StoreCommand.self, EncryptionCommand.self, RotateCommand.self,
             DrainCommand.self, DoctorCommand.self, KitCommand.self, JoinCommand.self, EdgeCommand.self,
             FleetCommand.self,
             TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self, DestinationCommand.self,

@@ -43,6 +43,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
     package var certificates: [CertificateStore] = []
     package var fleet: FleetNode?
     package var encryption: NodeEncryption? { didSet { encryption?.serve(routes) } }
+    package var rotation: NodeRotation? { didSet { rotation?.serve(routes) } }
     /// Nil without an offsite backup.
     package var offsite: (() -> OffsiteReport)?
     private let gateway: NodeGateway?

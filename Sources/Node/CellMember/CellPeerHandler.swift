@@ -3,6 +3,7 @@ import Enrollment
 import Gateway
 import NIOCore
 import NodeRuntime
+import NodeSettings
 import NodeSupport
 import PeerProtocol
 import Replication
@@ -20,6 +21,7 @@ final class CellPeerHandler: HTTPStreamHandler {
     var state: CellStateEndpoints?
     /// Tells other nodes who the members are.
     var rosters: (any HTTPRequestHandler)?
+    var secrets: SecretKeeper?
     var supersession: MemberSupersession?
 
     private let setup: CellSetup
@@ -92,6 +94,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         case BucketTrial.path: state?.tryBucket(request.body, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)
         case RootKeyVerification.path: RootKeyVerification.respond(to: request.body, reply, setup: setup)
+        case SecretKeeper.path: secrets?.answer(request.body) { reply.send($0) }
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
         case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }
         case MemberHistories.path:

@@ -122,6 +122,7 @@ final class MemberDoctor {
                 diagnosis: Diagnosis(nodes: [setup.configuration.node], findings: all),
                 facts: MemberFacts(
                     users: gate.accessInForce.users ?? [],
+                    held: gate.heldSecrets() ?? HeldSecrets(),
                     roots: setup.certificates.authorities,
                     settings: written?.settings,
                     enrollment: written?.cluster?.enrollment

@@ -141,6 +141,7 @@ package enum ConfigurationFile {
         configuration.node = reader.string("node") ?? configuration.node
         CellReader.read(reader, into: &configuration)
         if let data = reader.ownPath("data") { configuration.dataDirectory = data } else { reader.miss("data") }
+        configuration.secretsDirectory = RotatedSecrets.directory(in: reader, data: configuration.dataDirectory)
         configuration.listeners = reader.list("listeners").compactMap { ListenerReader.listener($0) }
         if configuration.listeners.isEmpty { reader.miss("listeners", "needs at least one entry") }
         configuration.ioThreads = reader.integer("ioThreads", in: NodeConfiguration.ioThreadRange)

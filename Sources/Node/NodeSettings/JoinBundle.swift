@@ -68,6 +68,9 @@ package struct JoinBundle: Codable, Equatable, Sendable {
             files[named.path] = content
             bytes += content.count
         }
+        do { files.merge(try reading.configuration.secrets.files(of: paths)) { $1 } } catch {
+            throw JoinFailure("the leader cannot read its rotated secrets: \(error)")
+        }
         guard bytes <= Self.maximumBytes else {
             throw JoinFailure(
                 "the leader's files exceed \(Self.maximumBytes >> 20) MB; copy them, and use `busbar cell add`"

@@ -107,6 +107,8 @@ package struct NodeConfiguration: Sendable {
     package var remembersMembers: Bool = false
     package var node = "node-1"
     package var dataDirectory = "/var/lib/busbar"
+    /// Where rotated secrets are kept; nil for the default.
+    package var secretsDirectory: String?
     package var listeners: [Listener] = []
     /// The listener of `/livez`, `/readyz` and `/metrics`; nil to serve them on the API listeners.
     package var admin: Listener?

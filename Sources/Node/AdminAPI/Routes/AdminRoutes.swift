@@ -82,6 +82,15 @@ package struct AdminRoutes: Sendable {
     package let encrypt: Route<ForceInput, EncryptionView> = .init("POST /encryption/enable", .operator, audit: .change)
     package let rotate: Route<ForceInput, EncryptionView> = .init("POST /encryption/rotate", .operator, audit: .change)
 
+    package let rotations: Page<RotationStatus> = .init("GET /rotations", .viewer, audit: .never)
+    package let authorities: Page<PresentAuthorities> = .init("GET /rotations/authorities", .viewer, audit: .never)
+    package let previewRotation: Route<RotationInput, RotationPreview> =
+        .init("POST /rotations/previews", .operator, audit: .never)
+    package let beginRotation: Route<RotationInput, RotationStatus> =
+        .init("POST /rotations", .operator, audit: .init(hide: { $0.hideSecrets() }))
+    package let changeRotation: Route<RotationChangeInput, RotationStatus> =
+        .init("POST /rotations/changes", .operator, audit: .change)
+
     package let load: Page<CellLoad> = .init("GET /load", .viewer, audit: .never)
     package let cluster: Page<ClusterView> = .init("GET /cluster", .viewer, audit: .never)
     let host: Route<AccountID, JSONObject> = .init("GET /cluster/accounts/ID", .viewer, audit: .never)

@@ -293,6 +293,7 @@ package final class NodeCore {
         gateway?.stop()
         router.stop()
         parts.brokers.stop()
+        admin.rotation?.rotator.stop()
         fleet?.stop()
         functions?.stop()
         let end = { [self, audit, router, history = environment.historyFiles] in

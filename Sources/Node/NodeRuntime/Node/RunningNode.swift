@@ -67,11 +67,14 @@ package final class RunningNode: Sendable {
             }
             throw StoreError(.corrupt, "\(error.message). \(StoreIntegrity.remedy). 'busbar restore' restores a backup")
         }
+        let gate: AdminGate = AdminGate(configuration, log: log)
+        try await eventLoop.submit { core.value.openOwnRotations(file: file, gate: gate, on: eventLoop, log: log) }
+            .get()
         let listeners = try await NodeListeners.open(
             configuration,
             peerCertificates: certificates,
             group: group,
-            gate: AdminGate(configuration, log: log)
+            gate: gate
         ) {
             core.value.admin.changes
         } handler: { purpose in
@@ -87,6 +90,7 @@ package final class RunningNode: Sendable {
         try await eventLoop.submit {
             try core.value.serveFleet(file: file, on: eventLoop, peerPort: listeners.peers?.port)
         }.get().get()
+        eventLoop.execute { core.value.admin.rotation?.rotator.start() }
         return try await serve(configuration, listeners, certificates, core, on: eventLoop, log)
     }
 
