@@ -102,7 +102,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
             reply.send(offsite().view)
         }
         reloads.serve(routes)
-        SettingsEndpoints.withoutFile(on: side.eventLoop).serve(self)
+        SettingsEndpoints.refuse(routes, on: side.eventLoop)
         StoreEndpoints(integrity: store.integrity).serve(routes)
         PolicyEndpoints(node: node).serve(routes)
         WatchEndpoints(node: node).serve(routes)

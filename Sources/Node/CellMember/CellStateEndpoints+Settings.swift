@@ -3,6 +3,7 @@ import EventModel
 import NIOCore
 import NodeSettings
 import NodeSupport
+import RootKeys
 import SansIO
 import Transport
 
@@ -24,7 +25,7 @@ extension CellStateEndpoints {
             let body: [UInt8] = Array(try CanonicalJSON.encode(trial).utf8)
             return try await shard.flatSubmit { own.value.askMembers(body) }.get()
         }
-        endpoints.serve(admin)
+        endpoints.serve(admin.routes) { [weak admin] in admin?.encryption?.keys.status.key }
     }
 
     private func askMembers(_ trial: [UInt8]) -> EventLoopFuture<[SettingsChangeView.Member]> {

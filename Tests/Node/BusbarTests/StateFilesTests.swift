@@ -363,8 +363,7 @@ import Transport
 
     @Test func untilAllMembersAreUpgradedEachUsesItsOwnOffsiteSection() throws {
         hasEarlierMember = true
-        state.set("cell/sharesOffsite", to: nil)
-        try run(.set(name: "maximumHops", value: 4))
+        try reload(leader)
         try configure(leader, offsite: "url: 'file:///mnt/a', retentionDays: 3")
         try reload(leader)
         #expect(try follow(leader).problems.isEmpty && follow(leader).node.offsite?.bucket.url == .directory("/mnt/a"))
@@ -388,6 +387,8 @@ import Transport
         #expect(try follow(leader).node.offsite?.standby == ["dr.example.com"])
         #expect(state.entries["requires/offsite"] == "file:///mnt/a")
         #expect(leader.files.overwriting(state).isEmpty)
+        try standby.configure(offsite(nil))
+        #expect(try follow(standby).node.offsite != nil)
         // A clone stays out of the bucket before the edit is submitted.
         try configure(standby, offsite: nil)
         #expect(try follow(standby).node.offsite == nil && follow(standby).problems[.settings] != nil)

@@ -77,6 +77,11 @@ extension CellState {
         set(Self.sharesOffsiteKey, to: "")
     }
 
+    /// Lets each member use its own section `offsite` again, because one was rolled back. No such member joins after a command.
+    package mutating func unshareOffsite() {
+        if sharesOffsite, ledger.held.isEmpty { set(Self.sharesOffsiteKey, to: nil) }
+    }
+
     /// The names of the settings that a file has with another value than the one that is held.
     package func overridden(in file: [Setting]) -> [String] {
         ledger.held.filter { held in file.value(of: held.name).map { $0 != held.value } ?? false }.map(\.name)

@@ -1,4 +1,5 @@
 import EventModel
+import NodeSettings
 import NodeSupport
 import Replication
 
@@ -32,9 +33,8 @@ package struct SetInput: AdminBody {
 
     /// A value that is refused may be a secret, so the audit log has only those that cannot be one.
     mutating func hideSecrets() {
-        let isPlain: Bool = ["quotas.", "limits.", "endpoints.", "peers.", "keptLetters."].contains(
-            where: name.hasPrefix
-        )
+        let isPlain: Bool =
+            SharedSettings.covers(name) && !["services", "functions", "mqtt", "offsite"].contains(where: name.isWithin)
         if !isPlain, value != nil { value = .string(SettingChange.hidden) }
     }
 }

@@ -32,27 +32,28 @@ package struct SettingsEndpoints: Sendable {
     }
 
     /// For a development node, and for any other until it has started.
-    static func withoutFile(on eventLoop: any EventLoop) -> SettingsEndpoints {
+    static func refuse(_ routes: AdminDispatcher, on eventLoop: any EventLoop) {
         let refusal: AdminRefusal = AdminRefusal(
             "this node has no configuration file, or is still starting",
             status: 404
         )
-        return SettingsEndpoints(on: eventLoop, read: { throw refusal }, write: { _, _ in throw refusal })
+        SettingsEndpoints(on: eventLoop, read: { throw refusal }, write: { _, _ in throw refusal })
+            .serve(routes) { throw refusal }
     }
 
-    /// Called on the shard.
-    package func serve(_ admin: AdminEndpoints) {
-        admin.routes.serve(\.settings) { name, reply in respond(reply) { try await settings(named: name) } }
-        admin.routes.serve(\.settingsHistory) { _, reply in respond(reply) { try await history() } }
-        admin.routes.serve(\.setSetting) { input, reply in
+    /// Called on the shard. `storeKey` gives nil while the store is not encrypted.
+    package func serve(_ routes: AdminDispatcher, storeKey: @escaping () throws -> StoreKey?) {
+        routes.serve(\.settings) { name, reply in respond(reply) { try await settings(named: name) } }
+        routes.serve(\.settingsHistory) { _, reply in respond(reply) { try await history() } }
+        routes.serve(\.setSetting) { input, reply in
             guard let value = input.value else { throw AdminRefusal(SetInput.usage) }
             run(.set(name: input.name, value: value), reply)
         }
-        admin.routes.serve(\.unsetSetting) { run(.set(name: $0.name, value: nil), $1) }
-        admin.routes.serve(\.disableOffsite) { run(.disableOffsite, $1) }
-        admin.routes.serve(\.enableOffsite) { [unowned admin] input, reply in
+        routes.serve(\.unsetSetting) { run(.set(name: $0.name, value: nil), $1) }
+        routes.serve(\.disableOffsite) { run(.disableOffsite, $1) }
+        routes.serve(\.enableOffsite) { input, reply in
             let request: OffsiteRequest = try Self.request(input)
-            guard let key = admin.encryption?.keys.status.key else {
+            guard let key = try storeKey() else {
                 throw AdminRefusal("the store is not encrypted: run `busbar encryption enable` first", status: 409)
             }
             let author: String = Self.author(reply.user)

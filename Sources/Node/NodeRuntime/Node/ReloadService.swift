@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NodeSettings
 import NodeSupport
+import RootKeys
 import UnixSignals
 
 /// Runs the reloads of a single node and the commands about its settings, one after the other. SIGHUP asks for a reload too.
@@ -97,6 +98,7 @@ package struct ReloadService: Service {
                 if !enqueue(.write(command, author: author, $0)) { $0.resume(throwing: ReloadEndpoint.busy) }
             }
         }
-        endpoints.serve(node.core.value.admin)
+        let admin: AdminEndpoints = node.core.value.admin
+        endpoints.serve(admin.routes) { [weak admin] in admin?.encryption?.keys.status.key }
     }
 }

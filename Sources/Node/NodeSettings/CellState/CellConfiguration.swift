@@ -57,7 +57,9 @@ package struct CellConfiguration: Sendable {
         guard let url = found.settings?.bucket.url else { return }
         // A copy of a member must stay out of the bucket before a majority has agreed.
         let key: String = SettingKey.entry(of: SettingKey.offsiteURL)
-        let isRemoved: Bool = state.admitted(files.edits.filter { $0.key == key && $0.value == nil }).count == 1
+        let isRemoved: Bool =
+            files.configuration.offsite == nil
+            && state.admitted(files.edits.filter { $0.key == key && $0.value == nil }).count == 1
         guard node.suspendsOffsite || isRemoved else { return }
         node.offsite = nil
         problems[.settings] = "its configuration \(isRemoved ? "has removed" : "suspends") the offsite backup to \(url)"

@@ -81,8 +81,8 @@ package struct StateMerge {
 
     /// The cell takes the leader's section `offsite` once all members would follow it, and agree that its URL is the right one.
     private mutating func shareOffsite() {
+        guard context.submissions.allSatisfy({ $0.sharesOffsite == true }) else { return state.unshareOffsite() }
         guard !state.sharesOffsite, context.submissions.count == context.members.count,
-            context.submissions.allSatisfy({ $0.sharesOffsite == true }),
             state.entries[MemberSecrets.offsiteTrait] == context.files.traits[MemberSecrets.offsiteTrait]
         else { return }
         state.shareOffsite(startingWith: context.files.settings)
