@@ -48,6 +48,8 @@ import Testing
             "/rotations": #"{"id":"r","subject":"root-key"}"#, "/rotations/changes": #"{"id":"r","cancel":true}"#,
             "/replays": #"{"archive":"a","from":1,"before":2}"#, "/archives/import": #"{"archive":"a"}"# + "\n",
             "/dead-letters": #"{"action":"purge","queue":"q"}"#,
+            "/config/set": #"{"name":"maximumHops","value":"3"}"#, "/config/unset": #"{"name":"maximumHops"}"#,
+            "/backup/enable": #"{"url":"s3://backups"}"#, "/backup/disable": "{}",
         ]
         for route in AdminRoutes.all where route.method != "GET" && !questions.contains(route.stem) {
             let body = try #require(changes[route.stem], "\(route.name)")
@@ -68,6 +70,10 @@ import Testing
         #expect(lines.records.last?["requestParameters"] == .object(["drain": false]))
         #expect(post("/cluster/keys", #"{"add":"5ec2e7"}"#) == 1)
         #expect(lines.records.last?["requestParameters"] == .object([:]))
+        #expect(post("/backup/enable", #"{"url":"s3://a:5ec2e7@b","secretAccessKey":"5ec2e7"}"#) == 1)
+        #expect(lines.records.last?["requestParameters"] == .object(["url": "(not shown)"]))
+        #expect(post("/config/set", #"{"name":"offsite.credentials","value":"5ec2e7"}"#) == 1)
+        #expect(lines.records.last?["requestParameters"]?.object?["value"] == "(not shown)")
         #expect(post("/replays", #"{"archive":"\#(long)","from":1,"before":2,"rules":["\#(long)"]}"#) == 1)
         #expect(lines.records.last?["requestParameters"]?.bytes.count ?? .max < 10_000)
     }
