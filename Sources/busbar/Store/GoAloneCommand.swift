@@ -1,9 +1,11 @@
 import ArgumentParser
+import Backups
 import CellMember
 import Consensus
 import EmbeddedStore
 import Foundation
 import NodeSettings
+import Offsite
 import Replication
 import StorePorts
 
@@ -35,6 +37,10 @@ struct GoAloneCommand: AsyncParsableCommand {
         var files = try StateFiles(loaded)
         let lines = try Self.leaveCell(node.store) { state in
             try CellDirectory.noteStandby(in: node.dataDirectory)
+            // The lost members may have sent events that this one does not know.
+            let store: StandbyStore = try StandbyStore.open(configuration: node.store)
+            defer { store.close() }
+            try StoreRenewal.renew(store, origin: .random(in: 1 ... .max))
             return try files.leave(state)
         }
         for line in lines { print(line) }

@@ -1,7 +1,5 @@
 import ArgumentParser
-import CellMember
-import EmbeddedStore
-import Enrollment
+import Backups
 import EventModel
 import Foundation
 import NodeSettings
@@ -9,7 +7,6 @@ import NodeSupport
 import Offsite
 import SansIO
 import StorePorts
-import Transport
 
 /// `busbar restore URL`.
 extension RestoreCommand {
@@ -27,74 +24,63 @@ extension RestoreCommand {
 
     func runOffsite() async throws {
         let url = try BucketURL(backup)
-        let file = try kit.map { try install(RecoveryKit(file: $0), for: url) } ?? config ?? ""
+        let kit: RecoveryKit? = try kit.map { try RecoveryKit(file: $0) }
+        let file = try kit.map { try install($0, for: url) } ?? config ?? ""
         do {
-            try restore(open(url, config: file))
+            try restore(open(url, config: file, kit: kit))
         } catch let damage as RepositoryDamage {
             let advice = damage.lastRestorable.map { ". To accept that, add --until \(CivilTime($0).iso8601)" }
             throw RestoreFailure("\(damage)\(advice ?? "")")
         } catch let error as StoreError {
             throw RestoreFailure(error.message)
         }
-        if promote { return try await PromoteCommand.promote(config: file) }
+        guard !promote else {
+            return try await PromoteCommand.promote(config: file) { promotion in
+                promotion.options = bucket
+                promotion.kit = kit
+            }
+        }
         if !follow { print("The copy does not serve until `busbar promote --config \(file)` replaces the original.") }
     }
 
     /// Writes the kit's files only when they have opened the backup. Returns the configuration file.
     private func install(_ kit: RecoveryKit, for url: BucketURL) throws -> String {
         var kit = kit
-        try kit.withFiles { _ = try open(url, config: kit.configuration.path) }
+        try kit.withFiles { _ = try open(url, config: kit.configuration.path, kit: kit) }
         try kit.dropOtherMembers()
         try KitCommand.install(&kit, at: address, replacing: false, alone: true)
         return kit.configuration.path
     }
 
-    private func open(_ url: BucketURL, config: String) throws -> OffsiteBackup {
+    private func open(_ url: BucketURL, config: String, kit: RecoveryKit?) throws -> OffsiteBackup {
         let data = try Self.dataDirectory(in: config)
         try RestoreDirectory.check(data, url: "\(url)")
         try Self.requireNoCell(in: data)
-        let backup = try OffsiteBackup(url, config: config)
-        guard !promote || backup.node.offsite?.bucket.url == url else {
-            throw RestoreFailure("--promote needs \(url) in the section `offsite` of \(config)")
-        }
-        return backup
+        return try OffsiteBackup(url, config: config, options: bucket, kit: kit)
     }
 
     private func restore(_ backup: OffsiteBackup) throws {
-        var store = backup.node.store
-        store.directory = try Self.dataDirectory(in: backup.config)
-        let data = store.directory
-        FileDescriptorLimit.raise()
-        let owner = try DataOwner(of: data)
-        defer { owner.end() }
-        let restore = try backup.restore(into: store)
-        CellDirectory.noteReplacedStore(in: data)
-        try InviterFile.remove(in: data)
-        guard !follow else { return try Self.follow(restore, backup, data: data) }
-        let isMember = backup.node.cellMembers != nil
-        let past = try until.flatMap { Timestamp(rfc3339: $0) }.map(restore.restore(until:))
-        let point = try past?.point ?? restore.restoreLatest()
-        print("Restored \(backup.url) to \(data). The recovery point is \(CivilTime(point.time).iso8601).")
-        let known = restore.accessTime ?? point.time
-        if known > point.time {
-            print("Accounts, IAM, tenant keys and revocations are those of \(CivilTime(known).iso8601).")
-        }
-        for line in past?.notes ?? [] { print(line) }
+        let data: String = try Self.dataDirectory(in: backup.config)
+        var pipeline: RestorePipeline = RestorePipeline(.bucket(backup), into: data, node: backup.node)
+        guard !follow else { return try Self.follow(pipeline, at: backup.url) }
+        pipeline.until = until.flatMap { Timestamp(rfc3339: $0) }
+        let report: RestoreReport = try pipeline.run()
+        for line in report.lines { print(line) }
         print("The backup cannot know the following. Repeat them before clients connect:")
-        for line in Self.unknown(after: known, past: point.time, isMember: isMember) { print("  - \(line)") }
+        let isMember: Bool = backup.node.cellMembers != nil
+        for line in Self.unknown(after: report.accessTime, past: report.time, isMember: isMember) {
+            print("  - \(line)")
+        }
     }
 
-    private static func follow(_ restore: OffsiteRestore, _ backup: OffsiteBackup, data: String) throws {
-        let interval = backup.node.offsite?.interval ?? .seconds(2)
-        var (latest, shown): (Timestamp?, ContinuousClock.Instant?)
-        try restore.follow {
-            let end = ContinuousClock.now + interval
-            while .now < end, !PromotionLock.isRequested(in: data) { Thread.sleep(forTimeInterval: 0.1) }
-        } reached: { point in
-            latest = point.time
+    private static func follow(_ pipeline: RestorePipeline, at url: BucketURL) throws {
+        var latest: Timestamp?
+        var shown: ContinuousClock.Instant?
+        try pipeline.follow { time in
+            latest = time
             guard shown.map({ .now - $0 >= .seconds(60) }) ?? true else { return }
             shown = .now
-            print("Following \(backup.url). The recovery point is \(CivilTime(point.time).iso8601).")
+            print("Following \(url). The recovery point is \(CivilTime(time).iso8601).")
             _ = StandardStreams.flush()
         }
         print("Ended for a promotion.\(latest.map { " The recovery point is \(CivilTime($0).iso8601)." } ?? "")")
@@ -102,7 +88,8 @@ extension RestoreCommand {
 
     private static func unknown(after known: Timestamp, past: Timestamp, isMember: Bool) -> [String] {
         let files =
-            "settings, admin tokens, CAs" + (isMember ? "" : ", declared keys, revocation lists, the gossip key")
+            "this machine's own settings, admin tokens, CAs"
+            + (isMember ? "" : ", declared keys, revocation lists, the gossip key")
         let policies = "changes of resource policies, connections and webhook secrets after \(CivilTime(past).iso8601)"
         return [
             "revocations, deletions of keys and account moves after \(CivilTime(known).iso8601)",

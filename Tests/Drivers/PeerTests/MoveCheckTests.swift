@@ -47,6 +47,17 @@ import Testing
         #expect(try check().obstacles.joined().contains("already") && scene.status == nil)
     }
 
+    @Test func aMoveToACellWithoutABackupWarnsAndGoesOn() throws {
+        moves(0).hasOffsiteBackup = { true }
+        moves(1).hasOffsiteBackup = { true }
+        #expect(try check() == MoveFindings())
+        moves(1).hasOffsiteBackup = { false }
+        #expect(try check().warnings.joined().contains("has no offsite backup"))
+        try moves(0).move(scene.a, to: "c1")
+        scene.peers.run(.seconds(30))
+        #expect(scene.hosts == [1] && scene.status?.warnings.joined().contains("has no offsite backup") == true)
+    }
+
     @Test func aRequirementThatTheReceiverDoesNotKnowIsAWarning() throws {
         let future = CellRequirement("future", needs: { _ in ["on"] }) { _, _ in nil }
         let router = scene.peers.cell(0).router

@@ -16,7 +16,7 @@ from cell_members import Cell
 from harness import check, equal, part
 
 BACKUP = os.path.join(harness.WORK, "backup")
-MOVED, LATER = "222233334444", "333344445555"
+MOVED, LATER, REMOVED = "222233334444", "333344445555", "444455556666"
 
 
 def restore(status, *arguments):
@@ -56,7 +56,8 @@ sealing.write_text(secrets.token_hex(32))
 for member in cell.members:
     member.extra["identities"] = {"file": f"{member.directory}/data/identities.json", "sealingKeyFile": str(sealing)}
 active = cell.start().await_active()
-active.run("tenant", "add", MOVED, "--config", active._write_configuration())
+for account in (MOVED, REMOVED):
+    active.run("tenant", "add", account, "--config", active._write_configuration())
 active.service("sqs").create_queue(QueueName="kept")
 active.service("events").create_event_bus(Name="first")
 early = quiet_second()
@@ -70,6 +71,7 @@ bodies += send(active, "after the backup", 30)
 moment = quiet_second()
 active.service("sqs").purge_queue(QueueUrl=url(active))
 active.service("events").delete_event_bus(Name="second")
+active.run("tenant", "remove", REMOVED, "--yes", "--config", active._write_configuration())
 harness.expect_nothing(active.service("sqs"), url(active))
 check("reaches back to 20" in active.run("cell", "status"), "the status tells how far the log reaches")
 
@@ -88,9 +90,10 @@ first = cell.members[0]
 arguments = ["--config", first._write_configuration(), "--log", source + ".former"]
 check("is before the backup" in restore(1, *arguments, "--until", early))
 text = restore(0, *arguments, "--until", moment)
-check("The last changes from the log are of " in text, text)
+check("The last changes from the log are of " in text and f"not hosted: {REMOVED}" in text, text)
+check("no table declares" not in text, text)
 
-part("a new cell begins with everything but a tenant that is removed before its start")
+part("a new cell begins with everything but the tenants that were removed after that time, or before its start")
 first.run("tenant", "remove", MOVED, "--yes", "--config", first._write_configuration())
 cell.start()
 equal(cell.await_active().get("/accounts")["accounts"], [ACCOUNT, LATER])

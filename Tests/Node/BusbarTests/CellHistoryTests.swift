@@ -47,7 +47,7 @@ import Testing
         #expect(FilePart.size(of: bench.member + "/cell.former/log/state") != nil)
         let store = try StandbyStore.open(configuration: configuration)
         defer { store.close() }
-        #expect(try store.configuration(prefix: "").map(\.key) == ["b", "c"])
+        #expect(try store.configuration(prefix: "").map(\.key) == ["queue/b", "queue/c"])
     }
 
     @Test func changesAreRepeatedUntilATime() throws {
@@ -63,6 +63,19 @@ import Testing
         let (lines, keys) = try bench.restore(log: bench.member + place)
         #expect(keys == ["b", "c"])
         #expect(lines.last?.hasSuffix("are of 1970-01-01T00:17:10Z. The log has no later ones.") == true)
+    }
+
+    @Test func laterRevocationsInTheLogStay() throws {
+        let (old, new) = ("iam-key/global/111111111111/OLD", "iam-key/global/111111111111/NEW")
+        try bench.add(at: 4, [old: 1, "edge-invitation/withdrawn": 1])
+        try bench.add(at: 5, [old: nil, new: 1, "edge-invitation/withdrawn": nil, "queue/b": nil])
+        let (lines, queues) = try bench.restore(until: HistoryBench.time(4))
+        #expect(queues == ["b", "c"] && lines.contains("IAM access keys that stay deleted: 111111111111/OLD"))
+        #expect(lines.contains { $0.hasSuffix("revocations are those of 1970-01-01T00:17:30Z.") })
+        let store = try StandbyStore.open(configuration: EmbeddedStoreConfiguration(directory: bench.data))
+        defer { store.close() }
+        #expect(try store.configuration(prefix: "").map(\.key) == [new, "promoted/origins", "queue/b", "queue/c"])
+        #expect(try store.skipSequences(0) >= 1 << 47)
     }
 
     @Test func aTimeBeforeTheBackupIsRefused() {

@@ -68,7 +68,7 @@ import Testing
     @Test func aStandbyThatStopsHasWhatIsCommitted() async throws {
         let bench = try HistoryBench()
         #expect(try await save(bench, committed: 7)?.get() == 7)
-        #expect(try keys(bench) == ["a", "b", "c"])
+        #expect(try keys(bench) == ["queue/a", "queue/b", "queue/c"])
     }
 
     /// The changes are more than the thread of the store takes at a time.

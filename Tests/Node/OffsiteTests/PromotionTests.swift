@@ -9,6 +9,7 @@ import StorePorts
 import TLS
 import Testing
 
+@testable import Backups
 @testable import Offsite
 @testable import Router
 
@@ -37,10 +38,11 @@ import Testing
 
         @discardableResult
         func promote(id: UInt64, whileSigning: @escaping () throws -> Void = {}) throws -> Incarnation {
-            try Promotion(store, repository: repository) {
+            let site = DirectorySite(store) {
                 try whileSigning()
                 return CellSuccession(cell: "hub", incarnation: $0, time: Timestamp(milliseconds: 9_000))
-            }.run(id: id).succession.incarnation
+            }
+            return try CellPromotion(site: site).run(in: repository, id: id).succession.incarnation
         }
 
         func read() throws -> (incarnation: Incarnation, origins: StoreOrigins, sequence: UInt64) {
@@ -71,7 +73,7 @@ import Testing
         let after = try copy.read()
         #expect(after.incarnation == Incarnation(epoch: 1, id: 5))
         #expect(after.origins.current == 5 && after.origins.former(of: before) == [0])
-        #expect(after.sequence > before + Promotion.sequenceGap && after.origins.former(of: after.sequence).isEmpty)
+        #expect(after.sequence > before + StoreRenewal.sequenceGap && after.origins.former(of: after.sequence).isEmpty)
         let record = try #require(try copy.repository.incarnations(above: .first).first)
         #expect(
             record.branch == Copy.point && CellSuccession(bytes: record.succession)?.incarnation == after.incarnation
@@ -124,7 +126,9 @@ import Testing
         let copy = try Copy(bucket)
         let (taken, now) = (Timestamp(milliseconds: 1_000), Timestamp(milliseconds: 20_000))
         let early = RestoredBackup(of: taken, restoredAt: Timestamp(milliseconds: 8_000))
-        #expect(failure { _ = try early.marker(url: "u", in: copy.repository, now: now) }.contains("another copy"))
+        #expect(
+            failure { _ = try early.marker(url: "u", in: copy.repository, now: now, id: 3) }.contains("another copy")
+        )
         let store = try StandbyStore.open(configuration: copy.store)
         try store.overwrite([RestoredBackup(of: taken, restoredAt: Timestamp(milliseconds: 10_000)).change])
         try store.persist()
@@ -133,9 +137,8 @@ import Testing
         try #require(RestoredBackup(in: copy.data)).marker(url: "u", in: copy.repository, now: now, id: 3).write(
             in: copy.data
         )
-        let outcome = try Promotion(copy.store, repository: copy.repository) {
-            CellSuccession(cell: "hub", incarnation: $0, time: now)
-        }.run()
+        let site = DirectorySite(copy.store) { CellSuccession(cell: "hub", incarnation: $0, time: now) }
+        let outcome = try CellPromotion(site: site).run(in: copy.repository, id: 4)
         #expect(outcome.succession.incarnation == Incarnation(epoch: 2, id: 3) && outcome.time == taken)
         #expect(copy.mayServe && RestoredBackup(in: copy.data) == nil)
         let record = try copy.repository.record(of: outcome.succession.incarnation)

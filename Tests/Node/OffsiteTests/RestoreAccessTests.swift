@@ -40,7 +40,8 @@ import Testing
     @Test func revocationsAndTheKeysThatReplacedOthersStay() throws {
         let changed = [
             "cell-state/entry/crl/peers/1", "edge/shop-7", "edge-crl/0000", "enrolled-node/hub/hub-2",
-            "grant/account/\(a)", "succession/of/west", "iam-identity/global/\(a)/ROLE", "iam-key/global/\(a)/OFF",
+            "grant/account/\(a)", "leader/succession/of/west", "node-invitation/1", "iam-identity/global/\(a)/ROLE",
+            "iam-key/global/\(a)/OFF",
             "iam-policy/global/\(a)/p", "kms-key/us-east-1/\(a)/disabled",
         ]
         let deleted = ["iam-key/global/\(a)/OLD", "iam-identity/global/\(a)/USER", "session-key/global/\(a)/ROLE"]

@@ -47,6 +47,7 @@ import Testing
                 expected[account] = (try read(account, east), east.router.durableServices.inventory(of: account))
             }
             try cluster.advance()
+            #expect(try east.undeclaredRows() == [], "declare these rows in a StoredTable")
             east = try east.failedOver()
             try expectIntact(mover, east, "failover")
             east = try east.restarted()
@@ -71,6 +72,7 @@ import Testing
             east = try east.restarted()
             let remaining = try east.rows(of: mover) + east.rows(of: purged)
             #expect(remaining == [])
+            #expect(try east.undeclaredRows() == [], "declare these rows in a StoredTable")
             #expect(try !east.hasContents(namedIn: formerRows))
             try expectIntact(bystander, east, "restart after the purge")
             east.accounts.insert(purged)

@@ -1,3 +1,4 @@
+import SansIO
 import StorePorts
 
 extension StandbyStore {
@@ -5,6 +6,8 @@ extension StandbyStore {
     /// are, and ``persist()`` puts them on disk.
     package func overwrite(_ changes: [ConfigurationChange]) throws(StoreError) {
         guard !changes.isEmpty else { return }
+        let format: UInt8 = changes.map(\.minimumFormat).max() ?? 0
+        if format > 0 { try apply(StoreMark(time: .zero, format: format).entry) }
         var rows = RowChanges()
         for change in changes {
             let key = Array(change.key.utf8)

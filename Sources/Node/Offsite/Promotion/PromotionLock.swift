@@ -1,3 +1,4 @@
+import Backups
 import Foundation
 
 /// Lets one command at a time work on a restored directory, and lets `promote` ask `restore --follow` to end.
@@ -46,10 +47,4 @@ package final class PromotionLock: Sendable {
     package static func isRequested(in data: String) -> Bool {
         do { return try PromotionLock("\(data)/\(requestName)", LOCK_SH) == nil } catch { return false }
     }
-}
-
-package struct PromotionFailure: Error, CustomStringConvertible {
-    package let description: String
-
-    package init(_ description: String) { self.description = description }
 }

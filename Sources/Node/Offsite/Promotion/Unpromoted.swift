@@ -1,44 +1,11 @@
+import Backups
 import Foundation
 import NodeSettings
 import NodeSupport
-import SansIO
-import TLS
 
-/// The marker of a data directory that was restored from a bucket. No node serves while it is there, and only ``Promotion`` removes it.
-///
-/// A restore writes it before any file of the store, and again whenever the store on disk has advanced.
-package struct Unpromoted: JSONRecord, Equatable, Sendable {
-    package var url: String
-    /// ``Repository/highestIncarnation()`` before the restore began. A promotion does not supersede a higher one unawares.
-    package var newest: Incarnation
-    /// How far the store has come, which is where the promoted incarnation branches off. Nil while the store is incomplete.
-    package var point: RecoveryPoint? {
-        get { reached.flatMap(RecoveryPoint.init(text:)) }
-        set { reached = newValue?.text }
-    }
-    private var reached: String?
-    /// The time that `--until` has asked for.
-    var until: Timestamp? {
-        get { untilMilliseconds.map(Timestamp.init(milliseconds:)) }
-        set { untilMilliseconds = newValue?.milliseconds }
-    }
-    private var untilMilliseconds: Int64?
-    /// The state that has supplied the ``AccessRows``; nil if the store follows its own changes.
-    var access: RecoveryPoint? {
-        get { accessReached.flatMap(RecoveryPoint.init(text:)) }
-        set { accessReached = newValue?.text }
-    }
-    private var accessReached: String?
-    /// The incarnation that an interrupted promotion has chosen. A restore must not change the store any more.
-    package internal(set) var promotingTo: Incarnation?
-    /// The recovery point of a ``RestoredBackup``, which is no point in the bucket.
-    var backupMilliseconds: Int64?
-
+/// The marker as a file in the data directory.
+extension Unpromoted {
     package static let name: String = "unpromoted"
-
-    package init(url: String, newest: Incarnation, point: RecoveryPoint? = nil) {
-        (self.url, self.newest, reached) = (url, newest, point?.text)
-    }
 
     /// Nil if the directory has no marker.
     package init?(in data: String) throws {

@@ -8,21 +8,21 @@ import StorePorts
 /// Makes a restored store and the files of a recovery kit, which may be much older, fit each other.
 package final class NodeAdaptation {
     private let node: NodeConfiguration
-    private let wrapped: WrappedStoreKey
+    private let wrapped: WrappedStoreKey?
     private let opens: (WrappedStoreKey) -> Bool
     private let warn: (String) -> Void
     /// The rows as they were last handled. A follower calls this after every poll.
     private var seen: [String: [UInt8]] = [:]
-    private var usableKey: [UInt8]
+    private var usableKey: [UInt8]?
 
-    /// `wrapped` is the form of the store key that has opened the bucket. `opens` tries the node's root keys.
+    /// `wrapped` is the form of the store key that has opened the bucket, if any. `opens` tries the node's root keys.
     package init(
         _ node: NodeConfiguration,
-        wrapped: WrappedStoreKey,
+        wrapped: WrappedStoreKey?,
         opens: @escaping (WrappedStoreKey) -> Bool,
         warn: @escaping (String) -> Void
     ) {
-        (self.node, self.wrapped, self.opens, self.warn, usableKey) = (node, wrapped, opens, warn, wrapped.encoded)
+        (self.node, self.wrapped, self.opens, self.warn, usableKey) = (node, wrapped, opens, warn, wrapped?.encoded)
     }
 
     /// Updates the files, and returns the changes for the store.
@@ -71,7 +71,7 @@ package final class NodeAdaptation {
 
     /// The store may be from before or after a rotation of the root key, and the kit from the other side.
     private func rootKey(in store: StandbyStore) throws -> ConfigurationChange? {
-        guard let stored = try row(WrappedStoreKey.row, in: store), stored != usableKey else { return nil }
+        guard let wrapped, let stored = try row(WrappedStoreKey.row, in: store), stored != usableKey else { return nil }
         if opens(try WrappedStoreKey(decoding: stored)) {
             usableKey = stored
             return nil
@@ -87,8 +87,7 @@ package final class NodeAdaptation {
         guard let record = try row(key, in: store) else { return nil }
         if try JSONValue(parsing: record).object?["revoked"] != nil, isNews(key, []) {
             warn(
-                "\(node.node) is revoked, and would not serve. Move the data away, run `busbar kit restore --alone "
-                    + "--replace --node NAME`, and restore with --config"
+                "\(node.node) is revoked, and would not serve. `busbar recover` gives the node a fresh identity"
             )
         }
         return Self.withoutAPICertificate(key, record)

@@ -2,7 +2,7 @@ import SansIO
 import TLS
 
 extension OffsiteRestore {
-    /// Gives a copy what has reached the bucket since its restore. After `--until`, that is only the ``AccessRows``.
+    /// Gives a copy what has reached the bucket since its restore. After `--until`, that is only the rows that do not go back in time.
     ///
     /// - Throws: ``RepositoryDamage`` if later data cannot be read. A copy that was complete then has what precedes the damage.
     package func catchUpForPromotion() throws {

@@ -1,9 +1,6 @@
 import EmbeddedStore
-import Encryption
 import EventModel
 import Foundation
-import NodeSettings
-import Replication
 import SansIO
 import StorePorts
 
@@ -18,7 +15,7 @@ extension OffsiteRestore {
 
     private struct Probe: Error {}
 
-    /// Restores the data of an earlier time with the ``AccessRows`` of the latest state.
+    /// Restores the data of an earlier time with the rows of the latest state that do not go back.
     package func restore(until time: Timestamp) throws -> PastState {
         defer { close() }
         try requireCheckpoint(before: time)
@@ -51,7 +48,7 @@ extension OffsiteRestore {
     }
 
     private func goBack(from latest: RestoredStore) throws -> (restored: RestoredStore, notes: [String]) {
-        let (access, hosted) = (try AccessRows(of: latest.store), try accounts(in: latest.store))
+        let access: RestoreRules.State = try rules.latestState(of: latest.store)
         close()
         try directory.removeStore()
 
@@ -59,15 +56,7 @@ extension OffsiteRestore {
         try drain(past, isResumable: false)
         // A promoted cell may have completed its first checkpoint in between.
         guard past.chain.point.incarnation <= latest.chain.point.incarnation else { return (past, []) }
-        let former = try accounts(in: past.store)
-        let gone = former.subtracting(hosted)
-        let (changes, notes) = try access.changes(to: AccessRows(of: past.store), gone: gone, reader: reader)
-        try past.overwrite(changes)
-        let lists = [
-            ("Accounts that have moved away or were removed later, and are not hosted", gone),
-            ("Accounts that were added or have arrived later, and have no data", hosted.subtracting(former)),
-        ]
-        return (past, lists.filter { !$1.isEmpty }.map { "\($0): \($1.sorted().joined(separator: ", "))" } + notes)
+        return (past, try past.change { try rules.carry(access, into: $0) })
     }
 
     /// Whether the bucket can supply a later state than that of a chain. The data does not need it, so damage is a warning.
@@ -87,16 +76,5 @@ extension OffsiteRestore {
         let folder = directory.download + ".probe"
         defer { try? FileManager.default.removeItem(atPath: folder) }
         do { _ = try repository.restore(until: time, to: folder) { _ in throw Probe() } } catch is Probe {}
-    }
-
-    private func accounts(in store: StandbyStore) throws -> Set<String> {
-        guard isMember else {
-            guard let row = try store.configuration(prefix: IdentityMirror.row).first else { return [] }
-            let file: IdentityFile = try CanonicalJSON.decode(row.value)
-            return Set(file.accounts.map(\.id))
-        }
-        let paths = try CellState(rows: store.stateRows()).entries.keys.map { $0.split(separator: "/") }
-        let kinds = [EntryKind.identity, .declared].map { Substring($0.rawValue) }
-        return Set(paths.filter { $0.count == 2 && kinds.contains($0[0]) }.map { String($0[1]) })
     }
 }

@@ -7,7 +7,7 @@ import SansIO
 import StorePorts
 import TLS
 
-/// Restores a bucket's backup into a data directory, which then waits for ``Promotion``. Its methods block.
+/// Restores a bucket's backup into a data directory, which then waits for `CellPromotion`. Its methods block.
 ///
 /// The marker names a point only while the store on disk has exactly that state, so a run can be killed at any time.
 package final class OffsiteRestore {
@@ -16,14 +16,13 @@ package final class OffsiteRestore {
 
     let repository: Repository
     let directory: RestoreDirectory
-    let isMember: Bool
-    let reader: OfflineReader
+    let rules: RestoreRules
     let say: (String) -> Void
     /// The time that the operator has asked for.
     var goal: Timestamp?
     /// Set by a promotion, which must not take a rival's for the state that it has restored.
     var knownIncarnation: Incarnation?
-    /// The end of the state that has supplied the ``AccessRows`` of the open store, if that is another one.
+    /// The end of the state that has supplied the access of the open store, if that is another one.
     var accessChain: RecoveryChain?
     private let configuration: EmbeddedStoreConfiguration
     private var current: RestoredStore?
@@ -48,7 +47,7 @@ package final class OffsiteRestore {
         say: @escaping (String) -> Void
     ) throws {
         (self.repository, configuration, self.say) = (repository, store, say)
-        (self.isMember, self.reader) = (isMember, reader)
+        rules = RestoreRules(isMember: isMember, reader: reader)
         directory = try RestoreDirectory(store.directory, url: url, lock: lock)
     }
 

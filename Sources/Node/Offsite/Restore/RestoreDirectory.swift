@@ -4,12 +4,6 @@ import NodeSettings
 import SansIO
 import TLS
 
-package struct RestoreFailure: Error, CustomStringConvertible {
-    package let description: String
-
-    package init(_ description: String) { self.description = description }
-}
-
 /// The files of a restore in a data directory. The marker ``Unpromoted`` is there before any file of the store.
 package final class RestoreDirectory {
     /// Where an interrupted restore goes on.
@@ -66,7 +60,7 @@ package final class RestoreDirectory {
         try changeMarker { $0.point = point }
     }
 
-    /// Records the state whose ``AccessRows`` the store has got.
+    /// Records the state from which the store has the rows that do not go back in time.
     func setAccess(_ point: RecoveryPoint) throws { try changeMarker { $0.access = point } }
 
     private func changeMarker(_ change: (inout Unpromoted) -> Void) throws {

@@ -50,6 +50,12 @@ final class RestoredStore {
         try store.overwrite(changes)
     }
 
+    /// Lets the rules of a restore change rows.
+    func change<Value>(_ work: (StandbyStore) throws -> Value) rethrows -> Value {
+        isDurable = false
+        return try work(store)
+    }
+
     /// Returns whether there was anything to put on disk.
     @discardableResult
     func persist() throws -> Bool {

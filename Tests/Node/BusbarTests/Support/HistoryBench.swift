@@ -29,7 +29,9 @@ final class HistoryBench {
         log = try CellLog(files: LogDirectory(path: cell + "/log"), settings: settings)
         let members = [CellMember(id: 7, name: "west-1", endpoint: NodeEndpoint(host: "10.0.0.1", port: 7_401))]
         try log.reset(to: LogBase(index: 1, term: 1, members: members, membersIndex: 1))
-        let changes = [Self.row("a", 1), Self.row("b", 2), Self.row("c", 3), Self.row("a", nil)]
+        let changes = [
+            Self.row("queue/a", 1), Self.row("queue/b", 2), Self.row("queue/c", 3), Self.row("queue/a", nil),
+        ]
         for (number, change) in changes.enumerated() {
             let mark = StoreMark(time: Self.time(number), format: format)
             let entries = [mark.entry, change].map { LogEntry(term: 1, kind: .change, data: $0) }
@@ -50,6 +52,13 @@ final class HistoryBench {
             withUnsafeBytes(of: revision.littleEndian) { rows.put(.configuration, key, $0) }
         }
         return rows.bytes
+    }
+
+    /// Adds a mark with a number, and behind it rows that are written or deleted.
+    func add(at number: Int, _ rows: KeyValuePairs<String, UInt64?>) throws {
+        let changes = [StoreMark(time: Self.time(number), format: 1).entry] + rows.map { Self.row($0.key, $0.value) }
+        try log.append(changes.map { LogEntry(term: 1, kind: .change, data: $0) }, at: log.lastIndex + 1)
+        try log.synchronise()
     }
 
     /// Adds changes of a megabyte each to the log, whose keys end with their number. Returns the index of the last one.
@@ -95,12 +104,14 @@ final class HistoryBench {
         try log.save(base, keepingFrom: index)
     }
 
-    /// Restores the backup with the log. Returns what the command says, and the keys in the restored store.
+    /// Restores the backup with the log. Returns what the command says, and the queues in the restored store.
     func restore(until time: Timestamp? = nil, log: String? = nil) throws -> (lines: [String], keys: [String]) {
-        let lines = try RestoreCommand.restore(backup, to: data, log: log ?? member, until: time)
+        var pipeline = RestorePipeline(.directory(backup, log: log ?? member), into: data, node: nil)
+        pipeline.until = time
+        let lines = try pipeline.run().lines
         let store = try StandbyStore.open(configuration: EmbeddedStoreConfiguration(directory: data))
         defer { store.close() }
-        return (lines, try store.configuration(prefix: "").map(\.key))
+        return (lines, try store.configuration(prefix: "queue/").map { String($0.key.dropFirst(6)) })
     }
 
     /// All files of the member with their content.

@@ -1,0 +1,5 @@
+package struct RestoreFailure: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) { self.description = description }
+}

@@ -1,0 +1,89 @@
+import Encryption
+import EventModel
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Gives the store of an earlier time what must not go back, as each table declares it (decision 74).
+package struct RestoreRules {
+    /// The rows of one state that do not simply go back.
+    package struct State {
+        /// As they are stored. A ciphertext is bound to the key of its row, so it is valid in any state of the same store.
+        var rows: [TextKey: [UInt8]] = [:]
+        var accounts: Set<AccountID> = []
+        var isEncrypted: Bool = false
+    }
+
+    /// The accounts that the identities in a store name.
+    package typealias Hosting = (any OfflineStore) throws -> Set<AccountID>
+
+    let tables: [StoredTable]
+    let reader: OfflineReader?
+    private let hosted: Hosting
+
+    /// Without a `reader`, the rules fail if they need the content of an encrypted row.
+    package init(services: [StoredTable], reader: OfflineReader?, hosted: @escaping Hosting) {
+        tables = (services + StoredTable.ofNode).sorted { TextKey($0.prefix) < TextKey($1.prefix) }
+        for (table, next) in zip(tables, tables.dropFirst()) {
+            precondition(!table.contains(next.prefix), "the tables \(table.prefix) and \(next.prefix) overlap")
+        }
+        self.reader = reader
+        self.hosted = hosted
+    }
+
+    /// The keys of the rows that belong to no table. It seeks past each table.
+    package func undeclaredRows(in store: any OfflineStore) throws(StoreError) -> [String] {
+        var found: [String] = []
+        var start: String = ""
+        while let key = try store.firstConfigurationKey(from: start) {
+            let table: StoredTable? = tables.first { $0.contains(key) }
+            if table == nil { found.append(key) }
+            let next: String = table.map { Self.end(of: $0.prefix) } ?? key + "\0"
+            guard TextKey(start) < TextKey(next) else { throw StoreError(.corrupt, "the key of a row is no text") }
+            start = next
+        }
+        return found
+    }
+
+    /// What to tell the operator about such rows; nil if there are none.
+    package func warning(aboutUndeclaredRowsIn store: any OfflineStore) throws(StoreError) -> String? {
+        let keys: [String] = try undeclaredRows(in: store)
+        guard let first = keys.first else { return nil }
+        return "no table declares \(keys.count) of the rows, such as \(first). They do not go back in time"
+    }
+
+    /// The first key after all that begin with a prefix, which is ASCII.
+    private static func end(of prefix: String) -> String {
+        var bytes: [UInt8] = Array(prefix.utf8)
+        bytes[bytes.count - 1] += 1
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// A row without a table may be a credential.
+    func restoration(of key: String) -> Restoration { tables.first { $0.contains(key) }?.restoration ?? .staysLatest }
+
+    /// Reads what ``carry(_:into:)`` needs of the newest store, which can be removed afterwards.
+    package func latestState(of store: any OfflineStore) throws -> State {
+        var state: State = State()
+        for table in tables where table.restoration != .goesBack {
+            for row in try store.configuration(prefix: table.prefix) { state.rows[TextKey(row.key)] = row.value }
+        }
+        for key in try undeclaredRows(in: store) { state.rows[TextKey(key)] = try store.value(at: key) }
+        state.accounts = try hosted(store)
+        state.isEncrypted = try store.value(at: EncryptedStore.stateKey) != nil
+        return state
+    }
+
+    /// Changes an earlier store in one write. Returns what the operator should know about the difference.
+    package func carry(_ latest: State, into store: any OfflineStore) throws -> [String] {
+        let merge: StateMerger = StateMerger(rules: self, latest: latest, earlier: try latestState(of: store))
+        let changes: [ConfigurationChange] = try merge.changes()
+        assert(
+            changes.allSatisfy { restoration(of: $0.key) != .goesBack || $0.key == PurgeRequest.key },
+            "data must go back in time"
+        )
+        let notes: [String] = try merge.notes(on: changes)
+        try store.overwrite(changes)
+        return notes
+    }
+}

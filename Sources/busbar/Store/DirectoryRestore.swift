@@ -1,0 +1,141 @@
+import Backups
+import CellMember
+import Compression
+import EmbeddedStore
+import Encryption
+import EventModel
+import NodeSettings
+import NodeSupport
+import Offsite
+import RootKeys
+import SansIO
+import ServiceKit
+import StorePorts
+import TLS
+
+/// A backup in a directory, and perhaps the log that continues it, as a source of the ``RestorePipeline``. A failure leaves nothing behind.
+struct DirectoryRestore {
+    /// The end of the log.
+    private struct Latest {
+        let rules: RestoreRules
+        let state: RestoreRules.State
+        let time: Timestamp
+    }
+
+    /// Ends a pass whose store is not wanted.
+    private struct Discard: Error {}
+
+    let backup: Backup
+    let log: String?
+    let until: Timestamp?
+    /// The file that names the root key.
+    var config: String?
+    /// The identity file of a member of a cell.
+    var identities: String?
+    var settle: RestorePipeline.Settling = { _ in [] }
+
+    func run(into data: String) throws -> RestoreReport {
+        let history: CellHistory? = try log.map { try CellHistory(at: $0) }
+        let place: BackupManifest.LogPlace? = try history?.place(of: backup.manifest, until: until)
+        func repeatLog(in store: StandbyStore, until time: Timestamp?) throws -> CellHistory.Reach? {
+            guard let history, let place else { return nil }
+            return try history.repeatChanges(from: place, until: time, in: store)
+        }
+        let latest: Latest? = until == nil ? nil : try readLatest(in: data) { try repeatLog(in: $0, until: nil) }
+        let taken: Timestamp = Timestamp(rfc3339: backup.manifest.time) ?? .zero
+        var report: RestoreReport = RestoreReport(
+            time: taken,
+            accessTime: taken,
+            lines: ["Restored to \(data): \(backup.summary)"]
+        )
+        var rows: [ConfigurationEntry] = []
+        try copy(into: data) { store in
+            if let reach = try repeatLog(in: store, until: until) {
+                let notes: [String] = try latest.map { try $0.rules.carry($0.state, into: store) } ?? []
+                let last: String = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
+                report.time = reach.time
+                report.accessTime = latest?.time ?? reach.time
+                report.lines += RestorePipeline.lines(access: report.accessTime, data: reach.time, notes: notes)
+                report.lines.append(reach.isEnd ? last + " The log has no later ones." : last)
+            }
+            rows = try store.cellStateRows()
+            try renew(store, of: report.time)
+        }
+        // A single node keeps its identities in the file alone.
+        if log != nil || identities != nil { report.lines += updateIdentityFile(from: rows, in: data) }
+        return report
+    }
+
+    /// Copies the backup, and moves it into the data directory unless `change` throws.
+    private func copy(into data: String, change: @escaping (StandbyStore) throws -> Void) throws {
+        var failure: (any Error)?
+        do throws(StoreError) {
+            try backup.restore(to: data) { store throws(StoreError) in
+                do { try change(store) } catch {
+                    failure = error
+                    throw StoreError(.failed, "\(error)")
+                }
+            }
+        } catch {
+            throw failure ?? error
+        }
+    }
+
+    /// Repeats the whole log in a copy that is then removed, so the directory needs the space of one store. Nil if the log's later part
+    /// is corrupt, which the data does not need.
+    private func readLatest(in data: String, repeatLog: @escaping (StandbyStore) throws -> CellHistory.Reach?) throws
+        -> Latest?
+    {
+        var latest: Latest?
+        do {
+            try copy(into: data) { store in
+                let reach: CellHistory.Reach?
+                do { reach = try repeatLog(store) } catch let error as StoreError where error.code == .corrupt {
+                    StandardStreams.say("warning: later revocations may be unknown, because \(error.message)")
+                    throw Discard()
+                }
+                let rules: RestoreRules = RestoreRules(isMember: true, reader: try reader(of: store))
+                latest = Latest(rules: rules, state: try rules.latestState(of: store), time: reach?.time ?? .zero)
+                throw Discard()
+            }
+        } catch is Discard {}
+        return latest
+    }
+
+    /// Nil without a root key, which may be installed later. The rules then fail if they need it.
+    private func reader(of store: StandbyStore) throws -> OfflineReader? {
+        guard let config, let row = try store.value(at: WrappedStoreKey.row) else { return nil }
+        do {
+            let key: StoreKey = try RootKeyCheck.open(WrappedStoreKey(decoding: row), with: config)
+            return OfflineReader(storeKey: key.bytes, cipher: OpenSSLCipher(), compressor: ZstdCompressor())
+        } catch {
+            StandardStreams.say("warning: the restore does without the root key: \(error)")
+            return nil
+        }
+    }
+
+    /// Keeps the store from the original's origin, addresses and bucket.
+    private func renew(_ store: StandbyStore, of time: Timestamp) throws {
+        var rows: [ConfigurationChange] = try NodeAdaptation.enrollments(of: backup.manifest.origin.cell, in: store)
+        // Only an encrypted store can have an offsite backup.
+        if try store.value(at: WrappedStoreKey.row) != nil {
+            rows.append(RestoredBackup(of: time, restoredAt: .system).change)
+        }
+        try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: rows + settle(store))
+    }
+
+    /// A restored cell accepts edits only of the identities in its store. Returns what there is to say.
+    private func updateIdentityFile(from rows: [ConfigurationEntry], in data: String) -> [String] {
+        let copy: String? = backup.manifest.files.map(\.path).first { name in
+            !name.hasPrefix("rocksdb/") && !name.hasPrefix("journal/")
+                && IdentityFile.cellVersion(ofFile: "\(backup.path)/\(name)") != nil
+        }
+        guard let file = identities ?? copy.map({ "\(data)/\($0)" }) else { return [] }
+        do {
+            guard try IdentityFile.restore(file, from: rows, keeping: file + ".before-restore") else { return [] }
+            return ["\(file) now has the identities of the restored store."]
+        } catch {
+            return ["Warning: the cell will ignore changes of tenants and keys until it has started: \(error)"]
+        }
+    }
+}

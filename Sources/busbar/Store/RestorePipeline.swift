@@ -1,0 +1,140 @@
+import Backups
+import CellMember
+import EmbeddedStore
+import Enrollment
+import EventModel
+import Foundation
+import NodeSettings
+import NodeSupport
+import Offsite
+import RootKeys
+import SansIO
+import StorePorts
+import Transport
+
+/// What a restore has put in place.
+struct RestoreReport {
+    /// The recovery point.
+    var time: Timestamp
+    /// The time of the state that has supplied the rows that do not go back.
+    var accessTime: Timestamp
+    /// What to tell the operator.
+    var lines: [String]
+}
+
+/// The one way from a backup to a data directory (decision 74). Its methods block.
+///
+/// A source only supplies states. `RestoreRules` decide what goes back in time, and `StoreRenewal` makes the result safe against what
+/// peers have seen: at once for a directory, and at the promotion for a bucket, whose copy may follow the original until then.
+struct RestorePipeline {
+    enum Source {
+        case directory(String, log: String?)
+        case bucket(OffsiteBackup)
+    }
+
+    typealias Settling = (StandbyStore) throws -> [ConfigurationChange]
+
+    var until: Timestamp?
+    /// Whether the identity file and the key ring that the node's configuration names may change.
+    var adaptsFiles: Bool = true
+    /// Gets each consistent store before it is in place, and returns further rows.
+    var settle: Settling = { _ in [] }
+    /// The configuration file that names the root key, which a directory with a log may need.
+    var config: String?
+
+    private let source: Source
+    private let data: String
+    private let node: NodeConfiguration?
+
+    init(_ source: Source, into data: String, node: NodeConfiguration?) {
+        self.source = source
+        self.data = data
+        self.node = node
+    }
+
+    /// A bucket's copy goes on where an earlier run has ended.
+    func run() throws -> RestoreReport {
+        try RestoreCommand.requireNoCell(in: data)
+        switch source {
+        case .bucket(let backup): return try withCopy(of: backup) { try restore($0, from: backup) }
+        case .directory(let path, let log):
+            FileDescriptorLimit.raise()
+            var restore: DirectoryRestore = DirectoryRestore(backup: try Backup(at: path), log: log, until: until)
+            restore.config = config
+            restore.identities = adaptsFiles && node?.cellMembers != nil ? node?.identities?.file : nil
+            restore.settle = checking(settle)
+            let report: RestoreReport = try restore.run(into: data)
+            try forgetFormerStore()
+            return report
+        }
+    }
+
+    /// Keeps a bucket's copy current until a promotion waits. `reached` gets each new recovery point.
+    func follow(reached: (Timestamp) -> Void) throws {
+        guard case .bucket(let backup) = source else { throw RestoreFailure("only a bucket can be followed") }
+        let interval: Duration = backup.node.offsite?.interval ?? .seconds(2)
+        try withCopy(of: backup) { restore in
+            try restore.follow {
+                let end: ContinuousClock.Instant = .now + interval
+                while .now < end, !PromotionLock.isRequested(in: data) { Thread.sleep(forTimeInterval: 0.1) }
+            } reached: {
+                reached($0.time)
+            }
+        }
+    }
+
+    private func withCopy<Value>(of backup: OffsiteBackup, _ work: (OffsiteRestore) throws -> Value) throws -> Value {
+        var store: EmbeddedStoreConfiguration = (node ?? backup.node).store
+        store.directory = data
+        FileDescriptorLimit.raise()
+        let owner: DataOwner = try DataOwner(of: data)
+        defer { owner.end() }
+        let restore: OffsiteRestore = try backup.restore(into: store)
+        let adapt: Settling = adaptsFiles ? restore.settle : { _ in [backup.storeKeyRow] }
+        restore.settle = checking { [settle] in try adapt($0) + settle($0) }
+        try forgetFormerStore()
+        return try work(restore)
+    }
+
+    private func restore(_ restore: OffsiteRestore, from backup: OffsiteBackup) throws -> RestoreReport {
+        let past: OffsiteRestore.PastState? = try until.map(restore.restore(until:))
+        let time: Timestamp = try (past?.point ?? restore.restoreLatest()).time
+        let known: Timestamp = restore.accessTime ?? time
+        let first: String = "Restored \(backup.url) to \(data). The recovery point is \(CivilTime(time).iso8601)."
+        let lines: [String] = [first] + Self.lines(access: known, data: time, notes: past?.notes ?? [])
+        return RestoreReport(time: time, accessTime: known, lines: lines)
+    }
+
+    /// What to say of a store that has its access from a later state than its data.
+    static func lines(access: Timestamp, data: Timestamp, notes: [String]) -> [String] {
+        guard access > data else { return notes }
+        return ["Accounts, IAM, tenant keys and revocations are those of \(CivilTime(access).iso8601)."] + notes
+    }
+
+    /// Adds a warning of rows that no table declares. A follower gives it once.
+    private func checking(_ settle: @escaping Settling) -> Settling {
+        let rules: RestoreRules = RestoreRules(isMember: true, reader: nil)
+        var hasWarned: Bool = false
+        return { store in
+            if !hasWarned, let text = try rules.warning(aboutUndeclaredRowsIn: store) {
+                StandardStreams.say("warning: \(text)")
+                hasWarned = true
+            }
+            return try settle(store)
+        }
+    }
+
+    /// Removes what the data directory knows of the store that was there before.
+    private func forgetFormerStore() throws {
+        CellDirectory.noteReplacedStore(in: data)
+        try InviterFile.remove(in: data)
+        try SingleNodeSettings.forgetStore(in: data)
+    }
+}
+
+extension OffsiteBackup {
+    /// The store key in the form that this machine's root key opens.
+    fileprivate var storeKeyRow: ConfigurationChange {
+        ConfigurationChange(key: WrappedStoreKey.row, value: wrapped.encoded)
+    }
+}
