@@ -25,6 +25,12 @@ package struct SingleNodeSettings: Sendable {
     /// No backup has this file, so a store with a ledger and without the file was restored.
     private static func marker(in data: String) -> String { data + "/settings.seen" }
 
+    /// For a restore into a directory that has served before.
+    package static func forgetStore(in data: String) throws {
+        guard access(marker(in: data), F_OK) == 0 else { return }
+        try FileManager.default.removeItem(atPath: marker(in: data))
+    }
+
     /// Reads the store before the node opens it, because the node is built from these settings.
     package init(_ loaded: LoadedConfiguration, at time: Timestamp) {
         let data: String = loaded.configuration.dataDirectory

@@ -82,15 +82,6 @@ extension [ConfigurationChange] {
     }
 }
 
-extension Backup {
-    /// The version of the cell's identities in the backup in a directory; nil if it has none.
-    package static func identityVersion(in directory: String) throws(StoreError) -> String? {
-        try ReadOnlyRows.configuration(CellState.versionRow, in: directory).map {
-            String(decoding: $0.value, as: UTF8.self)
-        }
-    }
-}
-
 extension StandbyStore {
     /// Reads the rows of the cell state.
     package func stateRows() throws(StoreError) -> [ConfigurationEntry] {
