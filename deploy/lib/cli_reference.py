@@ -43,6 +43,7 @@ GUIDES: dict[str, str] = {
     "busbar key": "[key rotation](../operations/tenants.md#replace-an-access-key-without-downtime)",
     "busbar key token": "[CloudEvents](../guides/targets.md#from-a-sender)",
     "busbar restore": "[restoring a backup](../operations/backup.md#restore-a-backup)",
+    "busbar rotate": "[rotating secrets](../operations/rotation.md)",
     "busbar serve": "[the configuration](configuration.md)",
     "busbar simulate": "[the simulator](../internals/simulator.md)",
     "busbar source": "[webhooks](../guides/webhooks.md)",

@@ -87,6 +87,8 @@ expect_message(node.start())
 
 part("a rotation lets Vault retire the earlier version")
 shell("vault write -f transit/keys/busbar/rotate")
+command(node, 0, "transit/busbar (v2)", "rotate", "root-key")
+command(node, 1, "is the latest version", "rotate", "root-key")
 command(node, 0, "transit/busbar (v2)", "encryption", "rotate")
 shell("vault write transit/keys/busbar/config min_decryption_version=2")
 

@@ -42,3 +42,10 @@ def test_every_certificate_of_an_installation_renews_under_load(workspace):
 @pytest.mark.deadline(800)
 def test_tokens_alone_grow_a_cell_and_add_another(workspace):
     workspace.script("joining.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_every_secret_is_rotated_while_events_flow(workspace):
+    workspace.script("rotation.py")

@@ -88,7 +88,8 @@ class Host:
             request.unlink()
 
     def _start_unit(self, name):
-        folders = f"install -d -o busbar -g busbar -m 0700 /var/lib/busbar/{name} /var/lib/busbar-backups/{name}"
+        state = (ROOT / "deploy/systemd/busbar@.service").read_text().split("\nStateDirectory=")[1].splitlines()[0].replace("%i", name)
+        folders = "install -d -o busbar -g busbar -m 0700 " + " ".join(f"/var/lib/{folder}" for folder in state.split())
         with self.log.open("a") as log:
             serve = f"exec {AS_USER} --pdeathsig KILL busbar serve --config /etc/busbar/{name}.yaml"
             self.process = self.start(f"{folders}\n{serve}", stdout=log, stderr=log)
