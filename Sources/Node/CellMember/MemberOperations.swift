@@ -79,7 +79,7 @@ final class MemberOperations: HTTPRequestHandler {
             return entries.futureResult
         }
         let fleet = core.serveFleet(file: file, on: setup.shard, members: members)
-        let reads = [StoredDrain.key, Invitations.prefix, LeaderReturn.key, InvitationDesk.prefix].map(read)
+        let reads = [StoredDrain.key, Invitations.prefix, LeaderReturn.key].map(read)
         return EventLoopFuture.whenAllSucceed(reads, on: setup.shard).and(fleet).assumeIsolated().map {
             [self] found, _ in
             let (drains, invitations, returns) = (found[0], found[1], found[2])
@@ -89,9 +89,7 @@ final class MemberOperations: HTTPRequestHandler {
             core.admin.drain.resume(stored)
             let joins = JoinService(setup, core, control, file: file, entries: invitations)
             joins.serve(core.admin.routes)
-            if let fleet = core.fleet, setup.configuration.cluster?.enrollment?.nodes != nil {
-                InvitationDesk.open(on: fleet, store: core.store, entries: found[3])
-            }
+
             // A standby of an earlier version relays this request.
             core.admin.routes.serve(\.doctor, doctor.answer)
             leading = (core, joins, LeaderReturn(setup, core, control, entry: returns.first))

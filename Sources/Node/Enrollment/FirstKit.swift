@@ -5,15 +5,13 @@ import TLS
 
 /// Makes everything that the first node of an installation needs, in memory.
 package enum FirstKit {
-    /// The intermediates last as long as the root, because only its offline key could renew them.
-    private static let authorityLifetime: Duration = .seconds(20 * 365 * 86_400)
 
     /// `hosts` are the names and addresses of the API. `edgeSubtrees` constrain the edge CA; without any, it permits all.
     package static func make(for node: CellFounding, hosts: [String], edgeSubtrees: [String] = [], now: Timestamp)
         throws -> RecoveryKit
     {
         let root = try authority("root", signedBy: nil, permitted: nil, now: now)
-        let signer = try CertificateIssuer(certificate: root.certificate, key: root.key)
+        let signer = try OpenSSLCertificates().authority(certificate: root.certificate, key: root.key)
         let domain = node.trustDomain
         let nodes = try authority("node", signedBy: signer, permitted: .init(uris: [domain], dnsNames: []), now: now)
         let edgeNames = CertificateIdentity(
@@ -22,11 +20,14 @@ package enum FirstKit {
         )
         let edges = try authority("edge", signedBy: signer, permitted: edgeNames, now: now)
         let (peerKey, apiKey) = (try SigningRequest.makeKey(), try SigningRequest.makeKey())
-        let issued = try NodeCertifier(
-            issuer: CertificateIssuer(certificate: nodes.certificate, key: nodes.key),
-            trustDomain: domain,
+        let issued = try Signer(
+            .node,
+            key: OpenSSLCertificates().authority(certificate: nodes.certificate, key: nodes.key),
             roots: [signer.certificate],
-            lifetime: node.enrollment?.certificateSeconds.map { .seconds($0) } ?? .seconds(30 * 86_400)
+            trustDomain: domain,
+
+            lifetime: node.enrollment?.certificateSeconds.map { .seconds($0) } ?? .seconds(30 * 86_400),
+            certificates: OpenSSLCertificates()
         ).first(
             cell: node.cell,
             node: node.node,
@@ -68,27 +69,19 @@ package enum FirstKit {
 
     private static func authority(
         _ kind: String,
-        signedBy signer: CertificateIssuer?,
+        signedBy signer: (any AuthorityKey)?,
         permitted: CertificateIdentity?,
         now: Timestamp
     ) throws -> RecoveryKit.Authority {
-        let key = try SigningRequest.makeKey()
-        let request = try SigningRequest(key: key)
-        // Revocation lists name their issuer, so each key has a name of its own.
-        let name = "busbar \(kind) CA \(request.keyID.prefix(16))"
-        // The first byte keeps the number positive.
-        let serial: [UInt8] = [1] + (0..<15).map { _ in .random(in: .min ... .max) }
-        // A day earlier, for machines whose clocks are behind.
-        let validity = (now + .seconds(-86_400))...(now + authorityLifetime)
-        let certificate =
-            try signer?.issueAuthority(
-                to: request,
-                commonName: name,
-                permitted: permitted,
-                serial: serial,
-                validity: validity
-            )
-            ?? CertificateIssuer.makeRoot(key: key, commonName: name, serial: serial, validity: validity)
-        return RecoveryKit.Authority(certificate: certificate.pem, key: key)
+        let made: NewAuthority = try NewAuthority.make(
+            kind,
+            signedBy: signer,
+            permitted: permitted,
+            certificates: OpenSSLCertificates(),
+            now: now
+        ) {
+            UInt64.random(in: .min ... .max)
+        }
+        return RecoveryKit.Authority(certificate: made.certificate, key: made.key)
     }
 }

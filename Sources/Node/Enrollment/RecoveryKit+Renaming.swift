@@ -37,27 +37,29 @@ extension RecoveryKit {
         // Names stay, because clients may follow them to the new machine.
         let hosts = Set(try hosts(in: api)).subtracting(former.filter(\.isAddress)).union(present).sorted()
         try certifier.check(hosts: hosts)
-        let leaf = try certifier.api(node, SigningRequest(key: text(apiKey)), hosts: hosts, now: now)
+        let leaf = try certifier.api(node, OpenSSLCertificates().request(forKey: text(apiKey)), hosts: hosts, now: now)
         files[api].content = Data(certifier.chain(leaf.pem).utf8)
         return true
     }
 
     /// The node CA, and the indices of the API's certificate and key; nil unless `busbar init` has made the cell.
-    private func ownAuthority() throws -> (certifier: NodeCertifier, api: Int, apiKey: Int)? {
+    private func ownAuthority() throws -> (certifier: Signer, api: Int, apiKey: Int)? {
         guard let authority = try index(ofFileAt: "enrollment", "nodes", "certificate"),
             let authorityKey = try index(ofFileAt: "enrollment", "nodes", "key"),
             let api = files.firstIndex(where: { $0.path == data + "/api.pem" }),
             let apiKey = files.firstIndex(where: { $0.path.hasSuffix(".api.key") }),
             let domain = try setting(["trustDomain"])
         else { return nil }
-        let issuer = try CertificateIssuer(certificate: text(authority), key: text(authorityKey))
-        return (NodeCertifier(issuer: issuer, trustDomain: domain, roots: []), api, apiKey)
+        let issuer = try OpenSSLCertificates().authority(certificate: text(authority), key: text(authorityKey))
+        return (
+            Signer(.node, key: issuer, roots: [], trustDomain: domain, certificates: OpenSSLCertificates()), api, apiKey
+        )
     }
 
     private func text(_ index: Int) -> String { String(decoding: files[index].content, as: UTF8.self) }
 
     private func hosts(in index: Int) throws -> [String] {
-        try X509Certificate.parse(text(index), name: files[index].path).first?.hosts ?? []
+        try OpenSSLCertificates().certificates(in: text(index), name: files[index].path).first?.hosts ?? []
     }
 
     private func index(ofFileAt keys: String...) throws -> Int? {

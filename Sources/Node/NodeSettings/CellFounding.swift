@@ -19,6 +19,7 @@ package struct CellFounding: Sendable {
     package var seeds: [String] = []
     /// The name of the issuing cell, and its enrollment listeners.
     package var issuer: (cell: String, addresses: [String])
+    package var isGateway: Bool = false
     /// Makes this the issuing cell.
     package var enrollment: (port: UInt16, certificateSeconds: Int?)?
 
@@ -106,6 +107,7 @@ package struct CellFounding: Sendable {
 
             """
         if !seeds.isEmpty { text += "  seeds: \(list(seeds))\n" }
+        if isGateway { text += "gateway: {enabled: true}\n" }
         guard let enrollment else { return text }
         return text + """
             enrollment:

@@ -6,7 +6,7 @@ import Yams
 /// Reads `cell`: the name of the cell, or a mapping with its name and its members.
 package enum CellReader {
     private static let example = "{name: west, members: {west-1: 10.0.0.1:7401, west-2: 10.0.0.2:7401}}"
-    package static let mostMembers: Int = 5
+    package static let mostMembers: Int = InvitationOrder.mostMembers
 
     /// Reads the whole section. `configuration` must already have the node's name.
     static func read(_ reader: ConfigurationReader, into configuration: inout NodeConfiguration) {

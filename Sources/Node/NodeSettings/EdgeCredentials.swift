@@ -2,18 +2,7 @@ import Foundation
 import SansIO
 import TLS
 
-/// What an edge gets when it enrolls or renews, as PEM text. None of it is secret.
-package struct EdgeCredentials: Codable, Equatable, Sendable {
-    /// The edge's certificate, and that of the edge CA.
-    package var chain: String
-    package var roots: String
-    /// All lists that the cell uses.
-    package var revocationLists: String
-
-    package init(chain: String, roots: String, revocationLists: String) {
-        (self.chain, self.roots, self.revocationLists) = (chain, roots, revocationLists)
-    }
-
+extension EdgeCredentials {
     /// Replaces the files of an edge, if it could start with the new ones. The key stays, and the lists go into the first list file.
     package func install(in files: CertificateFiles) throws { try install(in: files, owner: nil) }
 

@@ -29,6 +29,11 @@ enum GatewayReader {
         guard let identity = PeerCertificateCheck(cluster, cell: configuration.cell, node: configuration.node).identity,
             !GatewayProtocol.isGateway(identity, trustDomain: cluster.trustDomain)
         else { return }
+        // The grant can end while the node is stopped, and the node must still start.
+        guard cluster.peers.registrar == nil else {
+            let advice: String = "run `busbar cell gateway \(configuration.cell)` in the issuing cell"
+            return reader.warn("is refused by other cells without a grant: \(advice)", key: "gateway")
+        }
         let name = GatewayProtocol.certificateName(trustDomain: cluster.trustDomain)
         reader.note("needs the DNS name \(name) in the certificate of peers", key: "gateway")
     }

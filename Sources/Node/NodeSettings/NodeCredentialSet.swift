@@ -2,14 +2,7 @@ import Foundation
 import SansIO
 import TLS
 
-/// What a node gets from the node CA, as PEM text. None of it is secret.
-package struct NodeCredentialSet: Codable, Equatable, Sendable {
-    package var peers: EdgeCredentials
-    /// The chain for its TLS listeners; nil if it has no such certificate.
-    package var api: String?
-
-    package init(peers: EdgeCredentials, api: String?) { (self.peers, self.api) = (peers, api) }
-
+extension NodeCredentialSet {
     /// Replaces the files of a node, if it could start with the new ones. The keys stay.
     package func install(
         in files: CertificateFiles,

@@ -14,17 +14,47 @@ package struct NodeInstaller {
     /// They are stored before the token is spent.
     package let keys: Keys
 
+    /// Whether the machine has this node already, which then keeps its configuration and data.
+    package let isInPlace: Bool
+    private let peers: CertificateFiles
+    /// Nil if the listeners of an existing node have a certificate from elsewhere.
+    private let api: CertificateFiles?
     private let layout: JoinLayout
     private let token: JoinToken
     private let isResumed: Bool
 
-    /// Checks that the machine has no node yet. `layout` is that of ``JoinLayout/init(enrolledAt:data:)``.
-    package init(_ token: JoinToken, layout: JoinLayout) throws {
-        try layout.checkUnused()
-        guard !(layout.folder + "/").hasPrefix(layout.data + "/") else {
-            throw JoinFailure("--config must be outside the data directory, because the root key is written beside it")
+    /// Checks that the machine has no other node. `given` is that of ``JoinLayout/init(enrolledAt:data:)``.
+    package init(_ token: JoinToken, layout given: JoinLayout) throws {
+        var layout: JoinLayout = given
+        if let reading = try Self.existing(token, layout), let files = reading.certificateFiles,
+            let key = files.privateKeyFile
+        {
+            layout.data = reading.configuration.dataDirectory
+            layout.key = key
+            isInPlace = true
+            peers = files
+            api = Self.listenerFiles(in: reading, at: layout.inData("api.pem"))
+        } else {
+            try layout.checkUnused()
+            guard !(layout.folder + "/").hasPrefix(layout.data + "/") else {
+                throw JoinFailure(
+                    "--config must be outside the data directory, because the root key is written beside it"
+                )
+            }
+            isInPlace = false
+            peers = CertificateFiles(
+                certificateChainFile: layout.certificate,
+                privateKeyFile: layout.key,
+                authorityFiles: [layout.roots],
+                revocationListFiles: [layout.inData("revocations.pem")]
+            )
+            api = CertificateFiles(
+                certificateChainFile: layout.inData("api.pem"),
+                privateKeyFile: layout.beside("api.key")
+            )
         }
-        (self.token, self.layout) = (token, layout)
+        self.token = token
+        self.layout = layout
         let file = layout.pendingKeys(of: token)
         isResumed = FileManager.default.fileExists(atPath: file)
         if isResumed {
@@ -37,6 +67,41 @@ package struct NodeInstaller {
             try layout.makeDirectory(layout.folder)
             try layout.write(JSONEncoder().encode(keys), to: file)
         }
+    }
+
+    /// The machine's configuration, if it is that of the token's node. The token of a new member is for an empty data directory.
+    private static func existing(_ token: JoinToken, _ layout: JoinLayout) throws -> ConfigurationFile.Reading? {
+        let node: String = "\(token.cell)/\(token.node?.name ?? "")"
+        guard token.members.isEmpty else { return nil }
+        guard FileManager.default.fileExists(atPath: layout.configuration) else {
+            guard token.kind == JoinToken.repeatKind else { return nil }
+            throw JoinFailure(
+                "the token is for the machine of \(node), but \(layout.configuration) does not exist; see --config"
+            )
+        }
+        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: layout.configuration)
+        // Its certificates may be missing, expired or revoked, so the problems do not count.
+        let reading: ConfigurationFile.Reading = try ConfigurationFile.read(
+            TextFile.read(layout.configuration),
+            file: layout.configuration,
+            environment: environment
+        )
+        let present: String = "\(reading.configuration.cell)/\(reading.configuration.node)"
+        let issuer: String = "\(token.authority)/\(token.node?.issuer ?? "")"
+        guard present == node, reading.tree["peers"]?["enrolledBy"]?["cell"]?.text == issuer else {
+            throw JoinFailure(
+                "\(layout.configuration) exists, and is not that of \(node) as \(issuer) has enrolled it; "
+                    + "invite \(present) with --again, move the file away, or name another one with --config"
+            )
+        }
+        return reading
+    }
+
+    private static func listenerFiles(in reading: ConfigurationFile.Reading, at path: String) -> CertificateFiles? {
+        guard let named = reading.paths.first(where: { $0.path == path && $0.key.hasSuffix(".tls.certificate") }),
+            let key = reading.paths.first(where: { $0.key == named.key.dropLast("certificate".count) + "key" })
+        else { return nil }
+        return CertificateFiles(certificateChainFile: path, privateKeyFile: key.path)
     }
 
     /// The first line of the configuration, by which a repeated command knows that the files are complete.
@@ -68,17 +133,7 @@ package struct NodeInstaller {
     package func install(_ credentials: NodeCredentialSet) throws -> String {
         try layout.makeDirectory(layout.data)
         try layout.write(keys.peer.utf8, to: layout.key)
-        try layout.write(keys.api.utf8, to: layout.beside("api.key"))
-        let peers = CertificateFiles(
-            certificateChainFile: layout.certificate,
-            privateKeyFile: layout.key,
-            authorityFiles: [layout.roots],
-            revocationListFiles: [layout.inData("revocations.pem")]
-        )
-        let api = CertificateFiles(
-            certificateChainFile: layout.inData("api.pem"),
-            privateKeyFile: layout.beside("api.key")
-        )
+        if let file = api?.privateKeyFile { try layout.write(keys.api.utf8, to: file) }
         try credentials.install(in: peers, api: api, owner: layout.owner)
         // For clients on this machine.
         try DurableFile.write(

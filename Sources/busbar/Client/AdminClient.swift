@@ -4,12 +4,18 @@ import ClientCredentials
 import EventModel
 import Foundation
 import Glibc
+import NodeSettings
 import NodeSupport
 import SansIO
 
 /// Sends requests to the admin address of a running node, over HTTP or HTTPS, each on its own connection.
 struct AdminClient {
     struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    /// The request would cause the loss or the outage that this describes, and must be confirmed.
+    struct Unconfirmed: Error, CustomStringConvertible {
         let description: String
     }
 
@@ -91,6 +97,7 @@ struct AdminClient {
             answer?["error"]?.string
             ?? "it responds with status \(status); is it the admin address of a node of this release? "
             + "If an earlier release leads its cell, upgrade all members first"
+        if status == TrustRefusal.unconfirmedStatus { return Unconfirmed(description: text) }
         if status == 401 || status == 403 {
             return Denied(description: "\(url): \(text)\(status == 401 ? advice : "")")
         }

@@ -10,7 +10,7 @@ struct CellCommand: AsyncParsableCommand {
         abstract: "Inspect and change a cell's members and leader.",
         subcommands: [
             Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self,
-            RevokeTokenCommand.self, RevokeNodeCommand.self,
+            RevokeTokenCommand.self, RevokeNodeCommand.self, RegistryCommand.self, GatewayCommand.self,
         ]
     )
 

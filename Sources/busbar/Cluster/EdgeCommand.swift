@@ -35,8 +35,14 @@ struct EdgeCommand: AsyncParsableCommand {
         @Option(help: "The name of the edge; by default edge-ACCOUNT.")
         var name: String?
 
-        @Option(help: "The organization of its accounts, for aws:PrincipalOrgID.")
+        @Option(
+            help:
+                "The organization of its accounts, for aws:PrincipalOrgID. By default the one that the name has had with these accounts."
+        )
         var organization: String?
+
+        @Flag(help: "Give the edge no organization, although it has had one.")
+        var noOrganization: Bool = false
 
         @Option(
             parsing: .singleValue,
@@ -53,6 +59,9 @@ struct EdgeCommand: AsyncParsableCommand {
         func validate() throws {
             guard (1...604_800).contains(ttl) else { throw ValidationError("--ttl takes 1 to 604800 seconds") }
             let edge = EdgeInvitation(name: name ?? "edge", accounts: account, organization: organization, seeds: seed)
+            guard organization == nil || !noOrganization else {
+                throw ValidationError("--no-organization excludes --organization")
+            }
             guard name != nil || !account.isEmpty else { throw ValidationError("Give --name, --account or both") }
             if let problem = account.isEmpty ? edge.problemApartFromAccounts : edge.problem {
                 throw ValidationError(problem)
@@ -62,12 +71,15 @@ struct EdgeCommand: AsyncParsableCommand {
         func run() async throws {
             var input = try EdgeInput.with { ($0.seconds, $0.seeds) = (ttl, seed) }
             input.accounts = account.isEmpty ? nil : account
-            (input.name, input.organization) = (name, organization)
+            (input.name, input.organization) = (name, noOrganization ? "" : organization)
             let response = try node.client().call(\.inviteEdge, input)
             try labels.store(for: response.name ?? "", node.client())
             print(response.token)
             if account.isEmpty, let chosen = response.accounts {
                 StandardStreams.say("\(name ?? "") gets account \(chosen.joined(separator: ", ")).")
+            }
+            if organization == nil, let kept = try JoinToken(text: response.token).edge?.organization {
+                StandardStreams.say("\(response.name ?? "") keeps its organization \(kept).")
             }
             StandardStreams.say(
                 "Invitation \(response.id) for \(response.name ?? "") expires at \(response.expires). On the edge: sudo busbar join TOKEN --start"

@@ -26,6 +26,15 @@ struct InviteCommand: AsyncParsableCommand {
     @Option(help: "Invite the first node of a further cell with this name. Only the issuing cell can.")
     var newCell: String?
 
+    @Flag(help: "With --new-cell: make that cell a gateway, which relays the requests of all tenants.")
+    var gateway: Bool = false
+
+    @Flag(
+        help:
+            "Invite a revoked or expired node to join again in place, with its data. The issuing cell can name any as CELL/NODE."
+    )
+    var again: Bool = false
+
     @Option(help: "The host name or IP address of the new machine; by default the IP address from which it joins.")
     var address: String?
 
@@ -46,12 +55,14 @@ struct InviteCommand: AsyncParsableCommand {
         let input = try InviteInput.with {
             ($0.seconds, $0.node, $0.newCell) = (ttl, invited, newCell)
             ($0.address, $0.names) = (address, name.isEmpty ? nil : name)
+            $0.gateway = gateway ? true : nil
+            $0.again = again ? true : nil
         }
         let response = try node.client().call(\.invite, input)
         print(response.token)
         let (id, end, whom) = (response.id, response.expires, response.name.map { " for \($0)" } ?? "")
         StandardStreams.say(
-            "Invitation \(id)\(whom) expires at \(end). On the new machine: sudo busbar join TOKEN --start"
+            "Invitation \(id)\(whom) expires at \(end). On \(again ? "its" : "the new") machine: sudo busbar join TOKEN --start"
         )
     }
 }
@@ -79,7 +90,7 @@ struct RevokeNodeCommand: AsyncParsableCommand {
         commandName: "revoke",
         abstract: "Revoke the certificates and tokens of a node, and end its renewals.",
         discussion: CommandScope.cell.help(
-            "Remove a member from its cell first. The issuing cell can also revoke the nodes of other cells, even their members."
+            "Remove a member from its cell first. The issuing cell can also revoke the nodes of other cells, even their members. If that would stop a cell, the command asks first."
         )
     )
 
@@ -89,6 +100,9 @@ struct RevokeNodeCommand: AsyncParsableCommand {
     @Flag(help: "Revoke a name that the issuing cell has forgotten in a restore.")
     var force: Bool = false
 
+    @Flag(help: "Do not ask before stopping a cell.")
+    var yes: Bool = false
+
     @OptionGroup var node: AdminOptions
 
     func validate() throws {
@@ -97,6 +111,15 @@ struct RevokeNodeCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        print(try node.client().call(\.revokeNode, .with { ($0.node, $0.force) = (name, force ? true : nil) }).text)
+        let client: AdminClient = try node.client()
+        var input: RevokeNodeInput = try .with { $0.node = name }
+        input.force = force ? true : nil
+        do {
+            print(try client.call(\.revokeNode, input).text)
+        } catch let outage as AdminClient.Unconfirmed {
+            try Confirmation.ask(consequences: [outage.description], question: "Revoke \(name)?", yes: yes)
+            input.confirmed = true
+            print(try client.call(\.revokeNode, input).text)
+        }
     }
 }

@@ -24,9 +24,9 @@ extension JoinCommand {
         do {
             credentials = try await JoinClient(token: text, trusting: installer.makeTrust(), proxy: installer.proxy)
                 .enroll(installer)
-        } catch let refusal as JoinClient.Refusal {
+        } catch JoinError.refused(let reason) {
             installer.abandon()
-            throw refusal
+            throw JoinError.refused(reason)
         }
         try Self.repeatably { try installer.install(credentials) { print($0) } }
         let command =

@@ -21,7 +21,9 @@ extension JoinCommand {
         if NodeInstaller.isComplete(token, layout: layout) {
             print("The files of \(node.name) are complete.")
         } else {
-            try await install(text, token, node, layout)
+            let installer: NodeInstaller = try NodeInstaller(token, layout: layout)
+            if installer.isInPlace { return try await rejoin(text, token, node, installer, layout) }
+            try await install(text, token, node, installer, layout)
         }
         NodeInstaller.cleanUp(layout)
         guard isFirst else {
@@ -40,20 +42,64 @@ extension JoinCommand {
         print("\(node.name) serves cell \(token.cell).")
     }
 
-    private func install(_ text: String, _ token: JoinToken, _ node: NodeInvitation, _ layout: JoinLayout) async throws
-    {
-        let given = peerAddress(for: token)
-        let installer = try NodeInstaller(token, layout: layout)
-        let response: NodeEnrollmentRequest.Response
-        do {
-            response = try await JoinClient(token: text, trusting: installer.makeTrust()).enroll(
-                installer.keys,
-                host: given?.host
-            )
-        } catch let refusal as JoinClient.Refusal {
+    /// Gives an existing node new keys and certificates.
+    private func rejoin(
+        _ text: String,
+        _ token: JoinToken,
+        _ node: NodeInvitation,
+        _ installer: NodeInstaller,
+        _ layout: JoinLayout
+    ) async throws {
+        guard [data, address, listen, adminListen].allSatisfy({ $0 == nil }), gossipPort == nil else {
             installer.abandon()
-            throw refusal
+            throw ValidationError(
+                "\(node.name) keeps \(layout.configuration), and takes no --data, --address, --listen, --admin-listen or --gossip-port"
+            )
         }
+        let response: NodeEnrollmentRequest.Response = try await certify(text, installer, host: nil)
+        try Self.repeatably { print(try installer.install(response.credentials)) }
+        NodeInstaller.cleanUp(layout)
+        print("Kept \(layout.configuration) and the data of \(node.name).")
+        if node.isGateway == true { print("To turn the gateway on, run `busbar config set gateway.enabled true`.") }
+        let command: [String] = ["systemctl", "restart", "busbar@\(layout.instance)"]
+        guard start else {
+            return print(
+                "Restart it with `\(command.joined(separator: " "))`, or `busbar serve --config \(layout.configuration)`."
+            )
+        }
+        _ = StandardStreams.flush()
+        try Self.execute(command)
+        let client: AdminClient = try AdminOptions.parse(["--config", layout.configuration]).client(nil)
+        let deadline: ContinuousClock.Instant = .now + .seconds(wait)
+        while try client.ifAvailable(\.cell)?.active == nil {
+            guard .now < deadline else {
+                throw JoinFailure("cell \(token.cell) has no leader after \(wait) s; `busbar doctor` shows why")
+            }
+            try await Task.sleep(for: .milliseconds(200))
+        }
+        print("\(node.name) is back in cell \(token.cell).")
+    }
+
+    private func certify(_ text: String, _ installer: NodeInstaller, host: String?) async throws
+        -> NodeEnrollmentRequest.Response
+    {
+        do {
+            return try await JoinClient(token: text, trusting: installer.makeTrust()).enroll(installer, host: host)
+        } catch JoinError.refused(let reason) {
+            installer.abandon()
+            throw JoinError.refused(reason)
+        }
+    }
+
+    private func install(
+        _ text: String,
+        _ token: JoinToken,
+        _ node: NodeInvitation,
+        _ installer: NodeInstaller,
+        _ layout: JoinLayout
+    ) async throws {
+        let given = peerAddress(for: token)
+        let response: NodeEnrollmentRequest.Response = try await certify(text, installer, host: given?.host)
         let own = NodeEndpoint(host: response.host, port: given?.port ?? token.peerPort)
         try Self.repeatably { print(try installer.install(response.credentials)) }
         guard let keyRing = response.keyRing else {
@@ -70,6 +116,7 @@ extension JoinCommand {
             issuer: (node.issuer, node.addresses.values.sorted())
         )
         cell.seeds = response.seeds
+        cell.isGateway = node.isGateway == true
         cell.gossip.port = gossipPort ?? cell.gossip.port
         cell.api = listen.flatMap { NodeEndpoint(text: $0) } ?? cell.api
         cell.admin = adminListen.flatMap { NodeEndpoint(text: $0) } ?? cell.admin

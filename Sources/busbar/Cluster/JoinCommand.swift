@@ -13,7 +13,7 @@ struct JoinCommand: AsyncParsableCommand {
             """
             It makes the node's keys, gets its certificates, and writes its configuration. A member also gets the cell's shared \
             keys; when it starts, the cell adds it, and it copies the store. If the command fails or is interrupted, correct \
-            the cause and run it again.
+            the cause and run it again. With a token of `cell invite --again`, an existing node gets new keys and keeps its data.
 
             If the cell's certificates come from an outside CA, install the member's certificate first: it names the node.
             """
@@ -113,9 +113,9 @@ struct JoinCommand: AsyncParsableCommand {
         let bundle: JoinBundle
         do {
             bundle = try await client.redeem(claim: installer.claim, address: address)
-        } catch let refusal as JoinClient.Refusal {
+        } catch JoinError.refused(let reason) {
             installer.abandon()
-            throw refusal
+            throw JoinError.refused(reason)
         }
         CommandScope.node.announce(member: "\(token.cell)/\(client.node)")
         try Self.repeatably {

@@ -4,11 +4,13 @@ import MemoryPorts
 import NodeSettings
 import NodeSupport
 import SansIO
+import TLS
 import Testing
 
 @testable import AdminAPI
 @testable import Enrollment
 @testable import Rollouts
+@testable import Trust
 
 @Suite struct EdgeHealthTests {
     private static let now = Timestamp(milliseconds: 1_000 * day)
@@ -23,12 +25,17 @@ import Testing
         return EdgeContact(time: time, version: "1", backlog: 0, expires: time + 20 * day, health: .init(full: full))
     }
 
+    private static func record(_ uri: String) -> Enrollee {
+        guard let identity = NodeIdentity(uri: uri) else { preconditionFailure(uri) }
+        return Enrollee(role: .edge, identity: identity, peer: IssuedCertificate(key: ""))
+    }
+
     /// Healthy, connected edges.
     private func survey(_ names: [String]) -> EdgeSurvey {
         var survey = EdgeSurvey(now: Self.now, lifetime: .seconds(30 * 86_400))
         for uri in names.map(Self.uri) {
-            var record = EdgeRecord(uri: uri, dnsNames: [], key: "")
-            record.expires = Self.now.milliseconds + 20 * Self.day
+            var record = Self.record(uri)
+            record.peer.end = Self.now.milliseconds + 20 * Self.day
             (survey.records[uri], survey.contacts[uri], survey.connected[uri]) = (record, Self.contact(), [])
         }
         return survey
@@ -74,7 +81,9 @@ import Testing
         var survey = survey(["shop"])
         var record = try #require(survey.records[uri])
         _ = record.observe(Self.contact(full: .queue), clock: ClockSample(lead: .seconds(60)), now: Self.now)
-        (survey.records[uri], survey.contacts, survey.connected) = (EdgeRecord(json: record.jsonBytes), [:], [:])
+        (survey.records[uri], survey.contacts, survey.connected) = (
+            try Enrollee(edgeRow: record.row, certificates: OpenSSLCertificates()), [:], [:]
+        )
         #expect(survey.listing.edges.first?.problems?.map(\.kind) == [.absent, .full, .skewed])
         #expect(survey.findings(of: "hub").allSatisfy { $0.severity == .warning })
         (survey.contacts[uri], survey.connected[uri]) = (Self.contact(), [])
@@ -83,9 +92,10 @@ import Testing
     }
 
     @Test func onlyNewsIsStoredAtOnce() {
-        var record = EdgeRecord(uri: "", dnsNames: [], key: "", contact: Self.contact(age: 5_000))
+        var record = Self.record(Self.uri("shop"))
+        record.contact = Self.contact(age: 5_000)
         var failed = Self.contact(full: .disk)
-        failed.fleet = FleetStatus(outcome: .failed)
+        failed.fleet = EdgeContact.Fleet(json: RecordCoding.encode(FleetStatus(outcome: .failed)))
         let steps: [(EdgeContact?, Int?)] = [
             (Self.contact(), 3), (Self.contact(full: .disk), nil), (failed, nil), (nil, 60), (failed, 61), (nil, nil),
             (nil, 0),

@@ -4,7 +4,7 @@ import SansIO
 import StorePorts
 import Testing
 
-@testable import Enrollment
+@testable import Trust
 
 /// Which cell is covered for an account while it is added, moved and removed.
 @Suite struct GrantTableTests {

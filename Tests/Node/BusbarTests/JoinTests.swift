@@ -7,6 +7,7 @@ import Testing
 
 @testable import Enrollment
 @testable import NodeSettings
+@testable import Trust
 
 @Suite struct JoinTests {
     private let now = Timestamp(milliseconds: 1_000_000)
@@ -92,7 +93,7 @@ import Testing
             #expect(refusal { try leader.check(copy, from: "west-4", now: now) }.contains("already used"))
             #expect([3_659, 3_660].map { leader.pending(now: now + .seconds($0)).count } == [1, 0])
         }
-        let last = read(try next.close(for: "west-4"), members: [2])
+        let last = read(next.close(for: "west-4"), members: [2])
         #expect(last.pending(now: now).isEmpty)
         #expect(refusal { try last.check(request, from: "west-4", now: now) }.contains("already used"))
     }

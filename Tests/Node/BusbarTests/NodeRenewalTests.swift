@@ -9,6 +9,7 @@ import Testing
 @testable import Enrollment
 @testable import NodeSettings
 @testable import NodeSupport
+@testable import Trust
 
 private let (a, b) = ("111122223333", "444455556666")
 
@@ -37,8 +38,8 @@ private let (a, b) = ("111122223333", "444455556666")
         scene.grants = ["west": [a], "east": [b]]
         try scene.join("west", "west-1")
         try scene.join("east", "east-1", hosts: ["east.example.org"])
-        let own = try scene["west-1"].files.request(withChains: true, version: nil)
-        let other = try scene["east-1"].files.request(withChains: true, version: nil)
+        let own = try scene["west-1"].own.request(withChains: true, version: nil)
+        let other = try scene["east-1"].own.request(withChains: true, version: nil)
         let foreign = try IssuerScene()
         try foreign.join("north", "north-1")
         for isRestored in [false, true] {
@@ -50,7 +51,7 @@ private let (a, b) = ("111122223333", "444455556666")
             borrowed.peer.signingRequest = own.peer.signingRequest
             ofListeners.peer = try #require(own.api)
             for request in try [
-                renamed, moved, borrowed, ofListeners, foreign["north-1"].files.request(withChains: true, version: nil),
+                renamed, moved, borrowed, ofListeners, foreign["north-1"].own.request(withChains: true, version: nil),
             ] {
                 #expect(try scene.post(request.jsonBytes).response?.status == JoinRequest.refusedStatus)
             }
@@ -85,7 +86,7 @@ private let (a, b) = ("111122223333", "444455556666")
         let leaf = node.peer
         try scene.lead(restored: true)
         scene.wait(120)
-        #expect(node.peer.fingerprint == leaf.fingerprint && scene.issuer?.nodes(of: "west") == ["west-2"])
+        #expect(node.peer.fingerprint == leaf.fingerprint && scene.issuer?.registry.nodes(of: "west") == ["west-2"])
         try scene.join("west", "west-1")
         scene.wait(20)
         #expect(try scene.refusal(of: scene["west-1"].peer) == nil && scene["west-1"].problem == nil)
@@ -132,7 +133,6 @@ private let (a, b) = ("111122223333", "444455556666")
                 .certificateRevoked, .certificateRevoked, .certificateRevoked, nil,
             ]
         )
-        scene.adopted = [:]
         for node in ["west-2", "hub-2"] { scene.start(node) }
         scene.wait(100)
         #expect(try scene.refusal(of: former[3]) == .certificateRevoked && scene.adopted.isEmpty)
@@ -146,13 +146,13 @@ private let (a, b) = ("111122223333", "444455556666")
         let entries = (-5_001...0).compactMap {
             EdgeSerial(NameRevocation(uri: uri, cutoff: now + .seconds($0)).serial)
         }
-        var (set, restored) = (RevocationSet(), RevocationSet())
-        try set.sign(adding: Array(entries.dropLast()), by: scene.certifier.issuer, now: now)
+        var (set, restored) = (RevocationSet(using: scene.port), RevocationSet(using: scene.port))
+        try set.sign(adding: Array(entries.dropLast()), by: scene.certifier.key, now: now)
         var other = set
-        try set.sign(adding: Array(entries.suffix(1)), by: scene.certifier.issuer, now: now)
+        try set.sign(adding: Array(entries.suffix(1)), by: scene.certifier.key, now: now)
         other.insert(set.lists[0])
         #expect(other.lists.map(\.serials.count) == [1] && other.lists[0].names.cutoff(for: uri) == now)
-        for entry in entries.prefix(3) { try restored.sign(adding: [entry], by: scene.certifier.issuer, now: now) }
+        for entry in entries.prefix(3) { try restored.sign(adding: [entry], by: scene.certifier.key, now: now) }
         #expect(!restored.lists[0].replaces(set.lists[0]))
     }
 
@@ -191,7 +191,6 @@ private let (a, b) = ("111122223333", "444455556666")
         scene.skip(.seconds(86_400))
         try DurableFile.write(kept, to: #require(hub.files.peers.files.certificateChainFile))
         _ = hub.files.peers.reload()
-        scene.adopted = [:]
         scene.start("hub-1")
         #expect(try scene.refusal(of: hub.peer) == nil && hub.peer.identity.dnsNames.isEmpty)
         try scene.lead()
@@ -205,7 +204,7 @@ private let (a, b) = ("111122223333", "444455556666")
         scene.stop("west-1")
         let (hub, west) = (try scene["hub-1"].files.peers, try scene["west-1"].files.peers)
         let (files, key) = (try #require(scene.settings.nodes), try SigningRequest.makeKey())
-        let validity = scene.certifier.issuer.certificate.notBefore...scene.certifier.issuer.certificate.notAfter
+        let validity = scene.certifier.key.certificate.notBefore...scene.certifier.key.certificate.notAfter
         let root = try CertificateIssuer.makeRoot(key: key, commonName: "next", serial: [3], validity: validity)
         let authority = try CertificateIssuer(certificate: root.pem, key: key).issueAuthority(
             to: SigningRequest(key: TextFile.read(files.key)),

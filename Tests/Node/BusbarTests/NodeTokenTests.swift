@@ -9,21 +9,25 @@ import Testing
 @testable import CellMember
 @testable import Enrollment
 @testable import NodeSettings
+@testable import Trust
 @testable import busbar
 
 @Suite struct NodeTokenTests {
-    private var tokens = NodeTokens(invitations: Invitations([], members: [], kind: .node))
+    private var tokens = TokenTable([], members: [])
     private var random = SeededGenerator(seed: 62)
-    private var issuer: NodeTokens.Issuer
+    private var issuer: TokenTable.Context
     private var stored: [String: [UInt8]] = [:]
 
     init() throws {
-        issuer = NodeTokens.Issuer(
+        issuer = TokenTable.Context(
             identity: try #require(NodeIdentity(authority: "busbar.internal", cell: "hub", node: "hub-1")),
             ids: [1],
             addresses: ["hub-1": "10.0.0.1:7410"],
             roots: [],
-            nodes: [("hub", "hub-1", ["10.0.0.1", "hub.example.com"]), ("east", "east-1", ["east.example.com"])],
+            nodes: [
+                .init(cell: "hub", node: "hub-1", hosts: ["10.0.0.1", "hub.example.com"]),
+                .init(cell: "east", node: "east-1", hosts: ["east.example.com"]),
+            ],
             now: Timestamp(milliseconds: 1_000_000)
         )
     }
@@ -46,16 +50,16 @@ import Testing
             seconds: 60,
             invitedBy: nil
         )
-        let (token, changes) = try tokens.invite(order, from: caller, issuer, using: &random)
-        failOver(after: changes)
-        return token
+        let made = try tokens.invite(order, from: caller, issuer, using: &random)
+        failOver(after: made.changes)
+        return made.token
     }
 
     /// Each step has another leader, which knows only what was stored.
     private mutating func failOver(after changes: [ConfigurationChange]) {
         for change in changes { stored[change.key] = change.value }
         let entries = stored.map { ConfigurationEntry(key: $0, value: $1, revision: 1) }
-        tokens = NodeTokens(invitations: Invitations(entries, members: issuer.ids, kind: .node))
+        tokens = TokenTable(entries, members: issuer.ids)
     }
 
     /// The names that the node gets, or the refusal.
@@ -69,9 +73,9 @@ import Testing
     }
 
     private mutating func revoke(_ key: String, from caller: String) throws -> InvitationOrder.Outcome {
-        let (outcome, changes) = try tokens.revoke(key, from: caller, issuer)
-        failOver(after: changes)
-        return outcome
+        let revoked = tokens.revoke(key, from: caller, issuer)
+        failOver(after: revoked.changes)
+        return revoked.outcome
     }
 
     private mutating func outcome(_ body: (inout Self) throws -> String) -> String {
@@ -84,7 +88,7 @@ import Testing
 
     @Test(arguments: ["east", "hub"]) mutating func aRevokedNodeLeavesNoTokenThatItCouldKnow(cell: String) throws {
         let (own, other) = (try invite("east", "east-2", from: "east"), try invite("hub", "hub-2"))
-        failOver(after: try tokens.revokeUnused(knownTo: cell, issuer))
+        failOver(after: tokens.revokeUnused(knownTo: cell, issuer))
         #expect(use(own).contains("revoked"))
         #expect(use(other).contains("revoked") == (cell == "hub"))
     }
@@ -138,9 +142,9 @@ import Testing
         ("API.example.com", "api.example.com"), ("2001:db8::1", "2001:0DB8:0:0::01"), ("10.0.0.7", "::ffff:a00:7"),
     ])
     mutating func noSpellingGivesACellTheHostOfAnother(held: String, wanted: String) throws {
-        issuer.nodes.append(("north", "north-1", [held]))
+        issuer.nodes.append(.init(cell: "north", node: "north-1", hosts: [held]))
         expect(outcome { try $0.invite("east", "east-2", from: "east", hosts: [wanted]) }, has: "belongs to cell north")
-        issuer.nodes.append(("east", "east-3", [held]))
+        issuer.nodes.append(.init(cell: "east", node: "east-3", hosts: [held]))
         expect(use(try invite("east", "east-2", from: "east", hosts: [wanted])), has: "east/east-2 ")
     }
 
@@ -152,7 +156,7 @@ import Testing
             has: "belongs to cell hub"
         )
         expect(use(early), has: "belongs to cell hub")
-        issuer.nodes.append(("hub", "hub-3", ["10.0.0.9"]))
+        issuer.nodes.append(.init(cell: "hub", node: "hub-3", hosts: ["10.0.0.9"]))
         expect(use(try invite("east", "east-3", from: "east")), has: "10.0.0.9 belongs to cell hub")
         expect(
             use(try invite("east", "east-3", from: "east", address: "own.example.com")),
@@ -191,9 +195,9 @@ import Testing
         let (earlier, later) = (try invite("north", "a", isFirst: true), try invite("north", "b", isFirst: true))
         expect(use(earlier), has: "was revoked")
         expect(use(later), has: "north/b ")
-        issuer.nodes.append(("north", "b", []))
+        issuer.nodes.append(.init(cell: "north", node: "b", hosts: []))
         expect(use(later), has: "north/b ")
-        issuer.nodes.append(("north", "c", []))
+        issuer.nodes.append(.init(cell: "north", node: "c", hosts: []))
         expect(use(later), has: "cell north exists")
     }
 

@@ -6,18 +6,24 @@ import NodeSupport
 /// `/grants`, which `busbar tenant` asks. Belongs to the shard.
 package struct GrantEndpoints {
     private let client: GrantClient?
-    private let service: GrantService?
+    private let plane: ControlPlane
     private let side: SideWork
 
-    package init(client: GrantClient?, service: GrantService?, side: SideWork) {
-        (self.client, self.service, self.side) = (client, service, side)
+    package init(client: GrantClient?, plane: ControlPlane, side: SideWork) {
+        self.client = client
+        self.plane = plane
+        self.side = side
     }
 
     package func serve(_ routes: AdminDispatcher) {
         routes.serve(\.grant, grant)
         routes.serve(\.grants) { _, reply in
-            guard let service else { throw AdminRefusal("only the issuing cell has the grants", status: 409) }
-            guard let table = service.table else { throw AdminRefusal("the grants are not loaded", status: 503) }
+            guard plane.settings.issuer?.issuesNodes == true else {
+                throw AdminRefusal("only the issuing cell has the grants", status: 409)
+            }
+            guard let table = plane.issuer?.registry.grants else {
+                throw AdminRefusal("the grants are not loaded", status: 503)
+            }
             reply.send(on: side) { GrantListing(table) }
         }
     }

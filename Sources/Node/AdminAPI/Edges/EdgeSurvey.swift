@@ -12,7 +12,7 @@ import SansIO
 /// they agree.
 struct EdgeSurvey: Sendable {
     var now: Timestamp
-    var records: [String: EdgeRecord] = [:]
+    var records: [String: Enrollee] = [:]
     var contacts: [String: EdgeContact] = [:]
     /// The edges with an uplink to this node, and the accounts that they host.
     var connected: [String: [AccountID]] = [:]
@@ -21,7 +21,7 @@ struct EdgeSurvey: Sendable {
     var clocks: [String: ClockSample] = [:]
     var clones: [String: EdgeClones] = [:]
     var waiting: [AccountID: UInt64] = [:]
-    var signer: EdgeSigner?
+    var signer: Signer?
     /// The lifetime of the certificates that this cell issues.
     var lifetime: Duration = .zero
     /// Of the enrolled edges that a template selects.
@@ -35,7 +35,7 @@ struct EdgeSurvey: Sendable {
     func expiry(of uri: String) -> Int64? {
         let contact = contact(of: uri)
         guard let record = records[uri] else { return contact?.expires }
-        return contact.flatMap { $0.time > record.issued ? min($0.expires, record.expires) : nil } ?? record.expires
+        return contact.flatMap { $0.time > record.issued ? min($0.expires, record.peer.end) : nil } ?? record.peer.end
     }
 
     func accounts(of uri: String) -> [String] { records[uri]?.accounts ?? connected[uri]?.map(\.description) ?? [] }
@@ -94,7 +94,7 @@ extension FleetNode {
         survey.clocks = byURI(cluster.uplinks.clocks.map { ($0.key.uri, $0.value) })
         survey.clones = byURI(cluster.uplinks.clones.map { ($0.node.uri, $0) })
         survey.waiting = cluster.router.eventsWaitingForOtherCells
-        survey.records = byURI(enrollment?.registry.records.values.map { ($0.uri, $0) } ?? [])
+        survey.records = byURI(issuer?.registry.edges.values.map { ($0.uri, $0) } ?? [])
         let (own, gossip) = (CellIdentity(of: cluster.identity), cluster.gossip)
         for edge in gossip?.driver.edgeViews ?? [] {
             let uri = edge.identity.uri
@@ -105,9 +105,9 @@ extension FleetNode {
                 survey.excused.insert(uri)
             }
         }
-        guard let enrollment else { return survey }
-        (survey.signer, survey.lifetime) = (try? enrollment.signer.get(), enrollment.settings.lifetime)
-        for (name, record) in enrollment.registry.records {
+        guard let issuer else { return survey }
+        (survey.signer, survey.lifetime) = (issuer.usableSigner(.edge), issuer.settings.lifetime)
+        for (name, record) in issuer.registry.edges {
             survey.standings[record.uri] = rollouts?.plan?.standing(of: name)
         }
         return survey

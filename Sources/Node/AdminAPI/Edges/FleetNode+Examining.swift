@@ -8,8 +8,8 @@ import SansIO
 
 /// `busbar doctor --edge`.
 extension FleetNode {
-    func examine(_ name: String, _ enrollment: EnrollmentService, _ reply: AdminReply<Diagnosis>) throws {
-        guard let record = enrollment.registry.records[name], let node = NodeIdentity(uri: record.uri) else {
+    func examine(_ name: String, _ issuer: Issuer, _ reply: AdminReply<Diagnosis>) throws {
+        guard let record = issuer.registry.edges[name], let node = NodeIdentity(uri: record.uri) else {
             let text =
                 "this cell has not enrolled an edge \(name.harmless(bytes: 128)); only the cell that has can examine it"
             throw AdminRefusal(text, status: 404)

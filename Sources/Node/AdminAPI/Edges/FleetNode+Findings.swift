@@ -3,6 +3,7 @@ import Enrollment
 import EventModel
 import Membership
 import NodeCluster
+import NodeSettings
 import Router
 
 /// What `busbar doctor` reports about clones, changes of trust and revoked edges.
@@ -21,7 +22,7 @@ extension FleetNode {
         return findings + [Finding(.error, "clone", cluster.identity.node, problem, remedy: remedy)]
     }
 
-    func trustFindings(_ enrollment: EnrollmentService, _ signer: EdgeSigner) -> [Finding] {
+    func trustFindings(_ issuer: Issuer, _ signer: Signer) -> [Finding] {
         let cell = cluster.identity.cell
         if signer.isUnderFormerRoot {
             let problem =
@@ -29,7 +30,7 @@ extension FleetNode {
             let remedy = "Sign it with the new root (docs/operations/edge-enrollment.md#change-the-root-ca)."
             return [Finding(.warning, "trust", cell, problem, remedy: remedy)]
         }
-        let outdated = enrollment.registry.records.filter { signer.trust(of: $0.value) == .outdated }.keys.sorted()
+        let outdated = issuer.registry.edges.filter { signer.trust(of: $0.value) == .outdated }.keys.sorted()
         guard !outdated.isEmpty else { return [] }
         let problem = "edges have not followed the change of the roots or the edge CA: \(ShortList.text(outdated))"
         let remedy =
@@ -38,9 +39,9 @@ extension FleetNode {
     }
 
     /// The revoked edges for whose accounts events wait, and no other cell has taken over.
-    func revokedFindings(_ enrollment: EnrollmentService) -> [Finding] {
+    func revokedFindings(_ issuer: Issuer) -> [Finding] {
         let waiting = cluster.router.eventsWaitingForOtherCells.filter { $0.value > 0 }
-        let names = enrollment.registry.records.filter { name, record in
+        let names = issuer.registry.edges.filter { name, record in
             record.revoked != nil
                 && record.accounts.compactMap { AccountID($0) }.contains {
                     waiting[$0] != nil && cluster.cell(hosting: $0)?.cell ?? name == name

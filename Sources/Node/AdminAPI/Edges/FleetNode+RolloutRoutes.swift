@@ -1,6 +1,7 @@
 import Enrollment
 import EventModel
 import NodeCluster
+import NodeSettings
 import NodeSupport
 import Rollouts
 import Router
@@ -17,7 +18,7 @@ extension FleetNode {
     }
 
     private func requireRollouts() throws -> (service: RolloutService, plan: FleetPlan) {
-        guard let rollouts else { throw AdminRefusal(enrollmentObstacle, status: 409) }
+        guard let rollouts else { throw AdminRefusal(plane.obstacle, status: 409) }
         guard let plan = rollouts.plan else { throw Self.refusal(rollouts.unloaded) }
         return (rollouts, plan)
     }
@@ -30,7 +31,7 @@ extension FleetNode {
         let (service, plan) = try requireRollouts()
         do { _ = try name.map(plan.rollout) } catch { throw Self.refusal(error) }
         let (roster, problem) = (service.snapshot(), service.problem)
-        let records: [String: EdgeRecord] = enrollment?.registry.records ?? [:]
+        let records: [String: Enrollee] = issuer?.registry.edges ?? [:]
         reply.send(on: side) { [contacts] in
             let letters: [String: Int] = records.compactMapValues { (contacts[$0.uri] ?? $0.contact)?.keptLetters }
             return FleetView(plan, roster(), only: name, problem: problem, keptLetters: letters)

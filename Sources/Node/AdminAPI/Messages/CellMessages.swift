@@ -71,12 +71,13 @@ package struct ChangeView: AdminView {
 
 package struct InviteInput: AdminBody {
     package static let usage: String = usage(
-        #"{"seconds": 1 to 86400}, optionally with "node", "newCell", "address" and "names""#
+        #"{"seconds": 1 to 86400}, optionally with "node", "newCell", "address", "names", "gateway" and "again""#
     )
     package static let isClosed: Bool = true
     package var seconds: Int
     package var node, newCell, address: String?
     package var names: [String]?
+    package var gateway, again: Bool?
 }
 
 package struct RevokeTokenInput: AdminBody {
@@ -86,10 +87,11 @@ package struct RevokeTokenInput: AdminBody {
 }
 
 package struct RevokeNodeInput: AdminBody {
-    package static let usage: String = usage(#"{"node": NODE or CELL/NODE}, optionally with "force""#)
+    package static let usage: String = usage(#"{"node": NODE or CELL/NODE}, optionally with "force" and "confirmed""#)
     package static let isClosed: Bool = true
+
     package var node: String
-    package var force: Bool?
+    package var force, confirmed: Bool?
 }
 
 package struct InviteView: AdminView {

@@ -1,4 +1,5 @@
 import Enrollment
+import NodeSettings
 import NodeSupport
 
 /// The response to `GET /edges`: the edges that a cell has enrolled, and all others that dial it.

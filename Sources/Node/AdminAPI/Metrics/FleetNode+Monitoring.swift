@@ -11,27 +11,7 @@ import TLS
 extension FleetNode {
     package var findings: [Finding] {
         let node = cluster.identity.node
-        var findings = spreader.lagging.filter { _ in hasRevocations }.map { cell, problem in
-            let remedy =
-                "Bring it back. For an earlier release, add the output of `busbar edge crl` to its peers.revocationLists."
-            return Finding(
-                .warning,
-                "revocation",
-                cell.cell,
-                "it has not confirmed the revoked edges and nodes: \(problem)",
-                remedy: remedy
-            )
-        }
-        if let problem = relay.refusal ?? (relay.isUnsaved ? "it is not stored yet" : nil) {
-            let remedy = "Check peers.roots, the clock and the disk of this node."
-            findings.append(
-                Finding(.warning, "revocation", node, "a list of revoked edges: \(problem)", remedy: remedy)
-            )
-        }
-        if let problem = successions.relay.refusal ?? (successions.relay.isUnsaved ? "one is not stored yet" : nil) {
-            let remedy = "Check peers.roots, the clock and the disk of this node."
-            findings.append(Finding(.warning, "succession", node, "successions of cells: \(problem)", remedy: remedy))
-        }
+        var findings = facts.findings(of: node)
         if let renewal = reporter?.renewal, let problem = renewal.problem {
             let remedy = "Run `busbar edge list` and `busbar doctor` at \(renewal.registrar.cell)."
             findings.append(
@@ -40,17 +20,17 @@ extension FleetNode {
         }
         findings += cloneFindings + issuerFindings + survey.findings(of: cluster.identity.cell)
         guard cluster.configuration.enrollment != nil else { return findings }
-        guard let enrollment else {
+        guard let issuer else {
             return findings + [
-                Finding(.error, "enrollment", node, enrollmentObstacle, remedy: "Run the command again.")
+                Finding(.error, "enrollment", node, plane.obstacle, remedy: "Run the command again.")
             ]
         }
-        return findings + check(enrollment) + revokedFindings(enrollment)
+        return findings + check(issuer) + revokedFindings(issuer)
     }
 
-    private func check(_ enrollment: EnrollmentService) -> [Finding] {
+    private func check(_ issuer: Issuer) -> [Finding] {
         var findings: [Finding] = []
-        switch enrollment.signer {
+        switch issuer.signers[.edge] ?? .failure(JoinFailure("it is being loaded")) {
         case .failure(let error):
             let remedy = "Correct enrollment.certificate and enrollment.key. Until then, no edge is renewed or revoked."
             findings.append(
@@ -63,39 +43,39 @@ extension FleetNode {
                 )
             )
         case .success(let signer):
-            findings += trustFindings(enrollment, signer) + enrollment.coverageFindings(signer)
-            let own = signer.authority.issuer.certificate
+            findings += trustFindings(issuer, signer) + coverageFindings(issuer, signer.coverage)
+            let own = signer.key.certificate
             let validity = CertificateValidity(
                 kind: .intermediate,
                 name: own.subject,
                 notBefore: own.notBefore,
                 notAfter: own.notAfter
             )
-            if let finding = NodeChecks.check(validity, of: cluster.identity.node, now: enrollment.now) {
+            if let finding = NodeChecks.check(validity, of: cluster.identity.node, now: issuer.now) {
                 findings.append(finding)
             }
         }
         return findings
     }
 
-    private var hasRevocations: Bool { relay.set.lists.contains { !$0.keys.isEmpty } }
+    private var hasRevocations: Bool { plane.relay.set.lists.contains { !$0.keys.isEmpty } }
 
     func addMetrics(to page: inout MetricsPage) {
         page.addBytes(of: [cluster.links, cluster.rosterLinks, links])
         addIssuerMetrics(to: &page)
-        let ofEdges = relay.set.lists.filter { !$0.isOfNodes(in: cluster.configuration.trustDomain) }
+        let ofEdges = plane.relay.set.lists.filter { !$0.isOfNodes(in: cluster.configuration.trustDomain) }
         page.single("busbar_edge_revocations", ofEdges.reduce(0) { $0 + $1.keys.count - $1.names.count })
-        page.single("busbar_edge_revocations_lagging_cells", hasRevocations ? spreader.lagging.count : 0)
+        page.single("busbar_edge_revocations_lagging_cells", hasRevocations ? facts.lagging.count : 0)
         page.single("busbar_edges_cloned", cluster.uplinks.clones.count)
         let survey = survey
         survey.addMetrics(to: &page)
-        guard let enrollment else { return }
-        let now = enrollment.now
-        let states = enrollment.registry.records.values.map {
+        guard let issuer else { return }
+        let now = issuer.now
+        let states = issuer.registry.edges.values.map {
             EdgeListing.State(
                 isRevoked: $0.revoked != nil,
                 isConnected: survey.connected[$0.uri] != nil,
-                expires: $0.expires,
+                expires: $0.peer.end,
                 now: now
             )
         }
@@ -104,19 +84,19 @@ extension FleetNode {
             page.sample("busbar_edges_enrolled", [("state", state.rawValue)], states.count { $0 == state })
         }
         page.family("busbar_edge_certificates_total")
-        for outcome in EnrollmentService.Outcome.allCases {
+        for outcome in Issuer.Outcome.allCases {
             page.sample(
                 "busbar_edge_certificates_total",
                 [("outcome", outcome.rawValue)],
-                enrollment.outcomes[outcome] ?? 0
+                issuer.outcomes[.edge]?[outcome] ?? 0
             )
         }
-        let signer = try? enrollment.signer.get()
+        let signer = issuer.usableSigner(.edge)
         page.single(
             "busbar_edges_trust_outdated",
-            enrollment.registry.records.values.count { signer?.trust(of: $0) == .outdated }
+            issuer.registry.edges.values.count { signer?.trust(of: $0) == .outdated }
         )
-        let end = signer?.authority.issuer.certificate.notAfter ?? now
+        let end = signer?.key.certificate.notAfter ?? now
         page.single("busbar_edge_authority_expires_in_seconds", end.seconds - now.seconds)
     }
 }

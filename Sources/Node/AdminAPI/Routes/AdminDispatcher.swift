@@ -1,4 +1,5 @@
 import AWSWire
+import NodeSettings
 import NodeSupport
 import SansIO
 
@@ -89,7 +90,13 @@ package final class AdminReply<Output: AdminOutput> {
 
     package func relay(_ response: HTTPResponse) { finish.take()?(response, nil) }
     package func refuse(_ text: String, status: Int = 400) { refuse(AdminRefusal(text, status: status)) }
+    /// Sends the outcome of an operation.
+    package func conclude(_ result: Result<Output, some Error>) {
+        do { send(try result.get()) } catch { refuse(error) }
+    }
+
     package func refuse(_ error: any Error) {
+        if let refusal = error as? TrustRefusal { return refuse(refusal.text, status: refusal.status) }
         relay((error as? AdminRefusal ?? AdminRefusal("\(error)", status: 409)).response)
     }
 }

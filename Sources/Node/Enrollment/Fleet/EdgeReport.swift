@@ -2,7 +2,6 @@ import NodeSettings
 import NodeSupport
 import Rollouts
 import SansIO
-import TLS
 
 /// What an edge posts to each cell that it dials, after a change and on request.
 struct EdgeReport: JSONRecord, Equatable, Sendable {
@@ -29,7 +28,7 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
     var expires: Int64
     /// The fingerprint of its certificate.
     var certificate: String
-    /// The ``digest(of:lists:)`` of its CA, roots and list files.
+    /// The digest of its CA, roots and list files; see `Signer.trust(in:)`.
     var trust: String
     /// Its `uplink.retentionHours`.
     var retentionHours: Int?
@@ -49,15 +48,17 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
         version.utf8.count <= 64 && backlog >= 0 && keptLetters ?? 0 >= 0 && (0..<1 << 48).contains(expires)
     }
 
-    /// The ``trust`` of an edge.
-    static func trust(of certificates: CertificateStore) -> String {
-        digest(of: certificates.ownChain.dropFirst() + certificates.authorities, lists: certificates.ownRevocationLists)
-    }
-
-    static func digest(of authorities: [X509Certificate], lists: [RevocationList]) -> String {
-        let parts =
-            authorities.map(\.fingerprint)
-            + lists.map { "\($0.id) \($0.number) \($0.thisUpdate.seconds) \($0.pem.utf8.count)" }
-        return String(JoinToken.digest(Set(parts).sorted().joined()).prefix(32))
+    /// What the cell keeps of it.
+    func contact(at time: Timestamp) -> EdgeContact {
+        var contact: EdgeContact = EdgeContact(
+            time: time.milliseconds,
+            version: version,
+            backlog: backlog,
+            expires: expires,
+            health: health
+        )
+        contact.fleet = fleet.flatMap { EdgeContact.Fleet(json: RecordCoding.encode($0)) }
+        contact.keptLetters = keptLetters
+        return contact
     }
 }

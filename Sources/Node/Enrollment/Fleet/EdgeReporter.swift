@@ -131,22 +131,22 @@ package final class EdgeReporter {
             settled[cell] = (report, response.revocations, 0)
             // The next report repeats an exchange that fails.
             if onSuccessions(response.successions, cell, address.endpoint) { settled[cell] = nil }
-            if let renewal, renewal.isRegistrar(reply.identity) {
+            if let renewal, renewal.registrar.has(reply.identity) {
                 if response.wantsDiagnosis == true { selfCheck.sendDiagnosis(to: address) }
                 if response.hasCredentials { settled[cell] = nil }
-                renewal.reported(to: address, hasCredentials: response.hasCredentials)
+                renewal.reported(to: address, hasCredentials: response.hasCredentials, over: cluster.links)
             }
             guard response.revocations != relay.set.digests, pauses[cell] == nil, synchronizing.insert(cell).inserted
             else { return }
-            relay.synchronize(with: address, over: cluster.links) { [self] problem in
-                if problem != nil { pauses[cell] = 6 }
+            relay.synchronize(with: address, over: cluster.links) { [self] outcome in
+                if outcome.problem != nil { pauses[cell] = 6 }
                 synchronizing.remove(cell)
             }
         }
     }
 
     private func tellAgent(_ reply: PeerReply?, _ response: EdgeReport.Response?) {
-        if let reply, reply.status != 503, renewal?.isRegistrar(reply.identity) == true {
+        if let reply, reply.status != 503, renewal?.registrar.has(reply.identity) == true {
             agent?.heard(response?.fleet)
         } else if cluster.forwarder.gate.isClosed {
             _ = cluster.router.clock.schedule(after: .milliseconds(500), for: .node) { [weak self] in
@@ -176,7 +176,7 @@ package final class EdgeReporter {
                 backlog: 0,
                 expires: chain.map(\.notAfter.milliseconds).min() ?? 0,
                 certificate: chain.first?.fingerprint ?? "",
-                trust: EdgeReport.trust(of: certificates)
+                trust: Signer.trust(in: NodeTrustStore(certificates))
             )
         report.retentionHours = cluster.configuration.uplink?.retentionHours
         cached = (reloads, report)

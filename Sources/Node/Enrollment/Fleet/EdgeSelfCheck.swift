@@ -1,22 +1,8 @@
 import NodeCluster
+import NodeSettings
 import Router
 import SansIO
 import Transport
-
-/// What an edge knows about itself that its cell cannot see.
-package struct EdgeHealth: Codable, Equatable, Sendable {
-    package enum Resource: String, Codable, Sendable {
-        case disk, journal, queue, other
-
-        /// A resource of a later release must not make the whole report unreadable.
-        package init(from decoder: any Decoder) throws {
-            self = Resource(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .other
-        }
-    }
-
-    /// Why the edge refuses events; nil while it accepts them.
-    package var full: Resource?
-}
 
 /// Finds the ``EdgeHealth`` of this edge, and runs its doctor for the cell that has enrolled it. Belongs to the shard.
 package final class EdgeSelfCheck {

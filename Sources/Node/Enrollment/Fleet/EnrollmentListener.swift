@@ -1,3 +1,4 @@
+import NodeSettings
 import NodeSupport
 import SansIO
 import Transport
@@ -20,28 +21,7 @@ package final class EnrollmentListener: HTTPRequestHandler {
     package init(fleet: @escaping () -> FleetNode?) { self.fleet = fleet }
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        if request.method == "POST", [RenewalRequest.path, SignedRoots.nodePath].contains(request.target) {
-            guard let nodes = fleet()?.nodes else {
-                return reply.send(AdminResponse.text(503, fleet()?.issuerObstacle ?? "it is not the leader"))
-            }
-            return nodes.desk.answer(request, reply)
-        }
-        if request.method == "POST", request.target == NodeEnrollmentRequest.path {
-            guard let desk = fleet()?.invitationDesk else {
-                return reply.send(AdminResponse.text(503, fleet()?.issuerObstacle ?? "it is not the leader"))
-            }
-            return desk.answer(request, reply)
-        }
-        guard request.method == "POST", [EnrollmentRequest.path, SignedRoots.path].contains(request.target) else {
-            return reply.send(HTTPResponse(status: 404))
-        }
-        guard let enrollment = fleet()?.enrollment else {
-            return reply.send(AdminResponse.text(503, fleet()?.enrollmentObstacle ?? "it is not the leader"))
-        }
-        if request.target == SignedRoots.path {
-            enrollment.answerRoots(request, reply)
-        } else {
-            enrollment.answer(request, reply)
-        }
+        guard let plane = fleet()?.plane else { return reply.send(AdminResponse.text(503, "it is not the leader")) }
+        plane.answerEnrollment(request, reply)
     }
 }

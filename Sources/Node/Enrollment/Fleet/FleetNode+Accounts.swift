@@ -14,16 +14,16 @@ extension FleetNode {
     package func unhosted(among accounts: some Sequence<AccountID>) -> [AccountID] {
         let unknown: [AccountID] = accounts.filter {
             !cluster.router.context.knows($0) && cluster.cell(hosting: $0) == nil
-                && enrollment?.registry.holder(of: $0) == nil
+                && issuer?.registry.edge(holding: $0) == nil
         }
-        guard !unknown.isEmpty, let enrollment else { return unknown }
-        let invited: [String] = enrollment.invitations.accounts(notFor: "", now: enrollment.now)
+        guard !unknown.isEmpty, let issuer else { return unknown }
+        let invited: [String] = issuer.tokens.invitations.accounts(notFor: "", now: issuer.now)
         return unknown.filter { !invited.contains($0.description) }
     }
 
     /// An edge sees too little of the trust domain, and an enrolling cell must have loaded its edges.
     private var judgesAccounts: Bool {
-        reporter == nil && (enrollment != nil || cluster.configuration.enrollment == nil)
+        reporter == nil && (issuer != nil || cluster.configuration.enrollment == nil)
     }
 
     /// The same for the accounts in a report; nil if this cell cannot tell.

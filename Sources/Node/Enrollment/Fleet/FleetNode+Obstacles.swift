@@ -27,10 +27,12 @@ extension FleetNode {
     }
 
     private func obstacle(to account: AccountID) -> LinkObstacle? {
-        if let obstacle = reporter?.renewal?.obstacle, !cluster.dialled.contains(where: \.isUp) { return obstacle }
+        if let obstacle = reporter?.renewal?.obstacle, !cluster.dialled.contains(where: \.isUp) {
+            return LinkObstacle(obstacle.problem, remedy: obstacle.remedy)
+        }
         let host = cluster.cell(hosting: account)
         let known = cluster.gossip?.driver.edgeViews.filter { $0.accounts.contains(account) } ?? []
-        let records = enrollment?.registry.records.filter { $0.value.accounts.contains(account.description) } ?? [:]
+        let records = issuer?.registry.edges.filter { $0.value.accounts.contains(account.description) } ?? [:]
         // An edge that is not revoked has succeeded the others.
         if let (name, record) = records.min(by: { $0.value.revoked ?? 0 < $1.value.revoked ?? 0 }),
             host == nil || host?.cell == name, let obstacle = obstacle(of: name, record)
@@ -51,13 +53,13 @@ extension FleetNode {
         )
     }
 
-    private func obstacle(of name: String, _ record: EdgeRecord) -> LinkObstacle? {
+    private func obstacle(of name: String, _ record: Enrollee) -> LinkObstacle? {
         if record.revoked != nil { return Self.revoked(name) }
         if cluster.uplinks.clones.contains(where: { $0.node.uri == record.uri }) {
             let problem = "the edge \(name) has clones, and the one that receives its events has just disconnected"
             return LinkObstacle(problem, remedy: Self.cloneRemedy)
         }
-        guard let signer = try? enrollment?.signer.get() else {
+        guard let signer = issuer?.usableSigner(.edge) else {
             let problem = "the edge \(name) is not connected, and the edge CA of this cell cannot be used"
             return LinkObstacle(problem, remedy: "run `busbar doctor` in this cell, and correct the edge CA")
         }
@@ -90,13 +92,5 @@ extension FleetNode {
             cluster.log.notice("no clone of an edge is connected any more", metadata: ["peer": "\(node)"])
         }
         return present
-    }
-}
-
-extension ClusterNode {
-    /// The accounts that this node's certificate covers.
-    var ownScope: AccountScope {
-        certificates.ownChain.first.map { AccountScope($0.identity, trustDomain: configuration.trustDomain) }
-            ?? AccountScope()
     }
 }

@@ -11,11 +11,11 @@ import SansIO
 
 /// Connects the ``RolloutService`` with the enrolled edges.
 extension FleetNode {
-    func startRollouts(_ enrollment: EnrollmentService, completion: @escaping () -> Void) {
+    func startRollouts(_ issuer: Issuer, completion: @escaping () -> Void) {
         // Unlike the registry, templates are encrypted: the input of a target may be confidential.
         let service = RolloutService(store: cluster.router.context.store, side: side, clock: cluster.router.clock) {
             [cluster] in
-            let (records, nodes) = (enrollment.registry.records, cluster.uplinks.nodes)
+            let (records, nodes) = (issuer.registry.edges, cluster.uplinks.nodes)
             return {
                 let (enrolled, uris) = (records.filter { $0.value.revoked == nil }, Set(nodes.map(\.node.uri)))
                 return FleetRoster(
@@ -25,11 +25,12 @@ extension FleetNode {
             }
         }
         service.onOffers = { [cluster] names in
-            for node in names.compactMap({ enrollment.registry.records[$0].flatMap { NodeIdentity(uri: $0.uri) } }) {
+            for node in names.compactMap({ issuer.registry.edges[$0].flatMap { NodeIdentity(uri: $0.uri) } }) {
                 cluster.uplinks.requestReport(from: node)
             }
         }
-        service.onEnd = { enrollment.record($1, of: $0) }
+        service.onEnd = { [weak self] in self?.record($1, of: $0) }
+        view.listLabels = { [weak service] in service?.plan?.edges[$0]?.labels ?? [:] }
         service.lacksDestination = cluster.router.lacks
         rollouts = service
         service.start { [log = cluster.log] in
@@ -42,7 +43,7 @@ extension FleetNode {
 
     /// The name of a node, if this cell has enrolled it and not revoked it. Another CA may issue the same name.
     func enrolledName(of node: NodeIdentity) -> String? {
-        enrollment?.registry.records[node.node].flatMap { $0.uri == node.uri && $0.revoked == nil ? node.node : nil }
+        issuer?.registry.edges[node.node].flatMap { $0.uri == node.uri && $0.revoked == nil ? node.node : nil }
     }
 
     /// Completes with whether the edge can be told what it shall have. If not, it asks again and holds its backlog.
@@ -58,7 +59,7 @@ extension FleetNode {
     /// A report can overtake the greeting in which the edge names its accounts, so they come from the registry.
     func watchBacklog(_ report: EdgeReport, of node: NodeIdentity) {
         guard let name = enrolledName(of: node), let status = report.fleet else { return }
-        let accounts: [AccountID] = enrollment?.registry.records[name]?.accounts.compactMap { AccountID($0) } ?? []
+        let accounts: [AccountID] = issuer?.registry.edges[name]?.accounts.compactMap { AccountID($0) } ?? []
         backlogs.take(status, offer: rollouts?.offer(to: name), of: node, hosting: accounts)
     }
 
@@ -76,17 +77,15 @@ extension FleetNode {
             reply.send(HTTPResponse(status: bytes == nil ? 204 : 200, body: bytes ?? []))
         }
     }
-}
 
-extension EnrollmentService {
     /// Logs and audits the end of a rollout.
-    fileprivate func record(_ rollout: FleetPlan.Rollout, of template: String) {
+    private func record(_ rollout: FleetPlan.Rollout, of template: String) {
         var metadata: Logger.Metadata = ["template": "\(template)", "revision": "\(rollout.revision)"]
         let name = rollout.error == nil ? "CompleteRollout" : "StopRollout"
-        var entry = AuditRecord(time: now, source: AuditRecord.nodeSource, name: name)
+        var entry = AuditRecord(time: cluster.router.clock.wall, source: AuditRecord.nodeSource, name: name)
         entry.parameters = ["template": .string(template), "revision": .integer(rollout.revision)]
         entry.parameters?["reason"] = rollout.error.map(JSONValue.string)
-        audit?.keep(entry)
+        view.trail?.keep(entry)
         guard let error = rollout.error else { return cluster.log.notice("a rollout is complete", metadata: metadata) }
         metadata["error"] = "\(error)"
         cluster.log.warning("a rollout has stopped", metadata: metadata)

@@ -2,6 +2,7 @@ import AWSWire
 import Cluster
 import EventModel
 import Logging
+import Membership
 import NIOCore
 import NodeCluster
 import NodeSettings
@@ -17,16 +18,13 @@ import Transport
 /// enrolls. Belongs to the shard.
 package final class FleetNode {
     package let cluster: ClusterNode
-    package let relay: RevocationRelay
-    package let spreader: RevocationSpreader
-    package let successions: SuccessionKeeper
+    package let plane: ControlPlane
     package let side: SideWork
     package let examinations: EdgeExaminations
     /// Nil unless this node is an edge.
     package let reporter: EdgeReporter?
-    /// Nil without `enrollment`, and until the registry is loaded.
-    package private(set) var enrollment: EnrollmentService?
-    /// Nil as long as ``enrollment`` is.
+
+    /// Nil as long as ``issuer`` is.
     package internal(set) var rollouts: RolloutService?
     /// True until the first attempt to load the registry and the plan has ended.
     package private(set) var isLoading: Bool
@@ -35,22 +33,12 @@ package final class FleetNode {
     var unhostedSince: [AccountID: Timestamp] = [:]
     /// The edges whose state is being rendered.
     var fetching: Set<String> = []
-    /// Nil without `enrollment.nodes`, and until the records are loaded.
-    package private(set) var nodes: NodeIssuer?
-    /// Called with ``nodes`` before it takes requests.
-    package var onIssuer: [(NodeIssuer) -> Void] = []
-    var nodeHandlers: [String: NodeHandler] = [:]
-    /// Nil unless this node leads the issuing cell.
-    var invitationDesk: InvitationDesk?
-    /// The last report of each edge, by its URI.
-    package private(set) var contacts: [String: EdgeContact] = [:]
-    package private(set) var members: () -> [AdvertisedMember] = { [] }
-
-    private let store: any StorePort
+    let view: NodeView
     /// Failed attempts on these links do not delay the reconnects for events.
     package let links: PeerLinks
-    /// For ``RootRecovery``.
-    private let unverified: PeerLinks?
+    private var otherLinks: [PeerLinks]
+    /// Nil unless this node is an enrolled edge.
+    private var member: MemberControl?
     private var cloned: Set<NodeIdentity> = []
     private let prompter: ReportPrompter
     private var timer: TimerToken?
@@ -59,151 +47,140 @@ package final class FleetNode {
     /// How long the report of an absent edge stays in memory, in milliseconds.
     private static let contactRetention: Int64 = 7 * 86_400_000
 
+    package var facts: FactKeeper { plane.facts }
+    /// Nil without `enrollment`, and until the registry is loaded.
+    package var issuer: Issuer? { plane.issuer }
+    /// The last report of each edge, by its URI.
+    package var contacts: [String: EdgeContact] { view.contacts }
+    package var members: () -> [AdvertisedMember] { view.listMembers }
+
     package init(_ cluster: ClusterNode, store: any StorePort, proxy: ProxySettings, eventLoop: any EventLoop) throws {
-        let tls = try cluster.certificates.makeContext(
-            role: .client,
-            verification: .required,
-            minimumVersion: .tls13,
-            applicationProtocols: .http2
-        )
-        let (side, uplink) = (SideWork(eventLoop: eventLoop), cluster.configuration.uplink)
-        let selector = uplink == nil ? nil : proxy.forConfiguredServers
-        let links = PeerLinks(
+        let uplink = cluster.configuration.uplink
+        let selector: ProxySelector? = uplink == nil ? nil : proxy.forConfiguredServers
+        let files: CredentialFiles = CredentialFiles(peers: cluster.certificates)
+        let inquiries: PeerLinks = try .forControl(
+            files.peers,
             eventLoop: eventLoop,
-            tls: tls,
-            settings: .rosters,
-            seed: .random(in: .min ... .max),
-            proxy: selector
+            proxy: selector,
+            isForInquiries: true
         )
-        (self.cluster, self.store, self.side, self.links) = (cluster, store, side, links)
-        relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
-        spreader = RevocationSpreader(cluster, relay, links: links)
-        successions = try SuccessionKeeper(cluster, store: store, side: side, proxy: selector)
+        self.cluster = cluster
+        side = SideWork(eventLoop: eventLoop)
+        links = try .forControl(files.peers, eventLoop: eventLoop, proxy: selector)
+        otherLinks = [inquiries]
+        view = NodeView(cluster)
+        plane = ControlPlane(
+            Self.settings(of: cluster),
+            ports: TrustPorts(files.peers, side: side, clock: cluster.router.clock, log: cluster.log),
+            store: store,
+            network: .init(links: links, inquiries: inquiries, neighbours: cluster, view: view) { files.issuers() }
+        )
         prompter = ReportPrompter(cluster.uplinks)
         backlogs = BacklogWatch(cluster.router) { cluster.uplinks.accounts(of: $0) != nil }
         backlogs.onEnd = { cluster.uplinks.requestReport(from: $0) }
         isLoading = cluster.configuration.enrollment != nil
         examinations = EdgeExaminations(clock: cluster.router.clock, prompt: cluster.uplinks.requestReport)
-        var renewal: CertificateRenewal?
+        var control: MemberControl?
         if let registrar = uplink?.registrar {
             let unverified = try PeerLinks.unverified(eventLoop: eventLoop, settings: .rosters, proxy: selector)
-            renewal = CertificateRenewal(registrar, cluster, links: links, unverified: unverified, side: side)
-            self.unverified = unverified
-        } else {
-            unverified = nil
+            otherLinks.append(unverified)
+            control = MemberControl(
+                own: cluster.identity,
+                trustDomain: cluster.configuration.trustDomain,
+                role: .edge,
+                registrar: registrar,
+                issuer: nil,
+                ports: plane.ports,
+                files: files,
+                links: RenewalLinks(verified: links, unverified: unverified)
+            )
+            control?.renewal.connect(to: cluster, files)
         }
-        reporter = uplink == nil ? nil : EdgeReporter(cluster, relay, renewal: renewal)
-        relay.onChange = { [weak self] in
-            self?.cluster.certificatesReloaded()
-            self?.spreader.spread()
-            self?.prompter.prompt()
-        }
-        successions.relay.onChange = { [weak self] in
-            self?.successions.wake()
-            self?.prompter.prompt()
-        }
-        reporter?.onSuccessions = successions.spreader.heard
-        cluster.routes[RevocationRelay.path] = relay.answer
+        member = control
+        reporter = uplink == nil ? nil : EdgeReporter(cluster, plane.relay, renewal: control?.renewal)
+        plane.uplink = { [weak reporter] in reporter?.registrar?.address }
+        facts.onChange = { [weak self] in self?.prompter.prompt() }
+        reporter?.onSuccessions = facts.heard
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
         cluster.routes[EdgeExaminations.path] = { [examinations, domain = cluster.configuration.trustDomain] in
             let node = $0.connection.clientIdentity.flatMap { NodeIdentity($0, trustDomain: domain) }
             $1.send(HTTPResponse(status: examinations.take($0.body, from: node)))
         }
         cluster.routes[FleetOffer.path] = { [weak self] in self?.sendState($0, $1) }
-        cluster.routes[EnrollmentRequest.path] = EnrollmentListener { [weak self] in self }.handle
+    }
+
+    private static func settings(of cluster: ClusterNode) -> ControlPlane.Settings {
+        let configuration = cluster.configuration
+        var settings: ControlPlane.Settings = ControlPlane.Settings(
+            own: cluster.identity,
+            trustDomain: configuration.trustDomain
+        )
+        settings.issuer = configuration.enrollment?.issuerSettings
+        settings.registrar = configuration.peers.registrar ?? configuration.uplink?.registrar
+        settings.interval = min(configuration.peers.reloadInterval, longestInterval)
+        return settings
     }
 
     /// Puts the stored revocations and successions in force. The node must not accept peers before.
     package func loadRevocations() -> EventLoopFuture<Void> {
-        read(RevocationRelay.prefix).and(read(SuccessionRows.prefix)).assumeIsolated().flatMapThrowing { [self] in
-            try relay.load($0)
-            try successions.relay.load($1)
+        let loaded: EventLoopPromise<Void> = side.eventLoop.makePromise()
+        plane.load { [self] error in
+            if let error { return loaded.fail(error) }
             reissueOwnCertificate()
-        }.nonisolated()
-    }
-
-    /// Begins the regular work. Completes when the edges and their plan are loaded, so that a command right after the start finds
-    /// them. A large registry takes long to decode, so a failover waits at most a second.
-    package func start(members: @escaping () -> [AdvertisedMember], audit: AuditTrail?) -> EventLoopFuture<Void> {
-        self.members = members
-        schedule(after: .seconds(1))
-        successions.start(members: members)
-        guard let settings = cluster.configuration.enrollment else { return side.eventLoop.makeSucceededVoidFuture() }
-        let ids = members().map(\.id)
-        let issuer = startIssuer(settings, audit: audit)
-        let loaded = side.eventLoop.makePromise(of: Void.self)
-        side.eventLoop.scheduleTask(in: .seconds(1)) { loaded.succeed(()) }
-        let finish = { [self] in
-            isLoading = false
             loaded.succeed(())
         }
-        return read(EdgeRegistry.prefix).and(read(Invitations.Kind.edge.prefix)).assumeIsolated().map {
-            [self] edges, tokens in
-            side.run {
-                Result { (try EdgeRegistry(edges), Invitations(tokens, members: ids, kind: .edge)) }
-            } then: { [self] result in
-                do {
-                    let (registry, invitations) = try result.get()
-                    enrollment = EnrollmentService(
-                        settings,
-                        cluster,
-                        relay,
-                        registry: registry,
-                        invitations: invitations,
-                        store: store,
-                        side: side
-                    )
-                    enrollment?.audit = audit
-                    enrollment?.refresh()
-                    if let enrollment { startRollouts(enrollment, completion: finish) }
-                } catch {
-                    finish()
-                    cluster.log.error("the enrolled edges cannot be read", metadata: ["error": "\(error)"])
-                }
-            }
-        }.flatMap { issuer.and(loaded.futureResult).map { _ in } }.nonisolated()
+        return loaded.futureResult
     }
 
-    /// Completes when the node CA is ready, so that a command right after the start finds it. A failover waits at most a second.
-    private func startIssuer(_ settings: NodeConfiguration.Enrollment, audit: AuditTrail?) -> EventLoopFuture<Void> {
-        guard settings.nodes != nil else { return side.eventLoop.makeSucceededVoidFuture() }
-        let ready = side.eventLoop.makePromise(of: Void.self)
-        side.eventLoop.scheduleTask(in: .seconds(1)) { ready.succeed(()) }
-        read(NodeIssuer.prefix).assumeIsolated().whenComplete { [self] entries in
-            do {
-                let issuer = try NodeIssuer(
-                    settings,
-                    own: cluster.identity,
-                    entries: entries.get(),
-                    certificates: cluster.certificates,
-                    relay: relay,
-                    ports: (store, side, cluster.router.clock),
-                    log: cluster.log
-                )
-                (issuer.members, issuer.audit) = (members, audit)
-                for prepare in onIssuer { prepare(issuer) }
-                nodes = issuer
-                issuer.refresh { _ in ready.succeed(()) }
-            } catch {
-                cluster.log.error("the enrolled nodes cannot be read", metadata: ["error": "\(error)"])
-            }
+    /// After a restore, the store may revoke the certificate with which this member has started. It could not lead with that, and
+    /// only the leader renews it.
+    private func reissueOwnCertificate() {
+        guard cluster.configuration.peers.registrar != nil else { return }
+        let files: CredentialFiles = CredentialFiles(peers: cluster.certificates)
+        do {
+            _ = try OwnCredentials(
+                own: cluster.identity,
+                trustDomain: plane.settings.trustDomain,
+                issuer: plane.settings.issuer,
+                files: files,
+                ports: plane.ports
+            ).reissue(now: .system)
+            for event in files.takeEvents().peers { event.write(to: cluster.log) }
+        } catch {
+            cluster.log.warning("the member cannot reissue its own certificate", metadata: ["reason": "\(error)"])
         }
+    }
+
+    /// Begins the regular work. Completes when the registry, the CAs and the plan of the edges are loaded, so that a command right
+    /// after the start finds them. A large registry takes long to decode, so a failover waits at most a second.
+    package func start(members: @escaping () -> [AdvertisedMember], audit: AuditTrail?) -> EventLoopFuture<Void> {
+        view.listMembers = members
+        view.trail = audit
+        member?.start()
+        schedule(after: .seconds(1))
+        let ready: EventLoopPromise<Void> = side.eventLoop.makePromise()
+        side.eventLoop.scheduleTask(in: .seconds(1)) { ready.succeed(()) }
+        var pending: Int = 1
+        let finish: () -> Void = { [weak self] in
+            pending -= 1
+            guard pending == 0 else { return }
+            self?.isLoading = false
+            ready.succeed(())
+        }
+        plane.onIssuer = { [weak self] issuer in
+            pending += 1
+            self?.startRollouts(issuer, completion: finish)
+        }
+        plane.start(completion: finish)
         return ready.futureResult
     }
 
     package func stop() {
-        nodes?.desk.stop()
+        plane.stop()
+        member?.stop()
         rollouts?.stop()
-        successions.stop()
         if let timer { cluster.router.clock.cancel(timer) }
-        _ = links.close(within: .zero)
-        _ = unverified?.close(within: .zero)
-    }
-
-    private func read(_ prefix: String) -> EventLoopFuture<[ConfigurationEntry]> {
-        let entries = side.eventLoop.makePromise(of: [ConfigurationEntry].self)
-        store.configuration(prefix: prefix, within: .nodeWithoutLimit) { entries.completeWith($0.mapError { $0 }) }
-        return entries.futureResult
+        for each in [links] + otherLinks { _ = each.close(within: .zero) }
     }
 
     private func schedule(after delay: Duration) {
@@ -211,21 +188,16 @@ package final class FleetNode {
     }
 
     private func tick() {
-        schedule(after: min(cluster.configuration.peers.reloadInterval, Self.longestInterval))
+        schedule(after: plane.settings.interval)
         reviewAccounts()
         reporter?.selfCheck.tick()
         reporter?.tick()
-        // Each comparison without a change would cost a metered edge a TLS handshake.
-        if cluster.configuration.isMetered { spreader.spread() } else { spreader.tick() }
         prompter.prompt()
-        // A failed write is repeated here, and the doctor reports it meanwhile.
-        if relay.isUnsaved || relay.hasNewRoots { relay.update({ _ in }, completion: { _ in }) }
-        enrollment?.refresh()
-        enrollment?.maintain(contacts: contacts)
-        nodes?.maintain()
+        let clocks = Dictionary(cluster.uplinks.clocks.map { ($0.key.uri, $0.value) }) { first, _ in first }
+        plane.tick(contacts: contacts, clocks: clocks)
         cloned = logClones(since: cloned)
         let oldest = cluster.router.clock.wall.milliseconds - Self.contactRetention
-        for (uri, contact) in contacts where contact.time < oldest { contacts[uri] = nil }
+        for (uri, contact) in contacts where contact.time < oldest { view.contacts[uri] = nil }
     }
 
     private func takeReport(_ request: HTTPRequest, _ reply: any HTTPReply) {
@@ -234,22 +206,13 @@ package final class FleetNode {
             request.body.count <= EdgeReport.maximumBytes, let report = EdgeReport(untrustedJSON: request.body),
             report.isPlausible
         else { return reply.send(HTTPResponse(status: 400)) }
-        if contacts.count < EdgeRegistry.maximumCount || contacts[node.uri] != nil {
-            let now = cluster.router.clock.wall.milliseconds
-            contacts[node.uri] = EdgeContact(
-                time: now,
-                version: report.version,
-                backlog: report.backlog,
-                expires: report.expires,
-                health: report.health,
-                fleet: report.fleet,
-                keptLetters: report.keptLetters,
-                unhostedAccounts: unhosted(reported: report.unknownAccounts)
-            )
+        if contacts.count < Registry.maximumEdges || contacts[node.uri] != nil {
+            view.contacts[node.uri] = report.contact(at: cluster.router.clock.wall)
+            view.contacts[node.uri]?.unhostedAccounts = unhosted(reported: report.unknownAccounts)
         }
         let accounts = cluster.uplinks.accounts(of: node) ?? []
         cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
-        enrollment?.take(report, from: node)
+        issuer?.noteReport(of: node, certificate: report.certificate, trust: report.trust)
         consultRollouts(report, of: node) { [self] isDecided in
             guard isDecided else { return reply.send(HTTPResponse(status: 503)) }
             watchBacklog(report, of: node)
@@ -262,20 +225,31 @@ package final class FleetNode {
     /// It has no side effects, because the ``ReportPrompter`` repeats it.
     private func response(to report: EdgeReport, of node: NodeIdentity) -> EdgeReport.Response {
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
-        let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
-        var response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
-        response.successions = successions.relay.digest
+        let hasCredentials =
+            issuer?.hasCredentials(for: node, certificate: report.certificate, trust: report.trust)
+            ?? (cluster.configuration.enrollment == nil)
+        var response = EdgeReport.Response(revocations: plane.relay.set.digests, hasCredentials: hasCredentials)
+        response.successions = facts.successions.digest
         if cloned.contains(node) { response.isCloned = true }
         response.fleet = enrolledName(of: node).flatMap { rollouts?.offer(to: $0) }
         if backlogs.hasBacklog(for: node) { response.fleet?.hasBacklog = true }
         response.unhostedAccounts = unhosted(reported: report.unknownAccounts)
         return response
     }
+}
 
-    /// Why ``enrollment`` is nil.
-    package var enrollmentObstacle: String {
-        cluster.configuration.enrollment == nil
-            ? "the configuration of \(cluster.identity.node) has no `enrollment` (docs/operations/edge-enrollment.md)"
-            : "\(cluster.identity.node) has not loaded its edges; if this lasts, see its log"
+extension CertificateRenewal {
+    /// Tells the renewal of an edge what the edge hosts, and has its links use new certificates.
+    fileprivate func connect(to cluster: ClusterNode, _ files: CredentialFiles) {
+        hostedAccounts = { Set(cluster.router.catalog.state.accounts) }
+        isRemovingAccount = { !cluster.router.catalog.state.paused.isSubset(of: cluster.router.catalog.state.accounts) }
+        learnedHosts = { [cell = registrar.cell] in
+            cluster.follower.cells.filter { "\($0.identity)" == cell }.flatMap(\.members).map(\.endpoint.host).sorted()
+        }
+        onInstalled = {
+            for event in files.takeEvents().peers { event.write(to: cluster.log) }
+            cluster.certificatesReloaded()
+            cluster.links.reconnectSoon()
+        }
     }
 }

@@ -1,6 +1,5 @@
 import EventModel
 import Foundation
-import HTTP2
 import NIOCore
 import NIOPosix
 import NodeSettings
@@ -9,22 +8,16 @@ import SansIO
 import TLS
 import Transport
 
-/// Redeems a token over TLS. It trusts only the roots that the token pins, and only the members that it names.
+/// Runs a ``Joiner`` over TLS, for a command. It trusts only the roots that the token pins. Its calls throw ``JoinError``.
 package struct JoinClient {
-    /// The leader has refused the request.
-    package struct Refusal: Error, CustomStringConvertible {
-        package let description: String
-    }
 
-    /// The name in this node's certificate.
+    /// The name in this node's certificate; empty without one.
     package let node: String
     private let text: String
-    private let token: JoinToken
+    /// The members in the token.
+    private var peers: [PeerAddress] = []
     private let tls: TLSContext
     private var proxy: ProxySelector?
-
-    /// Long enough for a failover.
-    private static let patience: Duration = .seconds(20)
 
     /// Checks the certificate and the roots of this machine against a token.
     package init(token text: String, layout: JoinLayout) throws {
@@ -63,103 +56,84 @@ package struct JoinClient {
             minimumVersion: .tls13,
             applicationProtocols: .http2
         )
-        (node, self.text, self.token) = (own.node, text, token)
+        node = own.node
+        self.text = text
+        peers = token.peers
     }
 
-    /// For a node or an edge that has no certificate yet. `roots` has those of the token.
-    package init(token text: String, trusting roots: CertificateStore, proxy: ProxySettings? = nil) throws {
-        token = try JoinToken(text: text)
+    /// For a machine that has no certificate yet. `roots` has those of the token, or of the backup that it recovers.
+    package init(token text: String = "", trusting roots: CertificateStore, proxy: ProxySettings? = nil) throws {
         tls = try roots.makeContext(
             role: .client,
             verification: .required,
             minimumVersion: .tls13,
             applicationProtocols: .http2
         )
-        (node, self.text) = (token.edge?.name ?? token.node?.name ?? "", text)
+        node = ""
+        self.text = text
         self.proxy = proxy?.forConfiguredServers
     }
 
     /// Fetches the files of a member. The claim makes it safe to repeat the request.
     package func redeem(claim: String, address: String?) async throws -> JoinBundle {
-        try await askLeader(JoinRequest(token: text, claim: claim, address: address), path: JoinRequest.path)
+        let request: JoinRequest = JoinRequest(token: text, claim: claim, address: address)
+        let body: [UInt8] = try await run { $0.redeem(request, completion: $1) }
+        return try JSONDecoder().decode(JoinBundle.self, from: Data(body))
     }
 
     /// Fetches the certificate of an edge. The request can be repeated with the same key.
     package func enroll(_ installer: EdgeInstaller) async throws -> EdgeCredentials {
-        var request = EnrollmentRequest(signingRequest: try SigningRequest.make(key: installer.key), token: text)
-        request.retentionHours = installer.retentionHours
-        return try await askLeader(request, path: EnrollmentRequest.path)
+        try await run { [text, key = installer.key, hours = installer.retentionHours] in
+            $0.enrollEdge(token: text, key: key, retentionHours: hours, completion: $1)
+        }
     }
 
     /// Fetches the certificates of a node from the issuing cell. The request can be repeated with the same keys.
-    package func enroll(_ keys: NodeInstaller.Keys, host: String?) async throws -> NodeEnrollmentRequest.Response {
-        let (peer, api) = (try SigningRequest.make(key: keys.peer), try SigningRequest.make(key: keys.api))
-        let request = NodeEnrollmentRequest(token: text, peer: peer, api: api, host: host)
-        return try await askLeader(request, path: NodeEnrollmentRequest.path)
+    package func enroll(_ installer: NodeInstaller, host: String?) async throws -> NodeEnrollmentRequest.Response {
+        try await run { [text, peer = installer.keys.peer, api = installer.keys.api, isInPlace = installer.isInPlace] in
+            $0.enrollNode(token: text, peerKey: peer, apiKey: api, host: host, isInPlace: isInPlace, completion: $1)
+        }
     }
 
-    /// Asks the members in turn until the leader responds.
-    ///
-    /// - Throws: ``Refusal``, or `JoinFailure` if no leader responds.
-    private func askLeader<Response: Decodable>(_ request: some Encodable, path: String) async throws -> Response {
-        let body = [UInt8](try JSONEncoder().encode(request))
-        let (cell, peers) =
-            path == NodeEnrollmentRequest.path ? (token.node?.issuer ?? "", token.issuers) : (token.cell, token.peers)
-        let deadline = ContinuousClock.now + Self.patience
-        while true {
-            var reasons: [String] = []
-            var isAnyReached = false
-            for peer in peers {
-                switch await exchange(body, path: path, with: peer) {
-                case .failure(let error): reasons.append("\(peer.endpoint): \(error.message)")
-                case .success(let reply) where reply.status == 200:
-                    return try JSONDecoder().decode(Response.self, from: Data(reply.body))
-                case .success(let reply):
-                    let reason = String(decoding: reply.body, as: UTF8.self).trimmingCharacters(in: .newlines)
-                    if reply.status == JoinRequest.refusedStatus { throw Refusal(description: reason) }
-                    reasons.append("\(peer.endpoint): \(reply.status == 503 ? reason : "its version has no join")")
-                    isAnyReached = true
-                }
-            }
-            guard isAnyReached, .now < deadline else {
-                throw JoinFailure(
-                    "no member of cell \(cell) accepts the request: \(reasons.joined(separator: "; "))"
-                )
-            }
-            try await Task.sleep(for: .milliseconds(500))
+    /// Fetches certificates with the recovery credential of a kit. The request can be repeated with the same keys.
+    package func recover(
+        _ order: RecoveryOrder,
+        key: String,
+        peerKey: String,
+        apiKey: String?,
+        at listeners: [NodeEndpoint],
+        registrar: String
+    ) async throws -> NodeCredentialSet {
+        try await run {
+            $0.recover(
+                order,
+                key: key,
+                peerKey: peerKey,
+                apiKey: apiKey,
+                at: listeners,
+                registrar: registrar,
+                completion: $1
+            )
         }
     }
 
     /// Waits until the leader counts this node as a voting member.
     package func hasCaughtUp(within limit: Duration) async throws -> Bool {
-        let deadline = ContinuousClock.now + limit
-        while true {
-            for peer in token.peers {
-                if case .success(let reply) = await exchange([], path: JoinRequest.progressPath, with: peer),
-                    reply.status == 200
-                {
-                    return true
-                }
-            }
-            guard .now < deadline else { return false }
-            try await Task.sleep(for: .milliseconds(500))
-        }
+        try await run { [peers] joiner, finish in joiner.awaitVote(of: peers, within: limit) { finish(.success($0)) } }
     }
 
-    private func exchange(_ body: [UInt8], path: String, with peer: PeerAddress) async -> Result<
-        PeerReply, PeerLinkError
-    > {
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        return await withCheckedContinuation { [tls, proxy] continuation in
+    private func run<Value: Sendable>(_ call: @escaping @Sendable (Joiner, @escaping Joiner.Completion<Value>) -> Void)
+        async throws -> Value
+    {
+        let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
+        return try await withCheckedThrowingContinuation { [tls, proxy] continuation in
             loop.execute {
-                // The links of edges can be slow.
-                var settings: PeerLinkSettings = path.hasPrefix(JoinRequest.path) ? .cell : .init()
-                settings.http2.maximumBodyBytes = 4 * JoinBundle.maximumBytes
-                settings.http2.maximumBufferedBytes = 8 * JoinBundle.maximumBytes
-                let links = PeerLinks(eventLoop: loop, tls: tls, settings: settings, seed: 0, proxy: proxy)
-                links.exchange(body, path: path, with: peer, timeout: Self.patience) { result in
-                    links.close(within: .zero).whenComplete { _ in continuation.resume(returning: result) }
-                }
+                let joiner: Joiner = Joiner(
+                    certificates: OpenSSLCertificates(),
+                    links: SingleUseLinks(eventLoop: loop, tls: tls, proxy: proxy),
+                    clock: EventLoopClock(eventLoop: loop)
+                )
+                call(joiner) { continuation.resume(with: $0) }
             }
         }
     }

@@ -16,8 +16,8 @@ extension NodeCore {
     func openFleet(on eventLoop: any EventLoop) throws -> EventLoopFuture<Void> {
         fleet = try cluster.map { try FleetNode($0, store: store, proxy: configuration.proxy, eventLoop: eventLoop) }
         guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
-        fleet.successions.standby = configuration.offsite?.standby
-        fleet.successions.relay.onSuperseded = { [data = configuration.dataDirectory, log = fleet.cluster.log] in
+        fleet.facts.standby = configuration.offsite?.standby
+        fleet.facts.onSuperseded = { [data = configuration.dataDirectory, log = fleet.cluster.log] in
             Superseded(by: $0).enter(in: data, log: log)
         }
         guard let reporter = fleet.reporter else { return fleet.loadRevocations() }
@@ -51,7 +51,7 @@ extension NodeCore {
         let cluster = fleet.cluster.configuration
         GrantEndpoints(
             client: cluster.peers.registrar == nil ? nil : GrantClient(fleet, moves: parts.moves, file: file),
-            service: cluster.enrollment?.nodes == nil ? nil : GrantService(fleet, store: store),
+            plane: fleet.plane,
             side: fleet.side
         ).serve(admin.routes)
         return fleet.start(members: members, audit: audit?.trail)

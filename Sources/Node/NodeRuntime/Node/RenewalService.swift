@@ -4,18 +4,18 @@ import NIOCore
 import NodeSettings
 import TLS
 
-/// Runs the ``NodeRenewal`` of a node with `peers.enrolledBy`.
+/// Runs the ``EnrolledMember`` of a node with `peers.enrolledBy`.
 struct RenewalService: Service {
     let configuration: NodeConfiguration
     let peers: CertificateStore
     let listeners: [CertificateStore]
     let eventLoop: any EventLoop
     let log: Logger
-    let report: NodeRenewal.Report
+    let report: EnrolledMember.Report
 
     func run(until shutdown: Shutdown) async throws {
         let renewal = try await eventLoop.submit {
-            let started = try NodeRenewal.start(
+            let started = try EnrolledMember(
                 configuration,
                 peers: peers,
                 listeners: listeners,

@@ -1,0 +1,160 @@
+import EventModel
+import Membership
+import SansIO
+import StorePorts
+
+/// What each cell may speak for. Certificates follow it.
+extension Issuer {
+    private static let rowsPerWrite: Int = 500
+
+    /// Takes the names of a certificate that this cell has no record of: the first one, or one that was issued after the backup from
+    /// which the cell was restored.
+    func adopt(_ names: [String], for cell: String) {
+        let scope: AccountScope = AccountScope(CertificateIdentity(uris: [], dnsNames: names), trustDomain: trustDomain)
+        registry.grants.adopt(scope, for: cell, now: now)
+        // A failed write is repeated with the next report.
+        saveGrants { _ in }
+        if names.contains(Registry.gatewayName(in: trustDomain)), !registry.gateways.contains(cell) {
+            write([registry.setGateway(cell, isGranted: true)])
+        }
+    }
+
+    /// Lets a cell relay the requests of all tenants, or ends that. Completes with the nodes that lack their new certificates.
+    package func setGateway(
+        _ cell: String,
+        isGranted: Bool,
+        completion: @escaping (Result<[String], TrustRefusal>) -> Void
+    ) {
+        guard isEnrolled(cell) || !isGranted && registry.gateways.contains(cell) else {
+            return completion(.failure(TrustRefusal("no node of a cell \(cell.prefix(64)) is enrolled", status: 404)))
+        }
+        // A grant applies only once it is stored, because the store refuses it while a member runs an earlier release.
+        write([Registry.gatewayRow(cell, isGranted: isGranted)]) { [self] error in
+            if let error { return completion(.failure(.unavailable("the grant cannot be stored: \(error)"))) }
+            _ = registry.setGateway(cell, isGranted: isGranted)
+            ports.log.notice(isGranted ? "a cell is a gateway" : "a cell is no gateway any more", ["cell": cell])
+            renewNow(cell, within: Self.patience) { completion(.success($0)) }
+        }
+    }
+
+    func answer(_ request: GrantRequest?, from cell: String, respond: @escaping (GrantResponse) -> Void) {
+        var response: GrantResponse = GrantResponse()
+        var awaited: String?
+        var table: GrantTable = registry.grants
+        do throws(JoinFailure) {
+            if let claim = request?.claim {
+                awaited = try apply(claim, from: cell, to: &table)
+            } else if let move = request?.move {
+                // The other cell may have its certificates from elsewhere.
+                response.isForeign = !isEnrolled(move.cell)
+                if response.isForeign { return respond(response) }
+                let account: AccountID = try Self.accounts([move.account])[0]
+                try table.offer(account, organization: move.organization, from: cell, to: move.cell, now: now)
+                if move.isDryRun { return respond(response) }
+                awaited = move.cell
+            } else if let report = request?.report {
+                response.isPending = table.follow(
+                    hosted: Set(try Self.accounts(report.hosted)),
+                    leaving: Set(try Self.accounts(report.leaving)),
+                    arriving: Set(try Self.accounts(report.arriving)),
+                    in: cell,
+                    now: now
+                ) { foreignHost(of: $0) == nil && reservation(of: $0) == nil }
+            } else {
+                throw JoinFailure("the issuing cell cannot read the request; upgrade it first")
+            }
+        } catch {
+            return respond(GrantResponse(refusal: "\(error)"))
+        }
+        registry.grants = table
+        saveGrants { [self, response, awaited] error in
+            if let error { return respond(GrantResponse(refusal: "the issuing cell cannot store the grant: \(error)")) }
+            followGrants(awaiting: awaited) { lagging in
+                var complete: GrantResponse = response
+                complete.lagging = lagging
+                respond(complete)
+            }
+        }
+    }
+
+    /// Returns the cell whose coverage changes.
+    private func apply(_ claim: GrantRequest.Claim, from caller: String, to table: inout GrantTable) throws(JoinFailure)
+        -> String
+    {
+        let cell: String = claim.cell ?? caller
+        let isOrdered: Bool = caller == own.cell
+        guard isOrdered || (cell == caller && claim.withdraw != true) else {
+            throw JoinFailure("only the issuing cell, \(own.cell), decides this: run the command there")
+        }
+        guard cell == caller || isEnrolled(cell) else { throw JoinFailure("no node of a cell \(cell) is enrolled") }
+        let accounts: [AccountID] = try Self.accounts(claim.accounts)
+        if let problem = claim.problem { throw JoinFailure(problem) }
+        if claim.withdraw == true, let organization = claim.organization {
+            table.withdraw(organization, from: cell)
+            return cell
+        }
+        let force: Bool = isOrdered && claim.force == true
+        for account in accounts where table.grants[account]?.coveredCells.contains(cell) != true {
+            if let text = reservation(of: account) { throw JoinFailure(text) }
+            // An operator who names the cell prepares a move from an edge, or from a cell with another CA.
+            guard !force, !isOrdered || claim.cell == nil, let host = foreignHost(of: account) else { continue }
+            throw JoinFailure(
+                "\(host) has account \(account). To give it to this cell: in the issuing cell, run "
+                    + "`busbar tenant grant \(account) --to \(cell)`"
+            )
+        }
+        try table.claim(
+            accounts,
+            organization: claim.organization,
+            for: cell,
+            isOrdered: isOrdered,
+            force: force,
+            now: now
+        )
+        return cell
+    }
+
+    private static func accounts(_ texts: [String]) throws(JoinFailure) -> [AccountID] {
+        let accounts: [AccountID] = texts.compactMap { AccountID($0) }
+        guard accounts.count == texts.count, accounts.count <= MembershipLimits.accountsPerNode else {
+            throw JoinFailure("a request names up to \(MembershipLimits.accountsPerNode) accounts of twelve digits")
+        }
+        return accounts
+    }
+
+    private func isEnrolled(_ cell: String) -> Bool { !registry.nodes(of: cell).isEmpty }
+
+    private func reservation(of account: AccountID) -> String? {
+        (usableSigner(.edge)?.coverage ?? settings.coverage).reservation(of: account)
+    }
+
+    /// The edge, or the cell with another CA, that has an account.
+    private func foreignHost(of account: AccountID) -> String? {
+        if let edge = registry.edge(holding: account) { return "the edge \(edge)" }
+        guard let host = view.cell(hosting: account), host.authority != own.authority || !isEnrolled(host.cell) else {
+            return nil
+        }
+        return "cell \(host.cell)"
+    }
+
+    func saveGrants(completion: @escaping ((any Error)?) -> Void) {
+        let rows: [ConfigurationChange] = registry.grants.unsaved(limit: Self.rowsPerWrite)
+        guard !rows.isEmpty else { return completion(nil) }
+        write(rows) { [self] error in
+            if let error { return completion(error) }
+            registry.grants.noteSaved(rows)
+            saveGrants(completion: completion)
+        }
+    }
+
+    /// Has the cells renew whose coverage has changed. Completes with the nodes of `awaited` that have not.
+    func followGrants(awaiting awaited: String?, completion: @escaping ([String]) -> Void) {
+        for cell in registry.grants.takeChangedCells().sorted() {
+            let count: Int = registry.grants.scope(of: cell).accounts.count
+            ports.log.notice("the grants of a cell have changed", ["cell": cell, "accounts": "\(count)"])
+            if cell != awaited { renewNow(cell, within: .zero) { _ in } }
+        }
+        guard let awaited else { return completion([]) }
+        renewNow(awaited, within: Self.patience, completion: completion)
+    }
+}

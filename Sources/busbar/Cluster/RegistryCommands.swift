@@ -1,0 +1,96 @@
+import AdminAPI
+import ArgumentParser
+import EventModel
+import NodeSettings
+import NodeSupport
+import SansIO
+
+struct RegistryCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "registry",
+        abstract: "List the cells, nodes and edges that this cell has enrolled, whether or not they run.",
+        discussion: CommandScope.cell.help(
+            "KITS counts the recovery kits with which a fresh machine can take the place of each."
+        )
+    )
+
+    @OptionGroup var node: AdminOptions
+
+    @Flag(help: "Print everything as JSON.")
+    var json: Bool = false
+
+    func run() async throws {
+        let listing: RegistryListing = try node.client().call(\.registry)
+        if json { return print(try JSONValue(parsing: listing.jsonBytes).text) }
+        let head: [String] = ["NAME", "ROLE", "STATE", "ACCOUNTS", "ORGANIZATIONS", "HOSTS", "LABELS", "KITS"]
+        let rows: [[String]] = listing.entries.flatMap { entry in
+            entry.nodes.map { node in
+                let fields: [String] = [
+                    entry.role == .edge ? entry.name : "\(entry.name)/\(node.name)",
+                    entry.role.rawValue + (entry.isGateway ? ", gateway" : ""),
+                    node.isRevoked ? "revoked" : "enrolled",
+                    ShortText.cut(entry.accounts.joined(separator: " "), to: 40),
+                    entry.organizations.joined(separator: " "),
+                    node.hosts.joined(separator: " "),
+                    entry.labels.map { "\($0.key)=\($0.value)" }.sorted().joined(separator: " "),
+                    "\(entry.recoveryCredentials)",
+                ]
+                return fields.map { $0.isEmpty ? "-" : $0 }
+            }
+        }
+        for line in TextTable.lines([head] + rows) { print(line) }
+    }
+}
+
+struct GatewayCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "gateway",
+        abstract: "Let a cell relay the requests of all tenants, or end that.",
+        discussion: CommandScope.cell.help(
+            """
+            Run it in the issuing cell. The cell's members get certificates with the name of a gateway, which renew themselves. \
+            A gateway sees the requests that it relays. The exit status is 1 if a member does not use its new certificate yet.
+            """
+        )
+    )
+
+    @Argument(help: "The name of the cell.")
+    var cell: String
+
+    @Flag(help: "End the grant. Clients that use the gateway are then refused.")
+    var revoke: Bool = false
+
+    @Flag(help: "With --revoke: do not ask.")
+    var yes: Bool = false
+
+    @OptionGroup var node: AdminOptions
+
+    func run() async throws {
+        let client: AdminClient = try node.client()
+        if revoke, try client.call(\.registry).entries.contains(where: { $0.name == cell && $0.isGateway }) {
+            try Confirmation.ask(
+                consequences: ["Clients that call \(cell) for the accounts of other cells will be refused."],
+                question: "End the grant?",
+                yes: yes
+            )
+        }
+        let input: GatewayInput = try .with {
+            $0.cell = cell
+            $0.revoke = revoke ? true : nil
+        }
+        let lagging: [String] = try client.call(\.gateway, input).lagging
+        guard lagging.isEmpty else {
+            let later: String =
+                revoke ? "their former ones are revoked within two minutes" : "they get them when they run"
+            throw AdminClient.Failure(
+                description:
+                    "the change is stored, but \(lagging.joined(separator: ", ")) do not use new certificates yet; \(later)"
+            )
+        }
+        print(
+            revoke
+                ? "Cell \(cell) is no gateway any more. Its former certificates are revoked within two minutes."
+                : "Cell \(cell) may be a gateway. To turn that on, run `busbar config set gateway.enabled true` there."
+        )
+    }
+}
