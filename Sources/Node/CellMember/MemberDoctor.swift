@@ -168,12 +168,12 @@ final class MemberDoctor {
     }
 
     private var joinFindings: [Finding] {
-        (leading?.joins.awaited ?? []).map { node, obstacle in
+        (leading?.joins.admissions.awaited ?? []).map { awaited in
             Finding(
                 .warning,
                 "join",
-                node,
-                "it has used a token, but is not added: \(obstacle)",
+                awaited.node,
+                "it has used a token, but is not added: \(awaited.obstacle)",
                 remedy: "Start it, and let the members reach its peer port."
             )
         }

@@ -2,6 +2,7 @@ import EventModel
 import Replication
 import SansIO
 import TLS
+import Trust
 import Yams
 
 extension NodeConfiguration {
@@ -27,13 +28,7 @@ extension NodeConfiguration {
         package static let maximumGraceDays: Int = EdgeSerial.maximumGraceDays
     }
 
-    /// The cell that renews the certificates of this edge or node.
-    package struct Registrar: Sendable {
-        /// `AUTHORITY/CELL`.
-        package var cell: String
-        /// Its enrollment listeners.
-        package var addresses: [NodeEndpoint]
-    }
+    package typealias Registrar = Trust.Registrar
 }
 
 /// Reads `enrollment` and `enrolledBy`.
@@ -74,13 +69,13 @@ enum EnrollmentReader {
         // Unusable files of peers are reported there.
         guard let store = try? CertificateStore(files: cluster.peers.certificateFiles) else { return }
         do {
-            let authority = try EdgeAuthority(enrollment, peers: store, trustDomain: cluster.trustDomain)
+            let authority = try enrollment.signer(.edge, peers: store, trustDomain: cluster.trustDomain)
             configuration.cluster?.enrollment?.coverage = authority.coverage
         } catch {
             reader.obstruct("cannot be used: \(error)", key: "certificate")
         }
         do {
-            _ = try nodes?.load(roots: store.authorities, trustDomain: cluster.trustDomain)
+            if nodes != nil { _ = try enrollment.signer(.node, peers: store, trustDomain: cluster.trustDomain) }
         } catch {
             reader.obstruct("cannot be used: \(error)", key: "nodes")
         }

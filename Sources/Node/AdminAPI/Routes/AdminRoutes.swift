@@ -49,6 +49,8 @@ package struct AdminRoutes: Sendable {
     package let changeMembers: Route<MembersInput, ChangeView> = .init("POST /cell/members", .operator, audit: .change)
     package let handOver: Route<HandOverInput, ChangeView> = .init("POST /cell/hand-over", .operator, audit: .change)
     package let invite: Route<InviteInput, InviteView> = .init("POST /cell/invitations", .operator, audit: .change)
+    package let registry: Page<RegistryListing> = .init("GET /registry", .viewer, audit: .never)
+    package let gateway: Route<GatewayInput, GrantView> = .init("POST /gateways", .operator, audit: .change)
     package let revokeToken: Route<RevokeTokenInput, ChangeView> =
         .init("POST /cell/invitations/revocations", .operator, audit: .change)
     package let revokeNode: Route<RevokeNodeInput, ChangeView> = .init(

@@ -43,7 +43,7 @@ final class OffsiteControl {
         guard next != settings else { return }
         settings = next
         ConsoleFront.show(offsite: next != nil)
-        core.fleet?.successions.standby = next?.standby
+        core.fleet?.facts.standby = next?.standby
         converge()
     }
 
