@@ -38,7 +38,7 @@ for peer in scene.peers.values():
 scene.measure(second, lambda: None)
 expect_followers(leader)
 
-part("an edge with all members as seeds reports no uplink as down, and replaces a damaged cache")
+part("an edge with all members as seeds reports no uplink as down, and deletes the cache of an earlier release")
 edge.stop()
 cache = pathlib.Path(edge.directory, "data", "remote-cells")
 cache.write_bytes(b"member \xff")
@@ -46,6 +46,5 @@ edge.uplink = {"seeds": [member.peer_address for member in scene.cell.members]}
 edge.start()
 scene.measure(second, lambda: None)
 expect_followers(leader)
-check(any("unreadable and ignored" in line["message"] for line in edge.log()), edge.log())
-until("the cache is replaced", lambda: leader.uri.encode() in cache.read_bytes())
+check(not cache.exists())
 print(f"figures longest delay of any path after a silent loss={max(delays.values()):.2f} s", flush=True)
