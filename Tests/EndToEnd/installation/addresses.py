@@ -162,7 +162,7 @@ refused(hub, "busbar cell retire hub --yes", "itself")
 refused(hub, "busbar cell retire north --yes", "north")
 refused(east, "busbar cell retire west --yes", "issuing cell")
 west.stop()
-refused(hub, "busbar cell retire west", "cannot be used again")
+refused(hub, "busbar cell retire west", "cannot be undone")
 for _ in range(2):
     check("is retired" in second.run("busbar cell retire west --yes"))
 refused(hub, "busbar cell invite --new-cell west", "retired")

@@ -15,6 +15,7 @@ private final class SceneAuthority: CellAuthorityPort {
     var isEnrolled = true
     var lagging: [String] = []
     var changes: [String] = []
+    var refusal: TrustRefusal?
 
     init(_ scene: FactScene) { self.scene = scene }
 
@@ -25,7 +26,7 @@ private final class SceneAuthority: CellAuthorityPort {
         completion: @escaping (Result<[String], any Error>) -> Void
     ) {
         changes.append("\(member ?? "all") +\(adding.joined()) -\(removing.joined())")
-        completion(.success(lagging))
+        completion(refusal.map { .failure($0) } ?? .success(lagging))
     }
 
     func consequences(ofRetiring cell: String) throws -> [String] { ["revokes \(cell)"] }
@@ -185,6 +186,11 @@ private final class SceneAuthority: CellAuthorityPort {
         authority.lagging = ["hub-2"]
         let progress = try authority.change(order, at: "hub", recorded: [FactScene.node("hub-2", at: "new")])
         #expect(progress.pending == ["hub-2 does not use its new certificate yet"] && !progress.isWaiting)
+        let names = AddressOrder(member: nil, host: nil, adding: ["a"])
+        authority.refusal = .unavailable("the issuing cell is away")
+        #expect(try authority.change(names, at: "hub").pending == ["the issuing cell is away"])
+        authority.refusal = TrustRefusal("it belongs to another cell")
+        #expect(throws: TrustRefusal.self) { try authority.change(names, at: "hub") }
         authority.isEnrolled = false
         #expect(try authority.change(AddressOrder(member: "hub-1", host: "hub"), at: "hub").warnings.count == 1)
         #expect(throws: JoinFailure.self) {

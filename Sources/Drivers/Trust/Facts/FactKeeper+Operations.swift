@@ -87,6 +87,8 @@ extension FactKeeper {
             if let error { return completion(.failure(error)) }
             authority.changeHosts(of: order.member, adding: adding, removing: order.removing) { result in
                 switch result {
+                case .failure(let refusal as TrustRefusal) where refusal.isTemporary:
+                    completion(.success(AddressProgress(pending: [refusal.text])))
                 case .failure(let error): completion(.failure(error))
                 case .success(let lagging):
                     publish(AddressProgress(pending: lagging.map { "\($0) does not use its new certificate yet" }))
@@ -168,7 +170,7 @@ extension FactKeeper {
     }
 
     private func ownConsequences(ofRetiring cell: CellIdentity, hosted: [AccountID], force: Bool) throws -> [String] {
-        let last: String = "All cells forget its addresses, and the name \(cell.cell) cannot be used again."
+        let last: String = "All cells forget its addresses. This cannot be undone."
         guard ports.neighbours.neighbours.connected.contains(cell) else { return [last] }
         guard hosted.isEmpty || force else {
             let some: String =

@@ -1,3 +1,4 @@
+import NodeSettings
 import NodeSupport
 
 package struct AddressInput: AdminBody {
@@ -36,4 +37,16 @@ package struct RetireView: AdminView {
     package var isRetired: Bool
     /// Where the retirement may not be in force.
     package var warnings: [String]
+}
+
+extension AddressView {
+    package init(_ progress: AddressProgress) {
+        self.init(pending: progress.pending, isWaiting: progress.isWaiting, warnings: progress.warnings)
+    }
+}
+
+extension RetireView {
+    package init(_ progress: RetirementProgress) {
+        self.init(consequences: progress.consequences, isRetired: progress.isRetired, warnings: progress.warnings)
+    }
 }
