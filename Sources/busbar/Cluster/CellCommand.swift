@@ -11,6 +11,7 @@ struct CellCommand: AsyncParsableCommand {
         subcommands: [
             Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self,
             RevokeTokenCommand.self, RevokeNodeCommand.self, RegistryCommand.self, GatewayCommand.self,
+            SetAddressCommand.self, RetireCommand.self,
         ]
     )
 

@@ -37,6 +37,7 @@ extension NodeCore {
         guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
         fleet.serve(admin.routes)
         fleet.serveRollouts(admin.routes)
+        serveAddresses(fleet)
         admin.routes.serve(
             \.load,
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
@@ -59,6 +60,7 @@ extension NodeCore {
 
     /// The same for a lone node.
     func serveFleet(file: String?, on eventLoop: any EventLoop, peerPort: Int?) throws -> EventLoopFuture<Void> {
+        try PendingAddress.take(for: configuration)
         let (peers, name) = (configuration.cluster?.peers, configuration.node)
         let id = configuration.cluster?.enrollment == nil ? 0 : try InviterFile.id(in: configuration.dataDirectory)
         let endpoint = NodeEndpoint(
