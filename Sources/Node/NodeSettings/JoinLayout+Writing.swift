@@ -52,6 +52,8 @@ extension JoinLayout {
     /// - Throws: ``ConfigurationFile/Invalid`` if the node would not start on this machine.
     func writeConfiguration(_ text: String) throws {
         let environment = TenantFiles.environment([:], beside: configuration)
+        // The rotated secrets of an earlier node must not stand in for the new files, or spread in the new cell.
+        try ConfigurationFile.read(text, file: configuration, environment: environment).configuration.secrets.setAside()
         let reading = try ConfigurationFile.read(text, file: configuration, environment: environment)
         let problems =
             reading.problems.map(\.description) + AddressCheck.problems(of: reading) + reading.configuration.obstacles

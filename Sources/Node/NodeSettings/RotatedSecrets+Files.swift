@@ -1,14 +1,6 @@
 import Foundation
 import SansIO
 
-/// A CA as the cell uses it now, as PEM text.
-package struct RotatedAuthority: Sendable {
-    package let certificate: String
-    package let key: String
-    /// The CAs that it has replaced, latest first.
-    package let former: [Secret]
-}
-
 extension Secret {
     /// Reads the file of a root key.
     package static func rootKey(inFile path: String) throws(TextFile.Failure) -> Secret {
@@ -30,20 +22,6 @@ extension NodeConfiguration.Enrollment {
         if kind == .edgeAuthority { return try .authority(kind, certificate: certificate, key: key) }
         guard kind == .nodeAuthority, let nodes else { return nil }
         return try .authority(kind, certificate: nodes.certificate, key: nodes.key)
-    }
-
-    /// The CA that is in use.
-    package func authority(_ kind: Secret.Kind) throws(TextFile.Failure) -> RotatedAuthority {
-        guard let configured = try configured(kind) else {
-            throw TextFile.Failure(description: "the configuration has no enrollment.nodes")
-        }
-        let replacement: SecretReplacement? = try secrets?.load().replacement(for: configured)
-        let present: Secret = replacement?.secret ?? configured
-        return RotatedAuthority(
-            certificate: present.certificate ?? "",
-            key: present.key,
-            former: replacement?.former ?? []
-        )
     }
 }
 

@@ -20,7 +20,6 @@ package struct AuthorityForge {
 
     /// For machines whose clocks are behind.
     private static let backdating: Duration = .seconds(-86_400)
-    private static let rootLifetime: Duration = .seconds(20 * 365 * 86_400)
 
     package init(certificates: any CertificatePort, present: PresentAuthorities, now: Timestamp) {
         self.certificates = certificates
@@ -29,10 +28,9 @@ package struct AuthorityForge {
     }
 
     package func makeRoot(random: () -> UInt64) throws -> Root {
-        let key: String = try certificates.makeKey()
-        let request: CertificateRequest = try certificates.request(forKey: key)
-        let draft: AuthorityDraft = draft("root", request, permitted: nil, until: now + Self.rootLifetime, random)
-        return Root(certificate: try certificates.makeRoot(key: key, draft).pem, key: key)
+        let new: NewAuthority =
+            try .make("root", signedBy: nil, permitted: nil, certificates: certificates, now: now, random: random)
+        return Root(certificate: new.certificate, key: new.key)
     }
 
     /// `root` is the present root, or the new one if the root is the subject. `edgeSubtrees` replace those of the edge CA.
@@ -55,11 +53,15 @@ package struct AuthorityForge {
         let authorities: [Secret] = try subject.kinds.map { kind in
             var permitted: CertificateIdentity = try parse(present.pem(of: kind)).permitted
             if kind == .edgeAuthority, let edgeSubtrees { permitted.dnsNames = edgeSubtrees }
-            let key: String = try certificates.makeKey()
-            let request: CertificateRequest = try certificates.request(forKey: key)
-            let name: String = kind == .nodeAuthority ? "node" : "edge"
-            let draft: AuthorityDraft = draft(name, request, permitted: permitted, until: end, random)
-            return Secret(kind, key: key, certificate: try signer.issue(draft, to: request).pem)
+            let new: NewAuthority = try .make(
+                kind == .nodeAuthority ? "node" : "edge",
+                signedBy: signer,
+                permitted: permitted,
+                certificates: certificates,
+                now: now,
+                random: random
+            )
+            return Secret(kind, key: new.key, certificate: new.certificate)
         }
         let earlier: CRL? = isNew ? nil : try present.list.map(parseList)
         let start: Timestamp = max(now + Self.backdating, earlier?.thisUpdate ?? .zero)
@@ -131,22 +133,6 @@ package struct AuthorityForge {
         let earlier: [[UInt8]] = try present.list.map { certificates.serials(of: try parseList($0)) } ?? []
         return earlier
             + (try subject.kinds.map { try parse(present.pem(of: $0)).serial }).filter { !earlier.contains($0) }
-    }
-
-    private func draft(
-        _ kind: String,
-        _ request: CertificateRequest,
-        permitted: CertificateIdentity?,
-        until end: Timestamp,
-        _ random: () -> UInt64
-    ) -> AuthorityDraft {
-        // Revocation lists name their issuer, so each key has a name of its own. The first byte keeps the serial positive.
-        AuthorityDraft(
-            commonName: "busbar \(kind) CA \(request.keyID.prefix(16))",
-            permitted: permitted,
-            serial: [1] + (0..<15).map { _ in UInt8(truncatingIfNeeded: random()) },
-            validity: (now + Self.backdating)...end
-        )
     }
 
     private func parse(_ pem: String) throws -> Certificate {

@@ -96,7 +96,9 @@ extension MemberFacts {
             digests[section] = "present"
         }
         for (key, kind) in [("certificate", Secret.Kind.edgeAuthority), ("nodes", .nodeAuthority)] {
-            digests["enrollment.\(key)"] = (try? enrollment?.authority(kind).certificate).map(JoinToken.digest)
+            digests["enrollment.\(key)"] = (try? enrollment?.configured(kind)).flatMap {
+                held.present(for: $0).certificate
+            }.map(JoinToken.digest)
         }
         self.settings = digests
     }

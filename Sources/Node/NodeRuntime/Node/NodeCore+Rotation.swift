@@ -1,4 +1,5 @@
 import AdminAPI
+import Enrollment
 import Logging
 import NIOCore
 import NodeCluster
@@ -14,6 +15,7 @@ extension NodeCore {
     package func openRotations(with keeper: SecretKeeper) {
         guard let encryption = admin.encryption else { preconditionFailure("the store is unlocked before") }
         admin.rotation = NodeRotation(keeper: keeper, encryption: encryption, store: store, clock: router.clock)
+        admin.rotation?.rotator.issuer = { [weak self] in self?.fleet?.issuer }
     }
 
     /// The same for a single node, which keeps its secrets alone.
