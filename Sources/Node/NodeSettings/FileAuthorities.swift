@@ -6,12 +6,11 @@ struct FileAuthorities: AuthorityPort {
     let enrollment: NodeConfiguration.Enrollment
 
     func load(_ kind: AuthorityKind) throws -> HeldAuthority {
-        let port: OpenSSLCertificates = OpenSSLCertificates()
-        let present: RotatedAuthority = try enrollment.authority(kind == .edge ? .edgeAuthority : .nodeAuthority)
-        return HeldAuthority(
-            key: try port.authority(certificate: present.certificate, key: present.key),
-            former: try present.former.map { try port.authority(certificate: $0.certificate ?? "", key: $0.key) }
-        )
+        guard let configured = try enrollment.configured(kind == .edge ? .edgeAuthority : .nodeAuthority) else {
+            throw JoinFailure("the configuration has no enrollment.nodes")
+        }
+        let held: HeldSecrets = try enrollment.secrets?.load() ?? HeldSecrets()
+        return try held.authority(for: configured, certificates: OpenSSLCertificates())
     }
 }
 
