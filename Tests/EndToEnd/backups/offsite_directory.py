@@ -71,7 +71,7 @@ restore(trial)
 checkpoints = {name for name in bucket.objects() if "/checkpoints/" in name}
 trial.run(f"sudo systemctl start busbar@{UNIT}")
 await_status(trial, "stop it and run `busbar promote`")
-check("remove the section `offsite`" in trial.attempt("sudo busbar doctor")[1])
+check("set `offsite: {suspended: true}`" in trial.attempt("sudo busbar doctor")[1])
 with trial.place:
     sqs(trial).send_message(QueueUrl="orders", MessageBody="before the promotion")
 status, _, error = trial.attempt(PROMOTE)

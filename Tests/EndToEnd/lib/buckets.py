@@ -120,11 +120,14 @@ class Fake(_S3):
     cut                     half of the response, with its full length announced
     short                   half of the response, which seems complete
     page                    a web page with status 200, without an effect
+
+    Like a bucket with Object Lock and a default retention, it takes no upload without a checksum.
     """
 
     def __init__(self, page_size=3, host="127.0.0.1"):
         super().__init__(host)
         self.page_size, self.stored, self.requests, self.planned = page_size, {}, [], []
+        self.archived = set()
         self.faults = lambda _operation, _name: None
         self.lock, self.connections = threading.Lock(), set()
         self.start()
@@ -157,16 +160,24 @@ class Fake(_S3):
         with self.lock:
             del self.stored[f"{PREFIX}/{name}"]
 
+    def archive(self, names):
+        """Moves objects to Glacier, until they are stored again."""
+        with self.lock:
+            self.archived |= {f"{PREFIX}/{name}" for name in names}
+
     def perform(self, operation, key, query, body):
         with self.lock:
             if operation == "LIST":
                 return 200, self.listing(query)
             if operation == "PUT":
                 self.stored[key] = body
+                self.archived.discard(key)
                 return 200, b""
             if operation == "DELETE":
                 self.stored.pop(key, None)
                 return 204, b""
+            if key in self.stored and key in self.archived:
+                return _error(403, "InvalidObjectState")
             return (200, self.stored[key]) if key in self.stored else _error(404, "NoSuchKey")
 
     def listing(self, query):
@@ -178,7 +189,9 @@ class Fake(_S3):
         if is_truncated:
             # Real tokens have characters that need escaping.
             text += f"<NextContinuationToken>+/{base64.b64encode(shown[-1].encode()).decode()}</NextContinuationToken>"
-        text += "".join(f"<Contents><Key>{escape(key)}</Key><Size>{len(self.stored[key])}</Size></Contents>" for key in shown)
+        for key in shown:
+            kind = "GLACIER" if key in self.archived else "STANDARD"
+            text += f"<Contents><Key>{escape(key)}</Key><Size>{len(self.stored[key])}</Size><StorageClass>{kind}</StorageClass></Contents>"
         return f'<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">{text}</ListBucketResult>'.encode()
 
 
@@ -241,6 +254,11 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             return _error(403, "SignatureDoesNotMatch")
         if self.headers["x-amz-content-sha256"] != hashlib.sha256(body).hexdigest():
             return _error(400, "XAmzContentSHA256Mismatch")
+        if "content-md5" in self.headers:
+            if self.headers["content-md5"] != base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode():
+                return _error(400, "BadDigest")
+        elif self.command == "PUT" and not any(name.lower().startswith("x-amz-checksum-") for name in self.headers):
+            return _error(400, "InvalidRequest")
         return None if bucket == BUCKET else _error(404, "NoSuchBucket")
 
     def respond(self, status, content, length=None, tag=None):
@@ -254,6 +272,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 class _Server(_S3):
     """A real store. `stop()` kills it, and its data stays."""
+
+    has_object_lock = False
 
     def __init__(self, program, host):
         super().__init__(host)
@@ -272,7 +292,7 @@ class _Server(_S3):
     def is_ready(self):
         harness.check(self.process.poll() is None, (self.folder / "server.log").read_text(errors="replace")[-2000:])
         with contextlib.suppress(BotoCoreError, ClientError):
-            self.client.create_bucket(Bucket=BUCKET)
+            self.client.create_bucket(Bucket=BUCKET, **({"ObjectLockEnabledForBucket": True} if self.has_object_lock else {}))
         with contextlib.suppress(BotoCoreError, ClientError):
             return self.client.put_object(Bucket=BUCKET, Key="ready", Body=b"ready")
         return False
@@ -284,8 +304,12 @@ class _Server(_S3):
 
 
 class MinIO(_Server):
-    def __init__(self, program=None, host="127.0.0.1"):
+    def __init__(self, program=None, host="127.0.0.1", has_object_lock=False):
+        self.has_object_lock = has_object_lock
         super().__init__(program or os.environ.get("BUSBAR_MINIO") or TOOLS / "minio/bin/minio", host)
+        if has_object_lock:
+            rule = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}}}
+            self.client.put_object_lock_configuration(Bucket=BUCKET, ObjectLockConfiguration=rule)
 
     def prepare(self):
         variables = {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET}

@@ -63,6 +63,10 @@ _PROBES = {
         lambda: _succeeds("unshare", "--net", "ip", "link", "add", "probe", "type", "bridge"),
         "needs the ip command and the privilege to create network namespaces",
     ),
+    "users": (
+        lambda: _succeeds("setpriv", "--reuid", "61001", "--regid", "61001", "--clear-groups", os.environ["BUSBAR_BINARY"], "version"),
+        "needs setpriv, the privilege to change the user, and a program that other users can run",
+    ),
     "old aws": (_old_aws, "the aws command of Debian 12 is not here: deploy/test fetches it"),
     "old boto3": (_old_boto3, "needs the boto3 of Debian 12"),
     "terraform": (_terraform, "terraform, or a local mirror of its AWS provider, is not on this machine"),

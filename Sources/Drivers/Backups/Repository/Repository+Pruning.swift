@@ -10,7 +10,7 @@ extension Repository {
     ///   - key: the store key as it is wrapped now. Earlier forms go with the last checkpoint of their time.
     ///   - tick: called before each deletion. It throws to cancel.
     /// - Returns: the number of deleted objects.
-    /// - Throws: a failure of the bucket. Damaged objects only make it delete less. A locked one ends it with ``BucketFailure/Cause/locked``.
+    /// - Throws: a failure of the bucket. Damaged objects only make it delete less. So do locked ones, whose failure is thrown last.
     @discardableResult
     package func prune(
         _ own: Incarnation,
@@ -18,10 +18,19 @@ extension Repository {
         key: [UInt8],
         tick: () throws -> Void = {}
     ) throws -> Int {
-        try delete(try expired(own, before: cutoff, key: key), as: own, tick: tick)
+        var limit: Timestamp = cutoff
+        var deletion: Deletion = Deletion()
+        // A checkpoint that is locked keeps what it needs, as if the retention began with it.
+        while let kept: Timestamp = try delete(try expired(own, before: limit, key: key), as: own, &deletion, tick),
+            kept < limit
+        {
+            limit = kept
+        }
+        if let lock: BucketFailure = deletion.lock { throw lock }
+        return deletion.count
     }
 
-    /// Deletes former envelopes, escrows, probes and the messages of switches.
+    /// Deletes former envelopes, escrows, probes and the messages of switches, unless they are locked.
     func pruneRest(
         _ own: Incarnation,
         before cutoff: Timestamp,
@@ -33,20 +42,39 @@ extension Repository {
         names += try expiredSwitches(before: cutoff)
         names += try BucketAccess.expired(in: bucket, before: cutoff)
         names += try expiredEscrows(upTo: own)
-        _ = try delete(names, as: own, tick: tick)
+        var deletion: Deletion = Deletion()
+        _ = try delete(names, as: own, &deletion, tick)
     }
 
-    /// The first failure ends it, also that for a locked object, because a manifest needs what follows it.
-    private func delete(_ names: [String], as own: Incarnation, tick: () throws -> Void) throws -> Int {
-        var count = 0
+    private struct Deletion {
+        var attempts: Int = 0
+        var count: Int = 0
+        var lock: BucketFailure?
+    }
+
+    /// Passes over locked objects, but ends at a locked manifest and returns its time.
+    private func delete(_ names: [String], as own: Incarnation, _ deletion: inout Deletion, _ tick: () throws -> Void)
+        throws -> Timestamp?
+    {
         for name in names {
             // A standby that was promoted meanwhile may depend on these objects.
-            if count % 1000 == 0, try !incarnations(above: own).isEmpty { break }
+            if deletion.attempts % 1000 == 0, try !incarnations(above: own).isEmpty { break }
             try tick()
-            try bucket.delete(name)
-            count += 1
+            deletion.attempts += 1
+            do throws(BucketFailure) {
+                try bucket.delete(name)
+                deletion.count += 1
+            } catch {
+                guard error.cause == .locked else { throw error }
+                deletion.lock = error
+                let owner: [UInt64]? = ObjectName.fields(of: String(name.prefix { $0 != "/" }), in: "", count: 2)
+                let manifest: CheckpointName? = owner.flatMap {
+                    CheckpointName(name, of: Incarnation(epoch: $0[0], id: $0[1]))
+                }
+                if let manifest { return manifest.time }
+            }
         }
-        return count
+        return nil
     }
 
     /// In the order of deletion: manifests go before what they need.

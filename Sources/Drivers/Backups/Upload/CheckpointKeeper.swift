@@ -185,10 +185,7 @@ struct CheckpointKeeper: Sendable {
             let isLocked: Bool = try Self.meetsLock {
                 try repository.prune(context.incarnation, before: cutoff, key: material.store.wrapped, tick: tick)
             }
-            // Escrows expire by their number, so their locks say nothing about the retention.
-            _ = try Self.meetsLock {
-                try repository.pruneRest(context.incarnation, before: cutoff, material.keys, material.store, tick: tick)
-            }
+            try repository.pruneRest(context.incarnation, before: cutoff, material.keys, material.store, tick: tick)
             context.update { $0.status.isPruningLocked = isLocked }
             lastPruning = now
             context.note(.pruning, failure: nil)

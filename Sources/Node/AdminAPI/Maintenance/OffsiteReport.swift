@@ -82,8 +82,9 @@ package struct OffsiteReport {
         switch job {
         case .changes, .checkpoint, .pruning, .watch:
             "Check the bucket, its credentials and the link. Uploads continue by themselves."
-        case .restored: "Stop the node and run `busbar promote`. For a trial, remove the section `offsite` instead."
-        case .rival: "Stop the other copy, or remove its section `offsite`. A new checkpoint repairs the backup."
+        case .restored: "Stop the node and run `busbar promote`. For a trial, set `offsite: {suspended: true}` instead."
+        case .rival:
+            "Stop the other copy, or give it `offsite: {suspended: true}`. A new checkpoint repairs the backup."
         }
     }
 

@@ -33,7 +33,7 @@ struct OffsiteStart: Sendable {
         }
         if try SuccessionRows(successions).incarnation == pending.incarnation {
             // The row stays for the first start with the bucket.
-            if Isolation.isOn { return }
+            if configuration.suspendsOffsite || Isolation.isOn { return }
             if let successor: IncarnationRecord = try await withdraw(pending) {
                 Superseded(successor, of: configuration.cell).enter(in: configuration.dataDirectory, log: log)
             }

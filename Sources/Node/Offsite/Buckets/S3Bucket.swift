@@ -62,7 +62,10 @@ final class S3Bucket: Bucket {
         let response = try send("PUT", "/\(root)\(name)", body: content, expecting: content.count)
         // Any web server may respond with 200, and the object would be lost without a sign.
         guard response.status == 200, response.headers.contains(where: { $0.name == "etag" }) else {
-            throw failure(response, "store \(name)")
+            let refusal: BucketFailure = failure(response, "store \(name)")
+            // A store that locks objects without versions refuses the repetition of a write whose response was lost.
+            if refusal.cause == .locked, try get(name) == content { return }
+            throw refusal
         }
     }
 

@@ -65,6 +65,17 @@ import Testing
         #expect(!scene.status.isPruningLocked && locked.allSatisfy { scene.bucket.objects[$0] == nil })
     }
 
+    @Test func whatPrecedesALockedCheckpointExpires() throws {
+        let scene = try running()
+        let first = Set(scene.bucket.objects.keys.filter { !$0.hasPrefix("keys/") })
+        try passDays(1, in: scene)
+        let second = try #require(scene.status.checkpoint)
+        let needed = Set(try scene.repository.manifest(second).pieces.map { $0.text(.first) })
+        try passDays(4, in: scene) { scene.bucket.locked = Set(scene.bucket.objects.keys).subtracting(first) }
+        #expect(scene.status.isPruningLocked && first.intersection(scene.bucket.objects.keys).isSubset(of: needed))
+        #expect(try scene.repository.verify().damage == [])
+    }
+
     @Test func theAnswersOfS3AreUnderstood() {
         #expect(S3Bucket.contentMD5([]) == "1B2M2Y8AsgTpgAmY7PhCfg==")
         let objects = ["STANDARD", "GLACIER_IR", "GLACIER", "DEEP_ARCHIVE"].map {
