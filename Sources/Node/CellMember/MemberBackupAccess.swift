@@ -1,4 +1,5 @@
 import AdminAPI
+import Consensus
 import NIOCore
 import NodeSettings
 import NodeSupport

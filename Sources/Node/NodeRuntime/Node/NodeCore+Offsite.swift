@@ -5,6 +5,7 @@ import NIOCore
 import NodeSettings
 import NodeSupport
 import Offsite
+import Replication
 import RootKeys
 import Router
 import SansIO
