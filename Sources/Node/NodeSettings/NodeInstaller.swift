@@ -1,4 +1,5 @@
 import Foundation
+import Glibc
 import SansIO
 import TLS
 
@@ -16,6 +17,8 @@ package struct NodeInstaller {
 
     /// Whether the machine has this node already, which then keeps its configuration and data.
     package let isInPlace: Bool
+    /// Whether the machine has been this member and was removed. Its copy of the store is outdated, and is set aside.
+    private let wasRemoved: Bool
     private let peers: CertificateFiles
     /// Nil if the listeners of an existing node have a certificate from elsewhere.
     private let api: CertificateFiles?
@@ -26,7 +29,9 @@ package struct NodeInstaller {
     /// Checks that the machine has no other node. `given` is that of ``JoinLayout/init(enrolledAt:data:)``.
     package init(_ token: JoinToken, layout given: JoinLayout) throws {
         var layout: JoinLayout = given
-        if let reading = try Self.existing(token, layout), let files = reading.certificateFiles,
+        let existing: ConfigurationFile.Reading? = try Self.existing(token, layout)
+        wasRemoved = existing != nil && !token.members.isEmpty
+        if let reading = existing, !wasRemoved, let files = reading.certificateFiles,
             let key = files.privateKeyFile
         {
             layout.data = reading.configuration.dataDirectory
@@ -35,7 +40,7 @@ package struct NodeInstaller {
             peers = files
             api = Self.listenerFiles(in: reading, at: layout.inData("api.pem"))
         } else {
-            try layout.checkUnused()
+            if let existing, wasRemoved { try Self.checkIsStopped(existing, layout) } else { try layout.checkUnused() }
             guard !(layout.folder + "/").hasPrefix(layout.data + "/") else {
                 throw JoinFailure(
                     "--config must be outside the data directory, because the root key is written beside it"
@@ -69,10 +74,9 @@ package struct NodeInstaller {
         }
     }
 
-    /// The machine's configuration, if it is that of the token's node. The token of a new member is for an empty data directory.
+    /// The machine's configuration, if it is that of the token's node.
     private static func existing(_ token: JoinToken, _ layout: JoinLayout) throws -> ConfigurationFile.Reading? {
         let node: String = "\(token.cell)/\(token.node?.name ?? "")"
-        guard token.members.isEmpty else { return nil }
         guard FileManager.default.fileExists(atPath: layout.configuration) else {
             guard token.kind == JoinToken.repeatKind else { return nil }
             throw JoinFailure(
@@ -90,11 +94,43 @@ package struct NodeInstaller {
         let issuer: String = "\(token.authority)/\(token.node?.issuer ?? "")"
         guard present == node, reading.tree["peers"]?["enrolledBy"]?["cell"]?.text == issuer else {
             throw JoinFailure(
-                "\(layout.configuration) exists, and is not that of \(node) as \(issuer) has enrolled it; "
-                    + "invite \(present) with --again, move the file away, or name another one with --config"
+                "\(layout.configuration) exists, and the token is not for its node \(present); move it away, or name another file with --config"
             )
         }
         return reading
+    }
+
+    private static func checkIsStopped(_ former: ConfigurationFile.Reading, _ layout: JoinLayout) throws {
+        guard former.configuration.dataDirectory == layout.data else {
+            throw JoinFailure(
+                "\(layout.configuration) has its data in \(former.configuration.dataDirectory); name that with --data"
+            )
+        }
+        let lock: Int32 = open(layout.inData("lock"), O_RDONLY | O_CLOEXEC)
+        defer { if lock >= 0 { close(lock) } }
+        guard lock < 0 || flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+            throw JoinFailure("the removed member still runs; first run `systemctl stop busbar@\(layout.instance)`")
+        }
+    }
+
+    /// Moves the files of a removed member out of the way, and returns a line about them. The configuration goes last, so that a
+    /// repeated command continues. The data directory itself may be a mount point.
+    package func setAsideRemovedMember() throws -> String? {
+        guard wasRemoved else { return nil }
+        let folder: String = layout.inData("before-join-\(token.id)")
+        func move(_ path: String, to name: String) throws {
+            guard rename(path, name) == 0 else { throw DurableFile.failure(path) }
+        }
+        try layout.makeDirectory(layout.data)
+        try layout.makeDirectory(folder)
+        for name in try FileManager.default.contentsOfDirectory(atPath: layout.data)
+        where !name.hasPrefix("before-join-") && name != "lost+found" {
+            try move(layout.inData(name), to: "\(folder)/\(name)")
+        }
+        try DurableFile.syncDirectory(of: folder)
+        try move(layout.configuration, to: layout.configuration + ".before-join")
+        return
+            "Kept the removed member's data in \(folder), and its configuration as \(layout.configuration).before-join"
     }
 
     private static func listenerFiles(in reading: ConfigurationFile.Reading, at path: String) -> CertificateFiles? {

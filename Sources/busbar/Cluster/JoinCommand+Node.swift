@@ -101,7 +101,10 @@ extension JoinCommand {
         let given = peerAddress(for: token)
         let response: NodeEnrollmentRequest.Response = try await certify(text, installer, host: given?.host)
         let own = NodeEndpoint(host: response.host, port: given?.port ?? token.peerPort)
-        try Self.repeatably { print(try installer.install(response.credentials)) }
+        try Self.repeatably {
+            if let line = try installer.setAsideRemovedMember() { print(line) }
+            print(try installer.install(response.credentials))
+        }
         guard let keyRing = response.keyRing else {
             return try await fetchFiles(JoinClient(token: text, layout: layout), token, at: "\(own)", layout)
         }

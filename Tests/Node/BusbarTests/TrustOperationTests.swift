@@ -180,7 +180,7 @@ private let (a, b) = ("111122223333", "444455556666")
         )
 
         try scene.revokeEdge("shop")
-        scene.wait(1)
+        scene.wait(10)
         try scene.lead(restored: true)
         try scene.joinEdge(scene.inviteEdge("shop", [a]))
         expect("credential is revoked") { try recover(port.makeKey()) }

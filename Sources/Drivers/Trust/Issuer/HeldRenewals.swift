@@ -48,7 +48,9 @@ final class HeldRenewals {
         let record: Enrollee = try issuer.recognize(proof)
         if record != issuer.registry.nodes[id] { issuer.save(record) { _ in } }
         let time: Int64 = clock.uptime.milliseconds
-        heard[id] = Heard(peer: proof.peer.fingerprint, api: proof.api?.fingerprint, version: body.version, time: time)
+        // The listeners may have a certificate from elsewhere, which is never renewed.
+        let api: String? = proof.api?.key == record.api?.key ? proof.api?.fingerprint : nil
+        heard[id] = Heard(peer: proof.peer.fingerprint, api: api, version: body.version, time: time)
         release(id)?.reply.send(HTTPResponse(status: 204))
         held[id] = Held(
             proof: proof,
@@ -140,7 +142,6 @@ final class HeldRenewals {
 
     private func usesLatest(_ record: Enrollee) -> Bool {
         guard let heard = heard[record.id], heard.peer == record.peer.fingerprint else { return false }
-        // The listeners may have a certificate from elsewhere, which is never renewed.
         return heard.api == nil || record.api.map { !$0.authority.isEmpty && $0.fingerprint == heard.api } ?? true
     }
 

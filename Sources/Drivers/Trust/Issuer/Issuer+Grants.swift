@@ -25,7 +25,7 @@ extension Issuer {
         isGranted: Bool,
         completion: @escaping (Result<[String], TrustRefusal>) -> Void
     ) {
-        guard isEnrolled(cell) || !isGranted && registry.gateways.contains(cell) else {
+        guard NodeInvitation.isName(cell), isEnrolled(cell) || !isGranted && registry.gateways.contains(cell) else {
             return completion(.failure(TrustRefusal("no node of a cell \(cell.prefix(64)) is enrolled", status: 404)))
         }
         // A grant applies only once it is stored, because the store refuses it while a member runs an earlier release.

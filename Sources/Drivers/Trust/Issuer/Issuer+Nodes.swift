@@ -257,7 +257,7 @@ extension Issuer {
         let isRetired: Bool = relay.set.retirements(in: trustDomain).contains(
             CellIdentity(authority: trustDomain, cell: cell)
         )
-        guard isRetired || !registry.records(of: cell).isEmpty else {
+        guard NodeInvitation.isName(cell), isRetired || !registry.records(of: cell).isEmpty else {
             throw TrustRefusal("cell \(own.cell) has enrolled no node of a cell \(cell.prefix(64))", status: 404)
         }
         let nodes: [String] = registry.nodes(of: cell)

@@ -329,15 +329,10 @@ package final class Issuer {
                 continue
             }
             let policy: IssuancePolicy = policy(signer)
-            var changes: [ConfigurationChange] = []
+            var updates: [Enrollee] = []
             var entries: [EdgeSerial] = []
             var granted: [String: [String]] = [:]
-            for (_, known) in (kind == .edge ? registry.edges : registry.nodes).sorted(by: { $0.key < $1.key })
-            where kind == .node || changes.count < Self.batchSize {
-                if known.revoked != nil, known.isObsolete(at: policy.now) {
-                    changes.append(registry.forget(known))
-                    continue
-                }
+            for known in (kind == .edge ? registry.edges : registry.nodes).values {
                 var record: Enrollee = known
                 if record.revoked == nil, policy.revocations.bars(record.peer, of: record.identity) {
                     record.revoked = policy.now.milliseconds
@@ -347,14 +342,28 @@ package final class Issuer {
                     followCoverage(&record, names: granted[record.cell] ?? [], policy)
                     entries += policy.dueEnding(of: record, isIssuing: record.cell == own.cell)
                 } else {
-                    followMoves(&record)
+                    if record.revoked == nil, let hosted = view.accounts(ofEdge: record.identity) {
+                        record.release { !hosted.contains($0) && isHostedByCell($0) }
+                    }
                     _ = record.observe(contacts[record.uri], clock: clocks[record.uri], now: policy.now)
                 }
-                if record != known { changes.append(registry.set(record)) }
+                if record != known || record.revoked != nil && record.isObsolete(at: policy.now) {
+                    updates.append(record)
+                }
             }
-            write(changes)
+            updates.sort { $0.id < $1.id }
+            write(updates.prefix(kind == .edge ? Self.batchSize : updates.count).map { apply($0, now: policy.now) })
             refresh(kind, revoking: entries)
         }
+    }
+
+    private func apply(_ update: Enrollee, now: Timestamp) -> ConfigurationChange {
+        let known: Enrollee? = registry[update.role, update.id]
+        if known?.revoked != nil, update.isObsolete(at: now) { return registry.forget(update) }
+        if known?.ownNames != update.ownNames {
+            ports.log.notice("an edge has given accounts away", ["edge": update.id])
+        }
+        return registry.set(update)
     }
 
     private func followCoverage(_ record: inout Enrollee, names: [String], _ policy: IssuancePolicy) {
@@ -365,13 +374,6 @@ package final class Issuer {
         do { record = try policy.noteExcess(record, over: names) } catch {
             ports.log.warning("the coverage of a node cannot be checked", ["enrolled": record.id, "error": "\(error)"])
         }
-    }
-
-    private func followMoves(_ record: inout Enrollee) {
-        guard record.revoked == nil, let hosted = view.accounts(ofEdge: record.identity),
-            record.release(where: { !hosted.contains($0) && isHostedByCell($0) })
-        else { return }
-        ports.log.notice("an edge has given accounts away", ["edge": record.id])
     }
 
     /// Whether this cell hosts an account, or another one that is not among its edges.

@@ -99,7 +99,9 @@ package final class IssuerLink {
                 // An earlier release, or a leader that has only just taken over.
                 case .success(let reply) where reply.status == 404: next("it does not serve this request", status: 404)
                 case .success(let reply) where reply.status == 503:
-                    next("it does not serve as the leader", status: status)
+                    // A standby responds with a frame of the peer protocol.
+                    let isText: Bool = !reply.body.isEmpty && reply.body.allSatisfy { $0 >= 0x20 }
+                    next(isText ? reply.body.line() : "it does not serve as the leader", status: status)
                 case .success(let reply): completion(.success(HTTPResponse(status: reply.status, body: reply.body)))
                 }
             }
