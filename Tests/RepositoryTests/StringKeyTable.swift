@@ -71,6 +71,12 @@ enum StringKeyTable {
         "ServiceKit": ["Kind", "index", "prefixes"],
         "Sessions": ["Key"],
         "SigV4": ["Scope"],
+        "Trust": [
+            "EdgeSerial", "accounts", "adding", "addresses", "all", "changedCells", "credentials", "done", "edges",
+            "gateways", "granted", "handlers", "heard", "held", "keys", "kinds", "known", "labels", "members", "names",
+            "nodes", "obstacles", "others", "peers", "permits", "retired", "revokedNames", "routes", "seeds", "seen",
+            "settled", "subtrees", "taken", "unsavedPermits", "versions", "withdrawals",
+        ],
         "WebhookSources": ["changed"],
         "Webhooks": ["texts"],
     ]

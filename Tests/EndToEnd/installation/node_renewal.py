@@ -147,5 +147,5 @@ put(shop("events", west), entry(last := next(numbers)))
 expect({last})
 
 part("a revoked node is told so, and renews no more")
-hub[1].run("busbar cell revoke west/west-1")
+hub[1].run("busbar cell revoke west/west-1 --yes")
 await_findings(west, "west is refused", lambda found: any("west-1 is revoked" in finding["problem"] for finding in found))

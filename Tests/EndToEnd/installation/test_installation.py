@@ -49,3 +49,10 @@ def test_tokens_alone_grow_a_cell_and_add_another(workspace):
 @pytest.mark.deadline(1_200)
 def test_every_secret_is_rotated_while_events_flow(workspace):
     workspace.script("rotation.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(800)
+def test_cells_and_edges_join_again_with_their_data(workspace):
+    workspace.script("joining_again.py")

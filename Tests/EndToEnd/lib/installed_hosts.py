@@ -82,7 +82,9 @@ class Host:
         request = self.etc / "request"
         if request.exists():
             verb, _, unit = request.read_text().strip().partition(" busbar@")
-            check(verb in ("enable --now", "start"), verb)
+            check(verb in ("enable --now", "start", "restart"), verb)
+            if verb == "restart":
+                self.kill()
             if not self.is_running:
                 self._start_unit(unit)
             request.unlink()
