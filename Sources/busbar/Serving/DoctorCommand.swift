@@ -59,6 +59,7 @@ struct DoctorCommand: AsyncParsableCommand {
         where !names.isEmpty {
             lines.append("\(title): \(names.joined(separator: ", "))")
         }
+        if let time = diagnosis.rehearsal { lines.append("A rehearsal of the recovery last passed: \(time)") }
         let counts = [Finding.Severity.error, .warning].map { severity -> String in
             let count = diagnosis.findings.count { $0.severity == severity }
             return "\(count) \(severity.rawValue)\(count == 1 ? "" : "s")"

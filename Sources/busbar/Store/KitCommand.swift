@@ -1,5 +1,6 @@
+import AdminAPI
 import ArgumentParser
-import Enrollment
+import Backups
 import Foundation
 import NodeSettings
 import NodeSupport
@@ -9,8 +10,8 @@ import TLS
 struct KitCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "kit",
-        abstract: "Write, inspect or restore a recovery kit: the configuration and keys that a backup omits.",
-        subcommands: [Write.self, Show.self, Restore.self]
+        abstract: "Write, inspect or replace a recovery kit: the secret that opens the backups of a cell.",
+        subcommands: [Write.self, Show.self, List.self, Replace.self, Rehearsed.self, Restore.self]
     )
 
     static func advice(for file: String) -> String {
@@ -34,6 +35,22 @@ struct KitCommand: ParsableCommand {
         StandardStreams.say("The kit has no node CA. If a listener has TLS, its certificate may not name \(address).")
     }
 
+    /// A new kit with the present files of a node. `from` is an earlier kit with the key of the root CA.
+    static func collect(_ config: String, authorityFrom from: String?) throws -> RecoveryKit {
+        var kit: RecoveryKit = try RecoveryKit(configuration: config, now: .system)
+        kit.secret = try .make()
+        guard let from else { return kit }
+        guard let authority = try RecoveryKit(file: from).authority else {
+            throw RecoveryKit.Failure("\(from) has no root CA")
+        }
+        let texts = kit.files.lazy.map { String(decoding: $0.content, as: UTF8.self) }
+        guard texts.contains(where: { $0.contains(authority.certificate) }) else {
+            throw RecoveryKit.Failure("this node does not trust the root CA in \(from)")
+        }
+        kit.authority = authority
+        return kit
+    }
+
     private static func requireNoData(of kit: RecoveryKit) throws {
         guard (try? FileManager.default.contentsOfDirectory(atPath: kit.data))?.isEmpty == false else { return }
         throw RecoveryKit.Failure("Nothing was written, because \(kit.data) is not empty; move it away")
@@ -41,9 +58,9 @@ struct KitCommand: ParsableCommand {
 
     struct Write: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Write a kit with the present files of the node on this machine.",
+            abstract: "Write a further kit for the node on this machine, and its cell.",
             discussion: CommandScope.node.help(
-                "From then on, `busbar doctor` reports when a key or the configuration no longer matches the kit."
+                "The cell seals its present files to the kit in every backup, so it needs no renewal. The node may be stopped."
             )
         )
 
@@ -57,17 +74,7 @@ struct KitCommand: ParsableCommand {
         var config: String?
 
         func run() throws {
-            var kit = try RecoveryKit(configuration: TenantFiles.path(config), now: .system)
-            if let from {
-                guard let authority = try RecoveryKit(file: from).authority else {
-                    throw RecoveryKit.Failure("\(from) has no root CA")
-                }
-                let texts = kit.files.lazy.map { String(decoding: $0.content, as: UTF8.self) }
-                guard texts.contains(where: { $0.contains(authority.certificate) }) else {
-                    throw RecoveryKit.Failure("this node does not trust the root CA in \(from)")
-                }
-                kit.authority = authority
-            }
+            let kit: RecoveryKit = try KitCommand.collect(TenantFiles.path(config), authorityFrom: from)
             try kit.write(to: file)
             print("Wrote the kit of \(kit.cell)/\(kit.node), with \(kit.files.count + 1) files.")
             print(KitCommand.advice(for: file))
@@ -75,7 +82,22 @@ struct KitCommand: ParsableCommand {
             do {
                 try kit.record()
             } catch {
-                StandardStreams.say("Warning: `busbar doctor` cannot tell when this kit is stale, because \(error)")
+                StandardStreams.say("Warning: the node cannot learn of this kit by itself, because \(error)")
+            }
+            do { try register(kit) } catch {
+                let advice: String = "The node tries by itself; `busbar kit list` shows the result."
+                StandardStreams.say("Warning: the cell does not know this kit yet: \(error). \(advice)")
+            }
+        }
+
+        private func register(_ kit: RecoveryKit) throws {
+            let config: String = kit.configuration.path
+            guard let secret: KitSecret = kit.secret, try LocalNode(file: config).url != nil,
+                case let client = try AdminOptions.parse(["--config", config]).client(nil), client.isListening
+            else { return print("The node registers the kit with its cell when it runs.") }
+            try KitCommand.send(secret, to: client, replacing: false)
+            for line in try KitCommand.awaitPending(at: client, within: .seconds(10)) {
+                StandardStreams.say("Note: the cell is still \(line)")
             }
         }
     }
@@ -103,6 +125,11 @@ struct KitCommand: ParsableCommand {
             for line in [title] + ([kit.configuration] + kit.files).map({ "  \($0.path)" }) {
                 print(line)
             }
+            // Scripts read the lines above.
+            let id: String? = kit.secret.map {
+                "Its ID is \($0.recipient.id). `busbar recover` takes later files from the backup."
+            }
+            StandardStreams.say(id ?? "It is of an earlier release, and opens no escrow: write a new one.")
         }
     }
 
@@ -111,7 +138,7 @@ struct KitCommand: ParsableCommand {
             abstract: "Put the files of a kit back at their paths, on a machine that replaces a lost one.",
             discussion: CommandScope.node.help(
                 """
-                Restore a backup next. If the node's cell still has a quorum, do not use a kit: replace the member with \
+                Prefer `busbar recover`, which takes the present files from the backup. Otherwise, restore a backup next. If the node's cell still has a quorum, do not use a kit: replace the member with \
                 `busbar cell invite` and `busbar join`.
                 """
             )

@@ -1,31 +1,31 @@
 import ArgumentParser
-import EmbeddedStore
+import Backups
 import EventModel
 import Foundation
 import NodeSettings
 import NodeSupport
 import Offsite
-import RootKeys
 import SansIO
 import StorePorts
-import TLS
-import Transport
 
 /// `busbar backup verify URL`. It writes nothing to the bucket, and nothing outside of the rehearsal's folder.
 struct OffsiteVerification: ParsableArguments {
     @Option(help: "For a URL, instead of --config: a recovery kit. It is not installed.")
     var kit: String?
 
-    @Flag(help: "For a URL: also restore the latest state into a temporary directory, check it, and remove it.")
+    @Flag(help: "For a URL: also rehearse the recovery, as `busbar recover --rehearse` does.")
     var rehearse: Bool = false
 
     @Option(help: "With --rehearse: where the temporary directory is. It needs the space of the store.")
     var scratch: String?
 
+    @OptionGroup var bucket: BucketOptions
+
     func validate(_ backup: String, config: String?) throws {
         guard scratch == nil || rehearse else { throw ValidationError("--scratch needs --rehearse") }
         guard BucketURL.isURL(backup) else {
             guard kit == nil, !rehearse else { throw ValidationError("--kit and --rehearse need the URL of a bucket") }
+            guard !bucket.isGiven else { throw ValidationError("The options of a bucket need its URL") }
             return
         }
         do { _ = try BucketURL(backup) } catch { throw ValidationError("\(error)") }
@@ -35,10 +35,18 @@ struct OffsiteVerification: ParsableArguments {
     }
 
     func run(_ url: BucketURL, config: String?) throws {
-        guard let kit = try kit.map({ try RecoveryKit(file: $0) }) else {
-            return try verify(OffsiteBackup(url, config: config ?? ""))
+        guard rehearse || kit != nil else {
+            return try verify(OffsiteBackup(url, config: config ?? "", options: bucket, isReadOnly: true))
         }
-        try kit.withFiles { try verify(OffsiteBackup(url, config: kit.configuration.path)) }
+        let given: RecoveryKit = try kit.map { try RecoveryKit(file: $0) } ?? RecoveryKit.installed(at: config ?? "")
+        let source: RecoverySource = try RecoverySource("\(url)", kit: given, options: bucket, isReadOnly: true)
+        if case .bucket(let backup) = source.place { try verify(backup) }
+        guard rehearse else { return }
+        do {
+            try Rehearsal(source, address: nil, until: nil, scratch: scratch).run(reportingTo: config)
+        } catch let error as StoreError {
+            throw RestoreFailure(error.message)
+        }
     }
 
     private func verify(_ backup: OffsiteBackup) throws {
@@ -58,33 +66,5 @@ struct OffsiteVerification: ParsableArguments {
         guard report.damage.isEmpty else { throw RestoreFailure("\(backup.url) is corrupt") }
         guard !report.spans.isEmpty else { throw RestoreFailure("\(backup.url) has no complete checkpoint yet") }
         print("\(backup.url) is whole. Checkpoints: \(report.checkpoints)")
-        guard rehearse else { return }
-        do { try rehearse(backup) } catch let error as StoreError { throw RestoreFailure(error.message) }
-    }
-
-    private func rehearse(_ backup: OffsiteBackup) throws {
-        let start = ContinuousClock.now
-        var store = backup.node.store
-        // /tmp is often in memory.
-        let parent = scratch ?? ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp"
-        store.directory = "\(parent)/busbar-rehearsal-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: store.directory) }
-        FileDescriptorLimit.raise()
-        let point = try Self.restore(backup, to: store)
-        let seconds = (ContinuousClock.now - start).components.seconds + 1
-        let catalog = DecryptingCatalog(configuration: backup.config, backup: nil)
-        if let finding = try StoreRepair(of: store.directory, catalog: catalog, now: .system).report.findings.first {
-            throw RestoreFailure("the restored store is corrupt: \(finding.file): \(finding.detail)")
-        }
-        let rows = try OffsiteRestore.rehearseStart(of: store, reader: backup.reader)
-        print("The rehearsal has restored the state of \(CivilTime(point.time).iso8601) within \(seconds) s.")
-        print("The store opens, its checksums are right, and its \(rows) configuration rows can be read.")
-    }
-
-    private static func restore(_ backup: OffsiteBackup, to store: EmbeddedStoreConfiguration) throws -> RecoveryPoint {
-        let restore = try backup.restore(into: store)
-        // A rehearsal changes no file of this machine.
-        restore.settle = { _ in [ConfigurationChange(key: WrappedStoreKey.row, value: backup.wrapped.encoded)] }
-        return try restore.restoreLatest()
     }
 }

@@ -155,11 +155,11 @@ eventually("the cell has formed", lambda: members[0].attempt("sudo busbar cell s
 # This needs a renewal on a member that has never heard of the leader's enrollment listener.
 members[0].run("sudo busbar tenant add 777788889999")
 
-part("a rotation makes the kit stale, until a new one is written")
+part("a rotation leaves the kit current")
 members[0].run("sudo busbar cluster keys rotate --admin http://127.0.0.1:9090")
-equal([(found["check"], found["subject"], "gossip.keys" in found["problem"]) for found in findings(members[1])], [("kit", "hub-1", True)])
-members[0].run(f"sudo busbar kit write second.kit --from {kit}")
 equal(findings(members[1]), [])
+members[0].run(f"sudo busbar kit write second.kit --from {kit}")
+equal(members[1].run("sudo busbar kit list").count("written at"), 2)
 
 part("all members are lost, and the first kit and a backup bring the cell back")
 queue = sqs.create_queue(QueueName="kept")["QueueUrl"]
@@ -179,6 +179,5 @@ equal(harness.receive(sqs, queue)["Body"], "before the loss")
 members[0].run("sudo busbar cell revoke hub-2\nsudo busbar cell revoke hub-3")
 for host in members[1:]:
     host.run(f"sudo busbar join {members[0].run('sudo busbar cell invite').strip()} --start")
-# The first kit is from before the rotation.
-eventually("doctor is clean", lambda: [found for found in findings(members[0]) if found["check"] != "kit"])
+eventually("doctor is clean", lambda: findings(members[0]))
 eventually("the edge is back", lambda: not re.search(r"^shop-7 .*connected", members[0].run("sudo busbar edge list"), re.MULTILINE), 120)

@@ -72,8 +72,8 @@ package struct NodeChecks: Sendable {
     private func checkKit() -> [Finding] {
         let problem: String
         do {
-            guard let file, let record = try KitRecord(beside: file), case let changed = record.changedFiles,
-                !changed.isEmpty
+            guard let file, let record = try KitRecord(beside: file), record.recipient == nil,
+                case let changed = record.changedFiles, !changed.isEmpty
             else { return [] }
             problem =
                 "its recovery kit of \(record.written) is stale; changed since: \(changed.joined(separator: ", "))"

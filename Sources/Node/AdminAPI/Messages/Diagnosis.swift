@@ -29,6 +29,8 @@ package struct Diagnosis: AdminView, JSONRecord, Equatable {
     /// The other cells and edges, which were checked from outside.
     package var remotes: [String] = []
     package var findings: [Finding] = []
+    /// When a rehearsal of the recovery last passed, in RFC 3339, or `never`. Nil if there is neither one nor an offsite backup.
+    package var rehearsal: String?
 
     package init(nodes: [String] = [], findings: [Finding] = []) { (self.nodes, self.findings) = (nodes, findings) }
 
@@ -36,6 +38,7 @@ package struct Diagnosis: AdminView, JSONRecord, Equatable {
         nodes += other.nodes
         remotes += other.remotes
         findings += other.findings
+        rehearsal = rehearsal ?? other.rehearsal
     }
 
     /// Adds the findings whose topic is not that of a present one.
@@ -53,6 +56,7 @@ package struct Diagnosis: AdminView, JSONRecord, Equatable {
         }
         var result = Diagnosis(nodes: Set(nodes).sorted(), findings: sorted)
         result.remotes = Set(remotes).sorted()
+        result.rehearsal = rehearsal
         return result
     }
 }

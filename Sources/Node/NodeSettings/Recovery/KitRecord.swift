@@ -1,14 +1,18 @@
+import Backups
 import Foundation
 
-/// The digests of the files in the latest recovery kit. It stays beside the configuration, so that `doctor` notices a rotation.
+/// What a machine knows of the latest recovery kit that it has written or installed. It stays beside the configuration.
 package struct KitRecord: Codable, Equatable, Sendable {
     /// In ISO 8601.
     package let written: String
+    /// What the node registers with its cell; nil for a kit that opens no escrow, and so is stale once a file changes.
+    package let recipient: KitRecipient?
     /// The tracked files, by path.
     private let digests: [String: String]
 
     init(_ kit: RecoveryKit) {
         written = kit.written
+        recipient = kit.secret?.recipient
         let tracked = (kit.files + [kit.configuration]).filter(\.isTracked)
         digests = tracked.reduce(into: [:]) { $0[$1.path] = RecoveryKit.digest($1.content) }
     }
@@ -21,6 +25,11 @@ package struct KitRecord: Codable, Equatable, Sendable {
             let record = try? JSONDecoder().decode(KitRecord.self, from: bytes)
         else { throw RecoveryKit.Failure("\(path) cannot be read") }
         self = record
+    }
+
+    /// The kit that the node should register. The doctor reports a record that cannot be read.
+    package static func recipient(beside configuration: String) -> KitRecipient? {
+        do { return try KitRecord(beside: configuration)?.recipient } catch { return nil }
     }
 
     /// The files that have changed or are gone. A further file implies a changed configuration.
@@ -43,7 +52,7 @@ package struct KitRecord: Codable, Equatable, Sendable {
         try DurableFile.write(bytes, to: Self.path(beside: layout.configuration), owner: owner)
     }
 
-    private static func path(beside configuration: String) -> String {
+    package static func path(beside configuration: String) -> String {
         URL(fileURLWithPath: configuration).deletingPathExtension().path + ".kit-record"
     }
 }

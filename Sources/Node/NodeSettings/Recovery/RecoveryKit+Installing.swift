@@ -1,9 +1,10 @@
 import Foundation
+import Glibc
 
 extension RecoveryKit {
     private static let formerSuffix: String = ".before-restore"
 
-    var layout: JoinLayout {
+    package var layout: JoinLayout {
         JoinLayout(configuration: configuration.path, data: data, certificate: nil, key: nil, roots: nil)
     }
 
@@ -32,11 +33,13 @@ extension RecoveryKit {
         }
         var lines: [String] = []
         for path in different {
-            guard rename(path, path + Self.formerSuffix) == 0 else { throw DurableFile.failure(path) }
+            guard Glibc.rename(path, path + Self.formerSuffix) == 0 else { throw DurableFile.failure(path) }
             lines.append("Kept the former file as \(path)\(Self.formerSuffix)")
         }
         try layout.makeDirectory(data)
         if founds { try layout.allowFounding() }
+        // The node's own are newer than the kit's.
+        if let rotated, try rotatedSecrets.text() == nil { try rotatedSecrets.install(rotated, owner: layout.owner) }
         for file in all {
             if !Self.exists(file.path) {
                 try layout.makeDirectory(URL(fileURLWithPath: file.path).deletingLastPathComponent().path)
@@ -50,6 +53,58 @@ extension RecoveryKit {
         return lines
     }
 
+    /// The files of this machine outside the data directory that ``overwrite(asCaller:)`` would rename.
+    package var displacedFiles: [String] {
+        (files + [configuration]).filter { file in
+            !file.path.hasPrefix(data + "/") && Self.exists(file.path)
+                && FileManager.default.contents(atPath: file.path) != file.content
+        }.map(\.path)
+    }
+
+    /// Writes all files for a recovery, and returns a line about each that it has renamed. A repetition completes the work.
+    ///
+    /// With `asCaller`, root keeps them for itself, instead of giving them to the node's user.
+    package func overwrite(asCaller: Bool) throws -> [String] {
+        var lines: [String] = []
+        for path in displacedFiles {
+            let kept: String = Self.unused(path + Self.formerSuffix)
+            guard Glibc.rename(path, kept) == 0 else { throw DurableFile.failure(path) }
+            lines.append("Kept the former file as \(kept)")
+        }
+        try makeDirectory(data, asCaller: asCaller)
+        if let rotated {
+            try rotatedSecrets.install(rotated, owner: asCaller ? nil : layout.owner)
+        } else {
+            try rotatedSecrets.setAside()
+        }
+        try update(asCaller: asCaller)
+        return lines
+    }
+
+    /// Writes the files that differ on this machine, and the configuration last.
+    package func update(asCaller: Bool) throws {
+        for file in files + [configuration] where FileManager.default.contents(atPath: file.path) != file.content {
+            try makeDirectory(URL(fileURLWithPath: file.path).deletingLastPathComponent().path, asCaller: asCaller)
+            let mode: mode_t = file.isPublic && !file.path.hasPrefix(data + "/") ? 0o644 : 0o600
+            try DurableFile.write(
+                [UInt8](file.content),
+                to: file.path,
+                owner: asCaller ? nil : layout.owner,
+                mode: mode
+            )
+        }
+    }
+
+    /// The path, or else the first of `PATH-2`, `PATH-3` and so on that does not exist.
+    package static func unused(_ path: String) -> String {
+        exists(path) ? (2...).lazy.map { "\(path)-\($0)" }.first { !exists($0) } ?? path : path
+    }
+
+    private func makeDirectory(_ path: String, asCaller: Bool) throws {
+        guard asCaller else { return try layout.makeDirectory(path) }
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+    }
+
     /// Notes on this machine that this is its latest kit.
-    package func record() throws { try KitRecord(self).write(beside: layout) }
+    package func record(beside other: JoinLayout? = nil) throws { try KitRecord(self).write(beside: other ?? layout) }
 }

@@ -14,7 +14,7 @@ extension RecoveryKit {
         }
         guard var root = try YAMLText.compose(TextFile.text([UInt8](configuration.content))), root["peers"] != nil
         else { throw Failure("--address has no effect, because the kit's configuration has no `peers`") }
-        func quoted(_ text: String) -> Node { Node(text, Tag(.str), .doubleQuoted) }
+        let quoted: (String) -> Node = Self.quoted
         func moved(_ node: Node?) -> Node? {
             node?.string.flatMap(NodeEndpoint.init(text:)).map { quoted("\(NodeEndpoint(host: host, port: $0.port))") }
         }
@@ -37,7 +37,8 @@ extension RecoveryKit {
         if let address = moved(member) { root["cell"]?["members"]?[node] = address }
         if root["peers"]?["port"] != nil { root["peers"]?["advertiseHost"] = quoted(host) }
         if root["gossip"] != nil { root["gossip"]?["advertiseHost"] = quoted(ip) }
-        if root["enrollment"]?["addresses"] != nil { root["enrollment"]?["addresses"] = nil }
+        // `Node` itself ignores the assignment of nil.
+        root["enrollment"]?.mapping?["addresses"] = nil
         if root["enrollment"]?["nodes"] != nil, let own = moved(root["peers"]?["enrolledBy"]?["addresses"]?[0]) {
             root["peers"]?["enrolledBy"]?["addresses"] = Node([own])
         }
@@ -47,7 +48,21 @@ extension RecoveryKit {
 
     /// Runs `body` as if the files were installed.
     package func withFiles<Value>(_ body: () throws -> Value) rethrows -> Value {
-        let contents = (files + [configuration]).reduce(into: [:]) { $0[$1.path] = [UInt8]($1.content) }
+        var contents: [String: [UInt8]] = (files + [configuration]).reduce(into: [:]) {
+            $0[$1.path] = [UInt8]($1.content)
+        }
+        if let rotated { contents[rotatedSecrets.file] = Array(rotated.utf8) }
         return try FileSnapshot.$current.withValue(FileSnapshot(contents), operation: body)
+    }
+
+    /// Where the node of these files keeps its rotated secrets. A configuration that cannot be read is reported by its first reader.
+    var rotatedSecrets: RotatedSecrets {
+        guard case .success(let directory?) = Result(catching: { try setting(["secrets"]) }) else {
+            return RotatedSecrets(data: data)
+        }
+        return RotatedSecrets(
+            data: data,
+            directory: directory.hasPrefix("/") ? directory : "\(layout.folder)/\(directory)"
+        )
     }
 }

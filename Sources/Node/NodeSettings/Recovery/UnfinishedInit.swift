@@ -1,3 +1,4 @@
+import Backups
 import Foundation
 
 /// A run of `busbar init`. The kit is written first and the files are installed from it, so an interrupted run loses no key.
@@ -16,13 +17,7 @@ package final class UnfinishedInit {
     package init(_ fresh: RecoveryKit, kitFile wanted: String, check: () throws -> Void) throws {
         let layout = fresh.layout
         marker = layout.configuration + ".initializing"
-        try layout.makeDirectory(layout.folder)
-        let descriptor = open(layout.folder, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw DurableFile.failure(layout.folder) }
-        lock = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-            throw RecoveryKit.Failure("another `busbar init` is running")
-        }
+        lock = try layout.lockFolder(against: "another `busbar init` is running")
         let earlier = try? TextFile.read(marker)
         if let earlier, RecoveryKit.exists(earlier) {
             (kit, kitFile) = (try RecoveryKit(file: earlier), earlier)
@@ -34,7 +29,10 @@ package final class UnfinishedInit {
             }
             return
         }
-        (kit, kitFile) = (fresh, URL(fileURLWithPath: wanted).standardizedFileURL.path)
+        var lasting: RecoveryKit = fresh
+        lasting.secret = try .make()
+        kit = lasting
+        kitFile = URL(fileURLWithPath: wanted).standardizedFileURL.path
         if let taken = ([fresh.configuration] + fresh.files).map(\.path).first(where: RecoveryKit.exists) {
             let advice = earlier.map { "put the kit of the interrupted run back at \($0)" }
             throw RecoveryKit.Failure(
@@ -57,4 +55,16 @@ package final class UnfinishedInit {
 
     /// Ends the run, after which `busbar init` refuses the configuration.
     package func complete() { unlink(marker) }
+}
+
+extension JoinLayout {
+    /// Keeps other commands from installing a node in the configuration's folder while the result exists. `problem` is the error then.
+    package func lockFolder(against problem: String) throws -> FileHandle {
+        try makeDirectory(folder)
+        let descriptor: Int32 = open(folder, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw DurableFile.failure(folder) }
+        let lock: FileHandle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else { throw RecoveryKit.Failure(problem) }
+        return lock
+    }
 }

@@ -1,0 +1,47 @@
+import EventModel
+import Membership
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// What a restored store knows of the cell's peers.
+package struct Acquaintances: Sendable {
+    private let own: CellIdentity?
+    private let rows: SuccessionRows
+    /// Those that this cell has enrolled and not revoked.
+    private let cells: [CellIdentity]
+    private let edges: [String]
+
+    /// It must be read before the restored node announces its own address. `own` is nil for a node without peers.
+    package init(in store: any OfflineStore, own: CellIdentity?) throws {
+        func names(below prefix: String) throws -> [String] {
+            try store.configuration(prefix: prefix)
+                .filter { try JSONValue(parsing: $0.value).object?["revoked"] == nil }
+                .map { String($0.key.dropFirst(prefix.count).prefix { $0 != "/" }) }
+        }
+        self.own = own
+        rows = try SuccessionRows(store.configuration(prefix: SuccessionRows.prefix))
+        let authority: String = own?.authority ?? ""
+        cells = Set(try names(below: "enrolled-node/")).sorted().map { CellIdentity(authority: authority, cell: $0) }
+        edges = try names(below: "edge/")
+    }
+
+    /// The DNS names and standby hosts at which peers look for the cell.
+    package var announcedHosts: [String] { rows.announcedHosts }
+
+    /// The hosts at which a cell, given as `AUTHORITY/CELL`, was last known or may be after a promotion.
+    package func hosts(of cell: String) -> [String] { rows.table.hosts[cell] ?? [] }
+
+    /// The peers that would not find the cell at a host; nil for one that it has not announced. `resolving` are the names that lead there.
+    package func lostPeers(at host: String?, resolving: [String] = []) -> [LostPeer] {
+        guard own != nil else { return [] }
+        return Findability.lostPeers(
+            at: host ?? "",
+            resolving: resolving,
+            own: own,
+            rows: rows,
+            cells: cells,
+            edges: edges
+        )
+    }
+}

@@ -1,0 +1,148 @@
+import Backups
+import Foundation
+import SansIO
+import TLS
+
+extension KitSecret {
+    package static func make() throws -> KitSecret {
+        try KitSecret(sealer: .system, certificates: OpenSSLCertificates(), now: .system)
+    }
+}
+
+extension NamedPath {
+    /// Whether it is a login to Vault or KMS. No escrow has those, so that a root key there stays required.
+    var isKeyHolderLogin: Bool { key.isWithin("encryption") && !isRootKey && !key.hasSuffix(".authorities") }
+}
+
+/// The content of an escrow, as a node has read it.
+package struct EscrowReading: Sendable {
+    package let content: [UInt8]
+    /// The files and directories whose change may change it.
+    package let paths: [String]
+
+    /// `environment` is the node's own. It may be unable to read the file from which systemd takes it.
+    package init(configuration given: String, environment: [String: String]) throws {
+        let file: String = URL(fileURLWithPath: given).standardizedFileURL.path
+        let reading: ConfigurationFile.Reading =
+            try ConfigurationFile.sound(ConfigurationFile.text(file), file: file, environment: environment)
+        let node: NodeConfiguration = reading.configuration
+        let variables: String = RecoveryKit.variablesFile(beside: file)
+        // The store of a cell has its identities.
+        let omitted: [String] = reading.paths.filter { named in
+            named.isKeyHolderLogin || named.key == "identities.file" && node.cellMembers != nil
+        }.map(\.path)
+        // Without a time, the content changes only when a file does.
+        var kit: RecoveryKit = try RecoveryKit(reading, file: file, now: .zero, leavingOut: Set(omitted + [variables]))
+        paths =
+            [file, node.secrets.file] + kit.files.map(\.path) + [RecoveryKit.fleetSecrets(of: node)].compactMap { $0 }
+        let lines: [String] = try Self.variables(of: reading, in: environment)
+        if !lines.isEmpty { kit.files.append(RecoveryKit.File(variables, Data(lines.joined().utf8))) }
+        let encoder: JSONEncoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        content = [UInt8](try encoder.encode(kit))
+    }
+
+    /// The lines for the variables that the configuration names.
+    private static func variables(of reading: ConfigurationFile.Reading, in environment: [String: String]) throws
+        -> [String]
+    {
+        let logins: [String] = reading.tree["encryption"].map(JoinBundle.variables(in:)) ?? []
+        return try Set(JoinBundle.variables(in: reading.tree)).subtracting(logins).sorted().compactMap { name in
+            guard let value: String = environment[name]?.asSecret else { return nil }
+            guard !(name + value).contains(where: { $0.isNewline || "\"\\".contains($0) }) else {
+                throw RecoveryKit.Failure(
+                    "\(name.shownVariable) contains a quote, a backslash or a line break; use a file for it"
+                )
+            }
+            return "\(name)=\"\(value)\"\n"
+        }
+    }
+}
+
+extension RecoveryKit {
+    static func variablesFile(beside configuration: String) -> String {
+        URL(fileURLWithPath: configuration).deletingPathExtension().path + ".env"
+    }
+
+    /// The files for a recovery with this kit: those of an escrow, if there is one, and else its own.
+    ///
+    /// A login to Vault or KMS comes from this machine if it has the file, because the kit's may have expired.
+    package func recoveryFiles(escrow: [UInt8]?) throws -> RecoveryKit {
+        var result: RecoveryKit = self
+        result.authority = nil
+        result.secret = nil
+        if let escrow {
+            do { result = try JSONDecoder().decode(RecoveryKit.self, from: Data(escrow)) } catch {
+                throw Failure("the escrow of the backup was written by a later release")
+            }
+            guard result.cell == cell else {
+                throw Failure("the backup is of cell \(result.cell), and the kit of \(cell)")
+            }
+            result.addVariables(of: self)
+        }
+        let own: [NamedPath] = try namedPaths()
+        for login in try result.namedPaths() where login.isKeyHolderLogin {
+            let kept: File? = own.first { $0.key == login.key }.flatMap { named in files.first { $0.path == named.path }
+            }
+            let local: Data? = FileManager.default.contents(atPath: login.path)
+            result.files.removeAll { $0.path == login.path }
+            // An agent keeps such a file current.
+            if local != nil, !result.isInOwnFolders(login.path) { continue }
+            if let content: Data = local ?? kept?.content { result.files.append(File(login.path, content)) }
+        }
+        return result
+    }
+
+    /// Puts the variables of another kit before the own ones, which win.
+    private mutating func addVariables(of other: RecoveryKit) {
+        let theirs: String = Self.variablesFile(beside: other.configuration.path)
+        guard let earlier: File = other.files.first(where: { $0.path == theirs }) else { return }
+        let path: String = Self.variablesFile(beside: configuration.path)
+        let own: Data = files.first { $0.path == path }?.content ?? Data()
+        files.removeAll { $0.path == path }
+        files.append(File(path, earlier.content + Data("\n".utf8) + own))
+    }
+
+    func isInOwnFolders(_ path: String) -> Bool { path.hasPrefix(data + "/") || path.hasPrefix(layout.folder + "/") }
+
+    /// What the configuration says, even if it has mistakes.
+    package func reading() throws -> ConfigurationFile.Reading {
+        try withFiles {
+            let file: String = configuration.path
+            let environment: [String: String] = TenantFiles.environment(
+                ProcessInfo.processInfo.environment,
+                beside: file
+            )
+            return try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
+        }
+    }
+
+    /// The paths in the configuration as the original machine has resolved them, whatever the working directory is here.
+    func namedPaths() throws -> [NamedPath] {
+        try reading().paths.map { named in
+            guard !named.text.hasPrefix("/") else { return named }
+            let text: String = named.text.hasPrefix("./") ? String(named.text.dropFirst(2)) : named.text
+            let beside: String = "\(layout.folder)/\(text)"
+            let known: [String] = [data] + files.map(\.path)
+            let path: String = known.contains(beside) ? beside : known.first { $0.hasSuffix("/" + text) } ?? beside
+            return NamedPath(key: named.key, text: named.text, path: path)
+        }
+    }
+
+    /// The index of the file that a key of the configuration names, such as `peers.key`.
+    package func index(ofFileAt key: String) throws -> Int? {
+        try namedPaths().first { $0.key == key }.flatMap { named in files.firstIndex { $0.path == named.path } }
+    }
+
+    /// The files of an installed node that this user can read. Its configuration may have mistakes, as it has while its identity changes.
+    package static func installed(at given: String) throws -> RecoveryKit {
+        let file: String = URL(fileURLWithPath: given).standardizedFileURL.path
+        let environment: [String: String] = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
+        let reading: ConfigurationFile.Reading =
+            try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
+        let hidden: [String] = (reading.paths.map(\.path) + [variablesFile(beside: file)]).filter {
+            access($0, R_OK) != 0
+        }
+        return try RecoveryKit(reading, file: file, now: .system, leavingOut: Set(hidden))
+    }
+}

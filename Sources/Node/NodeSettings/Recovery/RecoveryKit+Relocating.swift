@@ -1,0 +1,190 @@
+import Foundation
+import SansIO
+import Yams
+
+/// Fits the files of another machine to this one.
+extension RecoveryKit {
+    /// Moves the files to another configuration file and data directory.
+    ///
+    /// Root installs them, so a backup does not choose directories: a file stays outside of these two only if `trusted` has its path.
+    package mutating func relocate(to target: JoinLayout, trusting trusted: Set<String>) throws {
+        let named: [NamedPath] = try namedPaths()
+        let secrets: String? = Self.fleetSecrets(of: try reading().configuration)
+        var places: [String: String] = [:]
+        for (number, path) in (files.map(\.path) + named.map(\.path)).enumerated() where places[path] == nil {
+            let isWritten: Bool = named.contains { $0.path == path && ($0.isOutput || $0.key == "gossip.keyRing") }
+            let name: String = URL(fileURLWithPath: path).lastPathComponent
+            if let inside: String = place(ofOwn: path, in: target) {
+                places[path] = inside
+            } else if trusted.contains(path) || !isWritten && !files.contains(where: { $0.path == path }) {
+                places[path] = path
+            } else {
+                places[path] = isWritten ? target.inData("\(number)-\(name)") : target.beside("\(number)-\(name)")
+            }
+        }
+        let movedSecrets: String? = secrets.map { place(ofFleetSecrets: $0, &places, in: target) }
+        let audit: String? = try setting(["audit", "file"]).flatMap { place(ofAuditLog: $0, in: target, trusted) }
+        try editConfiguration { root in
+            root = Self.rewritten(root, at: "") { key, text in
+                named.first { $0.key == key && $0.text == text }.flatMap { places[$0.path] }
+            }
+            if let movedSecrets { root["uplink"]?["fleet"]?["secrets"] = Self.quoted(movedSecrets) }
+            if root["audit"]?["file"] != nil { root["audit"]?.mapping?["file"] = audit.map(Self.quoted) }
+            if trusted.isEmpty { root.mapping?["secrets"] = nil }
+        }
+        for index in files.indices { files[index].path = places[files[index].path] ?? files[index].path }
+        configuration.path = target.configuration
+        data = target.data
+    }
+
+    /// Nil for a path outside of the data directory and the configuration's folder.
+    private func place(ofOwn given: String, in target: JoinLayout) -> String? {
+        let path: String = URL(fileURLWithPath: given).standardized.path
+        let own: JoinLayout = layout
+        if path == own.data { return target.data }
+        if path.hasPrefix(own.data + "/") { return target.data + path.dropFirst(own.data.count) }
+        let stem: String = own.beside("")
+        if path.hasPrefix(stem) { return target.beside(String(path.dropFirst(stem.count))) }
+        return path.hasPrefix(own.folder + "/") ? target.folder + path.dropFirst(own.folder.count) : nil
+    }
+
+    /// The directory moves as a whole if one of its files does.
+    private func place(ofFleetSecrets folder: String, _ places: inout [String: String], in target: JoinLayout) -> String
+    {
+        if let inside: String = place(ofOwn: folder, in: target) { return inside }
+        let paths: [String] = files.map(\.path).filter { $0.hasPrefix(folder + "/") }
+        guard paths.contains(where: { places[$0] != $0 }) else { return folder }
+        let moved: String = target.beside("fleet-secrets")
+        for path in paths { places[path] = "\(moved)/\(URL(fileURLWithPath: path).lastPathComponent)" }
+        return moved
+    }
+
+    /// Nil for the default, which is in the data directory.
+    private func place(ofAuditLog path: String, in target: JoinLayout, _ trusted: Set<String>) -> String? {
+        let folder: String = URL(fileURLWithPath: path).deletingLastPathComponent().path
+        if folder == data { return place(ofOwn: path, in: target) }
+        return !trusted.isEmpty && Self.exists(folder) ? path : nil
+    }
+
+    /// A copy without anchors, in which `replacement` has changed scalars. It gets the keys as ``NamedPath`` has them.
+    private static func rewritten(_ node: Node, at key: String, _ replacement: (String, String) -> String?) -> Node {
+        if let mapping = node.mapping {
+            return Node(
+                mapping.map { pair -> (Node, Node) in
+                    let inner: String = (key.isEmpty ? "" : key + ".") + (pair.key.scalar?.string ?? "")
+                    return (pair.key, rewritten(pair.value, at: inner, replacement))
+                }
+            )
+        }
+        if let sequence = node.sequence {
+            return Node(
+                sequence.enumerated().map { rewritten($1, at: $1.scalar == nil ? "\(key)[\($0)]" : key, replacement) }
+            )
+        }
+        guard let scalar = node.scalar else { return node }
+        return replacement(key, scalar.string).map(quoted) ?? Node(scalar.string, .implicit, scalar.style)
+    }
+
+    /// Removes the other members, and what refers to them.
+    package mutating func standAlone() throws {
+        try dropOtherMembers()
+        try editConfiguration { root in
+            for key in ["preferredLeader", "returnSeconds"] { root["cell"]?.mapping?[key] = nil }
+        }
+    }
+
+    /// Gives this machine's IP address to the listeners that have one of another machine.
+    package mutating func rebindListeners(to host: String) throws {
+        guard CellFounding.isHost(host), let address: String = CellFounding.ipAddress(of: host) else {
+            throw Failure("--address must be an IP address, or a host name that resolves to one which others can reach")
+        }
+        try editListeners { listener in
+            guard let former: String = listener["host"]?.string, !["0.0.0.0", "::"].contains(former),
+                !HostCheck.isLoopback(former), !AddressCheck.isOwn(former)
+            else { return }
+            listener["host"] = Self.quoted(address)
+        }
+    }
+
+    private mutating func editListeners(_ edit: (inout Node) throws -> Void) throws {
+        try editConfiguration { root in
+            for key in ["admin", "monitoring", "webhooks", "peers", "gossip", "enrollment"] {
+                guard var section: Node = root[key], section["port"] != nil else { continue }
+                try edit(&section)
+                root[key] = section
+            }
+            guard let sequence = root["listeners"]?.sequence else { return }
+            var listeners: [Node] = Array(sequence)
+            for index in listeners.indices { try edit(&listeners[index]) }
+            root["listeners"] = Node(listeners)
+        }
+    }
+
+    /// Makes this the node of a rehearsal: it listens at free ports of the loopback address, and its only admin has `token`.
+    package mutating func isolate(adminToken token: String, freePort: () throws -> UInt16) throws {
+        let loopback: Node = Self.quoted("127.0.0.1")
+        try editListeners { listener in
+            listener["host"] = loopback
+            listener["port"] = Node(String(try freePort()))
+            if listener["advertiseHost"] != nil { listener["advertiseHost"] = loopback }
+            listener.mapping?["advertisePort"] = nil
+        }
+        let tokenFile: String = layout.beside("rehearsal.token")
+        let name: String = node
+        files.append(File(tokenFile, Data((token + "\n").utf8)))
+        try editConfiguration { root in
+            let user: Node = ["name": "rehearsal", "role": "operator", "tokenFile": Self.quoted(tokenFile)]
+            let adminPort: Node = root["admin"]?["port"] ?? "0"
+            root["admin"] = ["host": loopback, "port": adminPort, "users": Node([user])]
+            guard root["cell"]?["members"] != nil, let port: String = root["peers"]?["port"]?.string else { return }
+            root["cell"]?["members"] = Node([(Self.quoted(name), Self.quoted("127.0.0.1:\(port)"))])
+        }
+    }
+
+    /// Adds an enrollment listener of the issuing cell, and for an edge the peer listener on the same host.
+    package mutating func addIssuer(_ endpoint: NodeEndpoint) throws {
+        func adding(_ text: String, to list: Node?) -> Node {
+            let items: [Node] = list?.sequence.map(Array.init) ?? [list].compactMap { $0 }
+            return Node([Self.quoted(text)] + items.filter { $0.string != text })
+        }
+        let node: NodeConfiguration = try reading().configuration
+        try editConfiguration { root in
+            for section in ["peers", "uplink"] {
+                let list: Node = adding("\(endpoint)", to: root[section]?["enrolledBy"]?["addresses"])
+                root[section]?["enrolledBy"]?["addresses"] = list
+            }
+            guard let port: UInt16 = node.cluster?.uplink?.seeds.first?.port else { return }
+            let seeds: Node = adding("\(NodeEndpoint(host: endpoint.host, port: port))", to: root["uplink"]?["seeds"])
+            root["uplink"]?["seeds"] = seeds
+        }
+    }
+
+    /// Makes a file the only root key.
+    package mutating func setRootKey(file: String) throws {
+        try editConfiguration { $0["encryption"] = ["rootKey": ["file": Self.quoted(file)]] }
+    }
+
+    /// Gives the section `offsite` the credentials with which this machine has reached the same bucket, because a file's would win.
+    package mutating func useCredentials(of bucket: BucketSettings) throws {
+        guard let key = bucket.credentials, key.sessionToken == nil, try setting(["offsite", "url"]) != nil,
+            let own: BucketSettings = try reading().configuration.offsite?.bucket, own.url == bucket.url,
+            own.credentials != key || own.endpoint != bucket.endpoint
+        else { return }
+        let secret: String = layout.beside("recovered-bucket.secret")
+        files.removeAll { $0.path == secret }
+        files.append(File(secret, Data((key.secret + "\n").utf8)))
+        try editConfiguration { root in
+            root["offsite"]?["credentials"] = ["id": Self.quoted(key.id), "secretFile": Self.quoted(secret)]
+            root["offsite"]?["region"] = Self.quoted(bucket.region)
+            if let endpoint = bucket.endpoint { root["offsite"]?["endpoint"] = Self.quoted(endpoint) }
+            if let roots = bucket.roots { root["offsite"]?["roots"] = Self.quoted(roots) }
+        }
+    }
+}
+
+extension AddressCheck {
+    /// Whether this machine can listen at a host.
+    fileprivate static func isOwn(_ host: String) -> Bool {
+        takenPorts(of: [NodeConfiguration.Listener(host: host, port: 0)]).isEmpty
+    }
+}

@@ -1,0 +1,176 @@
+import AdminAPI
+import ArgumentParser
+import Backups
+import EventModel
+import Foundation
+import NodeSettings
+import NodeSupport
+import SansIO
+
+/// The subcommands that ask the running cell.
+extension KitCommand {
+    /// Registers a kit, or with `replacing` makes it the only one.
+    static func send(_ secret: KitSecret, to client: AdminClient, replacing: Bool) throws {
+        let input: KitInput = try .with {
+            $0.publicKey = secret.recipient.publicKey
+            $0.credential = secret.recipient.credential
+            $0.written = Int(secret.recipient.written)
+            $0.replace = replacing ? true : nil
+        }
+        try client.call(\.addKit, input)
+    }
+
+    /// Waits until the kits are in full effect, also through a failover. Returns the work that is left after `limit`.
+    static func awaitPending(at client: AdminClient, within limit: Duration, report: (String) -> Void = { _ in }) throws
+        -> [String]
+    {
+        let deadline: ContinuousClock.Instant = .now + limit
+        var shown: [String] = []
+        while true {
+            let left: [String] = try client.ifAvailable(\.kits)?.pending.map(\.text) ?? ["waiting for a leader"]
+            if left.isEmpty || .now >= deadline { return left }
+            for line in left where !shown.contains(line) { report(line) }
+            shown = left
+            Thread.sleep(forTimeInterval: 0.1)
+        }
+    }
+
+    struct List: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "List the kits that open the cell's backups, and show when a rehearsal last passed."
+        )
+
+        @OptionGroup var node: AdminOptions
+
+        @Flag(help: "Print the result as JSON.")
+        var json: Bool = false
+
+        func run() throws {
+            let view: KitsView = try node.client().call(\.kits)
+            guard !json else { return print(JSONValue.object(view.json).text) }
+            if view.kits.isEmpty { print("\(view.cell) knows no kit. `busbar kit write FILE` writes one that lasts.") }
+            for kit in view.kits {
+                print("\(kit.id)  written at \(kit.written)\(kit.hasCredential ? ", with a recovery credential" : "")")
+            }
+            for work in view.pending { print("Still \(work.text)") }
+            print("A rehearsal of the recovery last passed: \(view.rehearsal ?? "never")")
+        }
+    }
+
+    struct Rehearsed: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Record that a rehearsal has passed on another machine, so that `busbar doctor` shows it."
+        )
+
+        @Argument(help: "When it has passed, such as 2026-12-22T10:04:00Z; by default now.")
+        var time: String?
+
+        @OptionGroup var node: AdminOptions
+
+        func validate() throws {
+            guard let time, Timestamp(rfc3339: time) == nil else { return }
+            throw ValidationError("The time must be in RFC 3339, like 2026-12-22T10:04:00Z")
+        }
+
+        func run() throws {
+            let view: KitsView = try node.client().call(\.noteRehearsal, .with { $0.time = time })
+            print("A rehearsal of the recovery last passed: \(view.rehearsal ?? "never")")
+        }
+    }
+
+    struct Replace: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Write a new kit, and lock all earlier ones out of later backups.",
+            discussion: CommandScope.cell.help(
+                """
+                Run it on a member. The cell begins a new backup key, rotates a root key that is in a file, and revokes the \
+                credentials of the earlier kits. After an interruption, run it again with the same file.
+                """
+            )
+        )
+
+        @Argument(help: "The new file.")
+        var file: String
+
+        @Option(help: "An earlier kit, from which the new one takes the key of the root CA.")
+        var from: String?
+
+        @Option(help: "The node's configuration file; by default BUSBAR_CONFIG, or the only one in /etc/busbar.")
+        var config: String?
+
+        @Option(help: "How many seconds to wait for the cell.")
+        var wait: Int = 300
+
+        @Flag(help: "Do not ask for confirmation.")
+        var yes: Bool = false
+
+        /// Without it, a kit that exists could be taken for the new one, although it is the one to lock out.
+        private var marker: String { file + ".unfinished" }
+
+        func validate() throws {
+            guard (0...86_400).contains(wait) else { throw ValidationError("--wait takes 0 to 86400 seconds") }
+        }
+
+        func run() throws {
+            let path: String = try TenantFiles.path(config)
+            let client: AdminClient = try AdminOptions.parse(["--config", path]).client()
+            let first: RecoveryKit = try newKit(of: path, at: client)
+            guard let secret: KitSecret = first.secret else {
+                throw RecoveryKit.Failure("\(file) is of an earlier release")
+            }
+            do { try KitCommand.send(secret, to: client, replacing: true) } catch let failure as AdminClient.Failure {
+                let upgrade: String = try client.ifAvailable(\.cell)?.upgrade.map { " \($0)." } ?? ""
+                throw RecoveryKit.Failure("\(failure).\(upgrade) Keep the earlier kits, and run the command again")
+            }
+            try first.record()
+            print("From now on, later backups need \(file). Copy it off this machine now.")
+            let left: [String] = try KitCommand.awaitPending(at: client, within: .seconds(wait)) {
+                StandardStreams.say("Still \($0)")
+            }
+            guard left.isEmpty else {
+                throw RecoveryKit.Failure(
+                    "the cell is still \(left.joined(separator: "; ")). It goes on; run the command again"
+                )
+            }
+            // Its own files get the new root key, for the commands that do not read an escrow.
+            var kit: RecoveryKit = try RecoveryKit(configuration: path, now: .system)
+            kit.secret = secret
+            kit.authority = first.authority
+            try kit.rewrite(file)
+            try kit.record()
+            try FileManager.default.removeItem(atPath: marker)
+            print("The kit \(secret.recipient.id) has replaced all others of \(kit.cell).")
+            print(KitCommand.advice(for: file))
+            if kit.authority == nil { print("It has no key of a root CA: if an earlier kit has one, keep that too.") }
+            print(
+                "The earlier kits still have other keys of the cell. If one was stolen, see docs/operations/disaster-recovery.md."
+            )
+        }
+
+        /// The kit of an interrupted run, or else a new one, which is durable before the cell depends on it.
+        private func newKit(of path: String, at client: AdminClient) throws -> RecoveryKit {
+            if RecoveryKit.exists(file) {
+                guard RecoveryKit.exists(marker) else {
+                    throw RecoveryKit.Failure("\(file) exists; name another file for the kit")
+                }
+                return try RecoveryKit(file: file)
+            }
+            let kit: RecoveryKit = try KitCommand.collect(path, authorityFrom: from)
+            let view: KitsView = try client.call(\.kits)
+            let consequences: [String] =
+                [
+                    "Only \(file) will open later backups of \(view.cell). These kits will not, nor those of version 0.3.0:"
+                ] + view.kits.map { "  \($0.id), written at \($0.written)" } + [
+                    "Keep one of them for earlier backups in directories. A standby that follows the bucket needs the new kit."
+                ]
+            try Confirmation.ask(consequences: consequences, question: "Replace them?", yes: yes)
+            try DurableFile.write("", to: marker)
+            try kit.write(to: file)
+            return kit
+        }
+    }
+}
+
+extension KitsView.Pending {
+    fileprivate var text: String { problem.map { "\(task): \($0)" } ?? task }
+}

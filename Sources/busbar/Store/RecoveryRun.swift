@@ -1,0 +1,228 @@
+import AdminAPI
+import ArgumentParser
+import Backups
+import EventModel
+import Foundation
+import NodeSettings
+import NodeSupport
+import Offsite
+import SansIO
+
+/// One run of `busbar recover` that makes this machine the cell. It begins a recovery, or continues an interrupted one.
+final class RecoveryRun {
+    private let command: RecoverCommand
+    private let steps: RecoverySteps
+    private let directory: RecoveryDirectory
+    private var stop: PlannedStop?
+
+    private static let startLimit: Duration = .seconds(120)
+    private static let followUpLimit: Duration = .seconds(20)
+
+    private var layout: JoinLayout { steps.layout }
+    private var recovery: Recovery { steps.progress.recovery }
+    private var unit: String { "busbar@\(layout.instance)" }
+
+    /// `progress` is that of a new recovery.
+    init(_ command: RecoverCommand, source: RecoverySource, layout: JoinLayout, progress: RecoveryProgress) {
+        self.command = command
+        steps = RecoverySteps(source, layout: layout, progress: progress)
+        steps.issuer = command.issuer.flatMap { NodeEndpoint(text: $0) }
+        directory = RecoveryDirectory(path: layout.data)
+    }
+
+    func run() async throws {
+        let lock: FileHandle = try layout.lockFolder(against: "another `busbar recover` or `busbar init` is running")
+        defer { withExtendedLifetime(lock) {} }
+        if try !resume() { try begin() }
+        do {
+            while let step: Recovery.Step = recovery.next, step != .serve {
+                let outcome: Recovery.Outcome = try await perform(step)
+                try steps.progress.recovery.finish(outcome)
+                try steps.progress.write(in: layout.data)
+            }
+        } catch {
+            if try !isCommitted(steps.progress) { stop?.cancel() }
+            guard error as? SwitchFailure == .withdrawn else { throw error }
+            throw RecoveryFailure("\(error). Run the command again, with --set-aside")
+        }
+        stop = nil
+        for line in recovery.warnings + steps.lostPeers { StandardStreams.say("warning: \(line)") }
+        if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
+        try steps.progress.write(in: layout.data)
+        try serve()
+    }
+
+    /// Whether the store has been changed for its promotion, so that only that can go on.
+    private func isCommitted(_ progress: RecoveryProgress) throws -> Bool {
+        guard progress.recovery.isPrepared else { return false }
+        return try Unpromoted(in: layout.data).map { $0.promotingTo != nil } ?? true
+    }
+
+    /// False if there is no recovery to continue.
+    private func resume() throws -> Bool {
+        guard var stored: RecoveryProgress = try RecoveryProgress(in: layout.data), !command.setAside,
+            stored.request == steps.progress.request, try Superseded(in: layout.data) == nil
+        else { return false }
+        let isCommitted: Bool = try isCommitted(stored)
+        // A directory cannot be restored on top of an interrupted restore.
+        if case .directory = steps.source.place, [.install, .restore].contains(stored.recovery.next) { return false }
+        guard stored.recovery.next != .install else { return false }
+        if !isCommitted {
+            try directory.requireStopped()
+            try confirm([])
+        }
+        stored.recovery.resume(isCommitted: isCommitted, random: .random(in: 1 ... .max))
+        steps.progress = stored
+        print(
+            stored.recovery.next == nil
+                ? "Cell \(recovery.subject.cell) is recovered already." : "Continuing the recovery."
+        )
+        return true
+    }
+
+    /// Checks the machine, asks the operator, and clears the data directory.
+    private func begin() throws {
+        let content: RecoveryDirectory.Content = try directory.content(for: steps.source.name)
+        let isOwnAttempt: Bool = try RecoveryProgress(in: layout.data).map { !$0.recovery.isPrepared } ?? false
+        guard content != .store || command.setAside || isOwnAttempt else {
+            throw RecoveryFailure(
+                "\(layout.data) has a store that is not known to be superseded. --set-aside moves it away"
+            )
+        }
+        try directory.requireStopped()
+        let files: RecoveryKit = try steps.plannedFiles()
+        let stopsUnit: Bool = content == .superseded && command.start
+        if !stopsUnit { try requireFreePorts(of: files) }
+        let keepsCopy: Bool = content == .copy && !command.setAside
+        var local: [String] = files.displacedFiles.map { "\($0) is replaced, and kept under another name." }
+        if !keepsCopy, content != .noStore {
+            local.append(
+                "The data in \(layout.data) is set aside. `busbar export` saves its unsent events before that."
+            )
+        }
+        try confirm(local)
+        if stopsUnit {
+            try JoinCommand.execute(["systemctl", "stop", unit])
+            try requireFreePorts(of: files)
+        }
+        if try Unpromoted(in: layout.data) != nil { try directory.endFollower() }
+        if !keepsCopy, let place: String = try directory.setAside() { print("Moved the former data to \(place).") }
+        print(steps.source.summary)
+    }
+
+    private func requireFreePorts(of files: RecoveryKit) throws {
+        let problems: [String] = AddressCheck.takenPorts(of: try files.reading().configuration.allListeners)
+        guard let taken: String = problems.first(where: { $0.contains(String(cString: strerror(EADDRINUSE))) }) else {
+            return
+        }
+        throw RecoveryFailure("the node \(taken). Nothing was changed; stop the process that has the port")
+    }
+
+    private func confirm(_ local: [String]) throws {
+        let cell: String = recovery.subject.cell
+        var lines: [String] = ["This machine becomes \(cell), and the original stops for good."]
+        if recovery.purpose == .plannedSwitch {
+            lines.append("Clients are refused from the moment the original stops until this node serves.")
+        } else {
+            let end: String = steps.progress.request.until ?? "the end of the backup"
+            lines.append("What \(cell) has accepted after \(end) is lost.")
+        }
+        if recovery.hasLostNodes { lines.append("All other nodes of \(cell) are revoked.") }
+        try Confirmation.ask(consequences: lines + local, question: "Recover \(cell) here?", yes: command.yes)
+    }
+
+    private func perform(_ step: Recovery.Step) async throws -> Recovery.Outcome {
+        switch step {
+        case .install:
+            for line in try steps.plannedFiles().overwrite(asCaller: false) { print(line) }
+            try steps.source.kit.record(beside: layout)
+            print("Wrote \(layout.configuration) and its files.")
+        case .restore:
+            // A directory's copy is complete, and stays as it is.
+            if case .directory = steps.source.place, try directory.content(for: "") == .store { return .done }
+            if try Unpromoted(in: layout.data) != nil { try directory.endFollower() }
+            try steps.restore()
+            for line in steps.report?.lines ?? [] { print(line) }
+        case .issue: try steps.issue()
+        case .enroll: return try await steps.enroll()
+        case .check: try steps.check()
+        case .stopOriginal: try stopOriginal()
+        case .promote: try await promote()
+        case .standIn, .serve: preconditionFailure("\(step) is no step of this loop")
+        }
+        return .done
+    }
+
+    private func stopOriginal() throws {
+        guard let backup: OffsiteBackup = try steps.backup() else { throw RecoveryFailure("--planned needs a bucket") }
+        print("Waiting for the original to stop and to upload its last changes.")
+        _ = StandardStreams.flush()
+        stop = try PlannedStop(in: backup.repository, id: recovery.incarnationID)
+        try stop?.awaitStop()
+        try steps.restore()
+        try stop?.require(Unpromoted(in: layout.data)?.point)
+    }
+
+    private func promote() async throws {
+        var promotion: NodePromotion = try steps.promotion(in: steps.backup())
+        promotion.options = command.bucket
+        var outcome: CellPromotion.Outcome?
+        if case .directory = steps.source.place, try command.withoutBucket || !hasBucket(promotion.node) {
+            outcome = try promotion.runWithoutBucket()
+        } else {
+            outcome = try await promoteInBucket(promotion)
+        }
+        guard let outcome else { return }
+        print(
+            "Promoted cell \(recovery.subject.cell) to incarnation \(outcome.succession.incarnation), with the node \(recovery.node)."
+        )
+        if let time: Timestamp = outcome.time { print("The recovery point is \(CivilTime(time).iso8601Milliseconds).") }
+    }
+
+    private func hasBucket(_ node: NodeConfiguration) throws -> Bool {
+        try command.bucket.isGiven || StoredSettings(storeIn: layout.data).offsite(for: node) != nil
+    }
+
+    private func promoteInBucket(_ promotion: NodePromotion) async throws -> CellPromotion.Outcome? {
+        do { return try await promotion.run() } catch {
+            guard case .directory = steps.source.place else { throw error }
+            throw RecoveryFailure("\(error). If the cell's bucket is lost too, add --without-bucket")
+        }
+    }
+
+    private func serve() throws {
+        let start: [String] = ["systemctl", "enable", "--now", unit]
+        guard command.start else {
+            print(
+                "Start the node with `\(start.joined(separator: " "))`, or `busbar serve --config \(layout.configuration)`."
+            )
+            return print(nextSteps)
+        }
+        _ = StandardStreams.flush()
+        guard ChildCommand.succeeds(start) else {
+            throw RecoveryFailure("\(unit) has not started. The recovery is complete; see `journalctl -u \(unit)`")
+        }
+        let client: AdminClient = try AdminOptions.parse(["--config", layout.configuration]).client(nil)
+        let deadline: ContinuousClock.Instant = .now + Self.startLimit
+        while try client.ifAvailable(\.kits) == nil {
+            guard .now < deadline else {
+                throw RecoveryFailure("\(recovery.node) does not serve yet; `busbar doctor` shows why")
+            }
+            Thread.sleep(forTimeInterval: 0.2)
+        }
+        print("\(recovery.node) serves \(recovery.subject.cell).")
+        for line in try KitCommand.awaitPending(at: client, within: Self.followUpLimit) {
+            StandardStreams.say("note: the node is still \(line)")
+        }
+        print(nextSteps)
+    }
+
+    private var nextSteps: String {
+        switch recovery.subject.issuer {
+        case .own, .nodeAuthority:
+            "It revokes the lost nodes by itself. Send clients here, and add members with `busbar cell invite`."
+        case .edgeAuthority: "Send clients here."
+        case .outside: "Send clients here. If the lost machines had certificates of their own, revoke them at your CA."
+        }
+    }
+}

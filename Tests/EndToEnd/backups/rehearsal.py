@@ -1,0 +1,142 @@
+"""The cell of `busbar init` is lost. Its first kit rehearses without any effect, and then recovers it.
+
+With the argument `former`, the last release has written the kit and the bucket. Otherwise its secrets have changed since the kit.
+"""
+
+import atexit
+import json
+import os
+import pathlib
+import re
+import secrets
+import select
+import shutil
+import socket
+import subprocess
+import sys
+
+import boto3
+import buckets
+import cluster
+import free_ports
+import harness
+from harness import REGION, A, B, check, equal, part, until
+
+IS_FORMER = sys.argv[1:] == ["former"]
+FIRST = os.environ["BUSBAR_FORMER_BINARY"] if IS_FORMER else cluster.BUSBAR
+WORK = pathlib.Path(harness.WORK)
+CONFIG, DATA, KIT, SCRATCH = WORK / "site/etc/hub.yaml", WORK / "site/data", WORK / "hub.kit", WORK / "scratch"
+ports, bucket = free_ports.reserve_all(["api", "admin", "peer", "gossip", "enrollment"]), buckets.Directory()
+# Stands for another cell.
+peer = socket.create_server(("127.0.0.1", 0))
+
+
+def busbar(*words, status=0, program=cluster.BUSBAR):
+    result = subprocess.run([program, *map(str, words)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False)
+    check(status is None or result.returncode == status, words, result.stdout, result.stderr)
+    return result.stdout + result.stderr
+
+
+def serve(program=cluster.BUSBAR):
+    with (WORK / "log-hub").open("a") as log:
+        node = subprocess.Popen([program, "serve", "--config", CONFIG], stdin=subprocess.PIPE, stdout=log, stderr=log)
+    atexit.register(node.kill)
+
+    def is_ready():
+        check(node.poll() is None, (WORK / "log-hub").read_text()[-3000:])
+        try:
+            return harness.page("/readyz", f"http://127.0.0.1:{ports['admin']}")[0] == 200
+        except OSError:
+            return False
+
+    until("the node serves", is_ready, 60)
+    return node
+
+
+def queues():
+    url = f"https://127.0.0.1:{ports['api']}"
+    return boto3.Session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
+
+
+def was_dialled():
+    """Whether anybody has connected to the other cell since the last call."""
+    found = False
+    while select.select([peer], [], [], 0)[0]:
+        peer.accept()[0].close()
+        found = True
+    return found
+
+
+def contents():
+    return {name: bucket.read(name) for name in bucket.objects()}
+
+
+part("a cell with a bucket")
+busbar(
+    "init", "--address", "127.0.0.1", "--config", CONFIG, "--data", DATA, "--kit", KIT, "--listen", f"127.0.0.1:{ports['api']}",
+    "--admin-listen", f"127.0.0.1:{ports['admin']}", "--peer-port", ports["peer"], "--gossip-port", ports["gossip"],
+    "--enrollment-port", ports["enrollment"], program=FIRST,
+)
+east = {"uri": "spiffe://busbar.internal/cell/east/node/east-1", "address": f"127.0.0.1:{peer.getsockname()[1]}"}
+sections = {"offsite": bucket.section(intervalSeconds=1), "cells": [{"name": "east", "accounts": [B], "nodes": [east]}]}
+CONFIG.write_text(CONFIG.read_text() + "".join(f"{name}: {json.dumps(value)}\n" for name, value in sections.items()))
+node = serve(FIRST)
+added = busbar("tenant", "add", A, "--config", CONFIG, program=FIRST)
+key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", added))
+if not IS_FORMER:
+    busbar("rotate", "root-key", "--config", CONFIG, "--yes")
+    with CONFIG.with_name("hub.admin.token").open("a") as file:
+        file.write(secrets.token_hex(32) + "\n")
+tokens = CONFIG.with_name("hub.admin.token").read_text()
+if not IS_FORMER:
+    # This command returns when the bucket has the present escrow.
+    busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
+    check("without the key of the root CA" in busbar("kit", "show", WORK / "second.kit", program=os.environ.get("BUSBAR_FORMER_BINARY", FIRST)))
+sqs = queues()
+queue = sqs.create_queue(QueueName="kept")["QueueUrl"]
+sqs.send_message(QueueUrl=queue, MessageBody="before the loss")
+until("the backup is current", lambda: ": current" in busbar("backup", "--status", "--config", CONFIG, status=None, program=FIRST), 60)
+# An object that was being uploaded may lack the message, but the one after it has it.
+for _ in range(3):
+    count = len(bucket.objects())
+    until("a further upload", lambda count=count: sqs.tag_queue(QueueUrl=queue, Tags={"n": secrets.token_hex(4)}) and len(bucket.objects()) > count)
+node.kill()
+node.wait()
+shutil.rmtree(WORK / "site")
+was_dialled()
+
+part("the rehearsal leaves nothing, and removes what a killed one has left")
+(SCRATCH / "busbar-rehearsal-killed").mkdir(parents=True)
+(SCRATCH / "busbar-rehearsal-killed/rehearsal.lock").touch()
+before = contents()
+printed = busbar("recover", bucket.url, "--kit", KIT, "--rehearse", "--scratch", SCRATCH)
+check(all(text in printed for text in ("in isolation. Accounts: 1", "has passed", "no escrow" if IS_FORMER else "backup's escrow")), printed)
+check(contents() == before and not was_dialled() and not [*SCRATCH.iterdir()] and not (WORK / "site").exists())
+
+part("the recovery asks, and can be repeated")
+recover = ("recover", bucket.url, "--kit", KIT, "--address", "127.0.0.1")
+check("--address" in busbar(*recover[:-2], "--yes", status=64))
+check("stops for good" in busbar(*recover, status=64) and contents() == before and not DATA.exists())
+name = re.search(r"incarnation 1-\w+, with the node (hub-\w{6})\.", busbar(*recover, "--yes"))[1]
+check("is recovered already" in busbar(*recover))
+check("--set-aside" in busbar(*recover[:-1], "127.0.0.2", "--yes", status=1))
+equal(CONFIG.with_name("hub.admin.token").read_text(), tokens)
+
+part("a node in the directory of a rehearsal reaches neither a peer nor the bucket, and ends with its input")
+(DATA / "rehearsal").touch()
+before, node = contents(), serve()
+check("Network is unreachable" in (printed := busbar("doctor", "--config", CONFIG, status=1)), printed)
+check("404" not in (printed := busbar("backup", "--status", "--config", CONFIG, status=1)) and "offsite" in printed, printed)
+node.stdin.close()
+equal(node.wait(60), 0)
+check(contents() == before and not was_dialled())
+(DATA / "rehearsal").unlink()
+
+part("the recovered node serves, reaches both, and has revoked the lost one")
+serve()
+equal(harness.receive(queues(), queue)["Body"], "before the loss")
+until("it uploads", lambda: bucket.objects().keys() - before.keys())
+check("last passed: never" in (printed := busbar("doctor", "--config", CONFIG, status=1)) and was_dialled(), printed)
+until("hub-1 is revoked", lambda: re.search(r"hub-1 .*revoked", busbar("cell", "registry", "--config", CONFIG)))
+check(name in busbar("cell", "status", "--config", CONFIG))
+check("last passed: 20" in busbar("kit", "rehearsed", "--config", CONFIG))

@@ -1,0 +1,35 @@
+"""`busbar recover`, its rehearsal, and the recovery kit."""
+
+
+import pytest
+from prerequisites import need
+from workspace import members
+
+
+def test_a_rehearsal_changes_nothing_and_the_recovery_then_works(workspace):
+    workspace.script("rehearsal.py")
+
+
+@pytest.mark.long
+@pytest.mark.former_release
+def test_a_kit_and_a_bucket_of_the_last_release_are_recovered(workspace):
+    workspace.script("rehearsal.py", "former")
+
+
+@pytest.mark.long
+def test_a_root_key_in_vault_stays_required(workspace):
+    workspace.script("recovery_vault.py", need("vault"), nodes=members())
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_800)
+def test_the_runbook_brings_back_whatever_is_lost(workspace):
+    workspace.script("recovery_runbook.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_a_cell_and_an_edge_recover_with_their_credentials(workspace):
+    workspace.script("recovery_enrolled.py")

@@ -1,0 +1,133 @@
+import ArgumentParser
+import Backups
+import Foundation
+import Replication
+import SansIO
+import Testing
+
+@testable import NodeSettings
+@testable import busbar
+
+/// The files of an escrow, from the leader to another machine.
+@Suite final class RecoveryFilesTests {
+    private let scene: RecoveryKitTests
+    private var folder: String { scene.folder }
+
+    init() throws { scene = try RecoveryKitTests() }
+
+    private var target: JoinLayout {
+        JoinLayout(
+            configuration: folder + "/new/etc/b.yaml",
+            data: folder + "/new/data",
+            certificate: nil,
+            key: nil,
+            roots: nil
+        )
+    }
+
+    private func escrow(for kit: RecoveryKit, environment: [String: String] = [:]) throws -> RecoveryKit {
+        try kit.recoveryFiles(escrow: EscrowReading(configuration: scene.file, environment: environment).content)
+    }
+
+    private func write(_ text: String, to name: String) throws {
+        let path = URL(fileURLWithPath: "\(folder)/\(name)")
+        try FileManager.default.createDirectory(at: path.deletingLastPathComponent(), withIntermediateDirectories: true)
+        try DurableFile.write(text, to: path.path)
+    }
+
+    @Test func laterFilesReachAnotherLayoutAndANewIdentity() throws {
+        let kit = try scene.install()
+        #expect(try KitRecord(beside: scene.file)?.recipient == kit.secret?.recipient && kit.secret != nil)
+        let token = try SealingKey.generate()
+        try write(token, to: "etc/hub.admin.token")
+        var files = try escrow(for: kit)
+        #expect(files.secret == nil && files.authority == nil)
+        try scene.remove("etc", "data")
+        try files.relocate(to: target, trusting: [])
+        #expect(try files.move(to: "10.1.0.1", now: .system))
+        try files.issue(as: "hub-9", now: .system)
+        _ = try files.overwrite(asCaller: true)
+        #expect(try scene.contents().keys.allSatisfy { $0.hasPrefix("new/") || $0 == "hub.kit" })
+        #expect(try ConfigurationFile.load(target.configuration).cellMembers?.members.map(\.name) == ["hub-9"])
+        #expect(try TextFile.read(target.beside("admin.token")) == token)
+    }
+
+    @Test func anEscrowChoosesNoDirectoryAndHasNoLoginToVault() throws {
+        try write("s.first", to: "etc/vault.token")
+        try write(SealingKey.generate(), to: "elsewhere/sealing.key")
+        let text = """
+            data: \(folder)/data
+            listeners: [{port: 0}]
+            admin: {port: 0}
+            accounts: [{id: "111122223333", keys: [{id: AKIAEXAMPLE000000001, secretEnvironment: KIT_SECRET}]}]
+            identities: {file: \(folder)/elsewhere/identities.json, sealingKeyFile: ../elsewhere/sealing.key}
+            audit: {file: \(folder)/elsewhere/audit.jsonl}
+            encryption: {rootKey: {vault: {url: "http://127.0.0.1:1", key: busbar, tokenFile: vault.token}}}
+            """
+        try write(text, to: "etc/hub.yaml")
+        try write("KIT_SECRET=\(String(repeating: "a", count: 40))\n", to: "etc/hub.env")
+        let kit = try RecoveryKit(configuration: scene.file, now: .system)
+        try write("s.second", to: "etc/vault.token")
+        let secret = String(repeating: "b", count: 40)
+        let content = try EscrowReading(configuration: scene.file, environment: ["KIT_SECRET": secret]).content
+        try scene.remove("etc", "elsewhere")
+        var files = try kit.recoveryFiles(escrow: content)
+        try files.relocate(to: target, trusting: [])
+        _ = try files.overwrite(asCaller: true)
+        #expect(try scene.contents().keys.allSatisfy { $0.hasPrefix("new/") })
+        #expect(try TextFile.read(target.folder + "/vault.token") == "s.first")
+        let node = try ConfigurationFile.check(target.configuration).configuration
+        #expect(node.accounts.first?.keys.first?.secret == secret && node.audit.file == nil)
+        #expect(node.identities?.file.hasPrefix(target.data + "/") == true)
+    }
+
+    @Test func aStandInIsTrustedOnlyByItself() throws {
+        var files = try escrow(for: scene.install())
+        let roots = try TextFile.read(folder + "/data/roots.pem")
+        try files.relocate(to: target, trusting: [])
+        var port: UInt16 = 20_000
+        try files.isolate(adminToken: SealingKey.generate()) {
+            port += 1
+            return port
+        }
+        try files.standIn(as: "hub-9", now: .system)
+        _ = try files.overwrite(asCaller: true)
+        let node = try ConfigurationFile.load(target.configuration)
+        #expect(node.allListeners.allSatisfy { $0.host == "127.0.0.1" && $0.port > 20_000 })
+        #expect(node.cluster?.gossip?.host == "127.0.0.1")
+        try DurableFile.write(roots, to: target.inData("roots.pem"))
+        #expect(scene.failure { try ConfigurationFile.load(target.configuration) }.contains("peers."))
+    }
+
+    @Test func theSecretOfAKitHasAChecksumOfItsOwn() throws {
+        let secret = try #require(try scene.install().secret)
+        let text = try TextFile.read(scene.kitFile)
+        try DurableFile.write(text.replacing(secret.recipient.publicKey, with: "00"), to: scene.kitFile)
+        #expect(scene.failure { try RecoveryKit(file: scene.kitFile) }.contains("checksum"))
+    }
+
+    @Test func formerDataIsMovedAndNeverOverwritten() throws {
+        let directory = RecoveryDirectory(path: folder + "/data")
+        #expect(try directory.setAside() == nil)
+        for name in ["former", "former-2"] {
+            try write(name, to: "data/rocksdb/CURRENT")
+            #expect(try directory.content(for: "s3://backups") == .store)
+            #expect(try directory.setAside() == "\(folder)/data/\(name)")
+        }
+        #expect(try TextFile.read(folder + "/data/former/rocksdb/CURRENT") == "former")
+        #expect(try directory.content(for: "s3://backups") == .noStore)
+    }
+
+    @Test(arguments: [
+        ("backup --planned", "need the URL"), ("s3://backups --planned --until 2026-12-22T10:04:00Z", "excludes"),
+        ("s3://backups --until noon", "RFC 3339"), ("s3://backups --address a:1", "without a port"),
+        ("s3://backups --rehearse --start", "takes only"), ("s3://backups --scratch s", "needs --rehearse"),
+        ("s3://backups --without-bucket", "needs a directory"), ("s3://backups --issuer hub", "--issuer must"),
+    ])
+    func aRecoveryRefusesOptionsThatItWouldIgnore(arguments: String, reason: String) throws {
+        let error = try #require(throws: (any Error).self) {
+            try RecoverCommand.parse(arguments.split(separator: " ").map(String.init) + ["--kit", "k"])
+        }
+        #expect(RecoverCommand.message(for: error).contains(reason))
+    }
+}
