@@ -44,6 +44,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
     package var fleet: FleetNode?
     package var encryption: NodeEncryption? { didSet { encryption?.serve(routes) } }
     package var rotation: NodeRotation? { didSet { rotation?.serve(routes) } }
+    package var kits: NodeKits? { didSet { kits?.serve(routes) } }
     /// Nil without an offsite backup.
     package var offsite: (() -> OffsiteReport)?
     private let gateway: NodeGateway?

@@ -68,6 +68,7 @@ final class CellEntrance {
             doctor?.leading?.core.cluster?.certificatesReloaded()
         }
         peers.secrets = secrets
+        peers.kit = MemberKit(file: file, links: fetchLinks, clock: clock, relay: relay, doctor: doctor)
         secrets.catchUp()
         (peers.history, peers.state) = (history, state)
         operations.members = CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)

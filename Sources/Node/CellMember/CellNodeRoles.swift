@@ -203,6 +203,7 @@ final class CellNode: Sendable {
             try await state.lead(node, term: term)
             try await setup.shard.submit { node.core.value.openRotations(with: entrance.value.secrets) }.get()
             try await setup.shard.flatSubmit { entrance.value.operations.lead(node.core.value) }.get()
+            try await setup.shard.flatSubmit { [file] in node.core.value.startKits(file: file, log: setup.log) }.get()
             try await setup.shard.submit { entrance.value.serve(node.core.value) }.get()
             setup.log.notice("the member serves as the leader", metadata: ["term": "\(term)"])
             ServiceManager.own.show("active")

@@ -22,6 +22,7 @@ final class CellPeerHandler: HTTPStreamHandler {
     /// Tells other nodes who the members are.
     var rosters: (any HTTPRequestHandler)?
     var secrets: SecretKeeper?
+    var kit: MemberKit?
     var supersession: MemberSupersession?
 
     private let setup: CellSetup
@@ -94,6 +95,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         case BucketTrial.path: state?.tryBucket(request.body, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)
         case RootKeyVerification.path: RootKeyVerification.respond(to: request.body, reply, setup: setup)
+        case MemberKit.path: kit?.answer(request, reply)
         case SecretKeeper.path: secrets?.answer(request.body) { reply.send($0) }
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
         case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }

@@ -21,6 +21,7 @@ struct ServeCommand: AsyncParsableCommand {
         try Supervisor.runIfRequested()
         CellRestart.restoreName()
         var loaded = try LastGoodConfiguration.load(config)
+        try IsolatedNode.enterIfMarked(loaded.configuration.dataDirectory)
         try Unpromoted.requireAbsent(in: loaded.configuration.dataDirectory)
         if let record = try Superseded(in: loaded.configuration.dataDirectory) {
             return try await SupersededProcess.run(loaded.configuration, record)

@@ -79,6 +79,11 @@ package struct AdminRoutes: Sendable {
         .init("POST /backup/enable", .operator, audit: .init(hide: { $0.hideSecrets() }))
     package let disableOffsite: Route<DisableOffsiteInput, SettingsChangeView> =
         .init("POST /backup/disable", .operator, audit: .change)
+    package let kits: Page<KitsView> = .init("GET /kits", .viewer, audit: .never)
+    package let addKit: Route<KitInput, KitsView> =
+        .init("POST /kits", .operator, audit: .init(hide: { $0.hideKeys() }))
+    package let noteRehearsal: Route<RehearsalInput, KitsView> =
+        .init("POST /kits/rehearsals", .operator, audit: .change)
     package let encryption: Page<EncryptionView> = .init("GET /encryption", .viewer, audit: .never)
     package let checkRootKey: Page<EncryptionView> = .init("GET /encryption/check", .viewer, audit: .never)
     package let encrypt: Route<ForceInput, EncryptionView> = .init("POST /encryption/enable", .operator, audit: .change)

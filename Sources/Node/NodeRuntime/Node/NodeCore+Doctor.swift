@@ -62,6 +62,7 @@ extension NodeCore {
         diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
         diagnosis.findings += admin.rotation?.findings(of: configuration.cell) ?? []
         diagnosis.findings += admin.offsite?().findings(of: configuration.cell) ?? []
+        diagnosis.add(admin.kits?.diagnosis ?? Diagnosis())
         UnreadableValueCheck(parts, cell: configuration.cell).run { [self] findings in
             diagnosis.findings += findings
             guard let cluster else { return completion(diagnosis) }

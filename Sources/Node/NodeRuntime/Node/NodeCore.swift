@@ -65,6 +65,7 @@ package final class NodeCore {
     /// Nil before the start.
     var offsiteControl: OffsiteControl?
     var identityMirror: IdentityMirror?
+    var escrowFiles: EscrowFiles?
     let side: SideWork
 
     /// Opens the store and creates the drivers. Blocks the event loop while the store opens; nothing else runs on the loop yet.
@@ -294,6 +295,7 @@ package final class NodeCore {
         router.stop()
         parts.brokers.stop()
         admin.rotation?.rotator.stop()
+        stopKits()
         fleet?.stop()
         functions?.stop()
         let end = { [self, audit, router, history = environment.historyFiles] in

@@ -90,6 +90,7 @@ package final class RunningNode: Sendable {
         try await eventLoop.submit {
             try core.value.serveFleet(file: file, on: eventLoop, peerPort: listeners.peers?.port)
         }.get().get()
+        try await eventLoop.flatSubmit { core.value.startKits(file: file, log: log) }.get()
         eventLoop.execute { core.value.admin.rotation?.rotator.start() }
         return try await serve(configuration, listeners, certificates, core, on: eventLoop, log)
     }
