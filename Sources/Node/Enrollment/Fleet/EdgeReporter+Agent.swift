@@ -39,7 +39,7 @@ extension EdgeReporter {
     private func fetch(_ completion: @escaping (FleetAssignment?) -> Void) {
         guard let address = registrar?.address else { return completion(nil) }
         cluster.links.exchange([], path: FleetOffer.path, with: address, timeout: .seconds(60)) { [self] result in
-            guard let reply = try? result.get(), reply.status == 200, renewal?.isRegistrar(reply.identity) == true
+            guard let reply = try? result.get(), reply.status == 200, renewal?.registrar.has(reply.identity) == true
             else { return completion(nil) }
             completion(FleetAssignment(bytes: reply.body))
         }
