@@ -10,8 +10,9 @@ import SansIO
 /// The subcommands that ask the running cell.
 extension KitCommand {
     /// Registers a kit, or with `replacing` makes it the only one.
-    static func send(_ secret: KitSecret, to client: AdminClient, replacing: Bool) throws {
+    static func send(_ secret: KitSecret, of cell: String, to client: AdminClient, replacing: Bool) throws {
         let input: KitInput = try .with {
+            $0.cell = cell
             $0.publicKey = secret.recipient.publicKey
             $0.credential = secret.recipient.credential
             $0.written = Int(secret.recipient.written)
@@ -118,7 +119,9 @@ extension KitCommand {
             guard let secret: KitSecret = first.secret else {
                 throw RecoveryKit.Failure("\(file) is of an earlier release")
             }
-            do { try KitCommand.send(secret, to: client, replacing: true) } catch let failure as AdminClient.Failure {
+            do { try KitCommand.send(secret, of: first.cell, to: client, replacing: true) } catch let failure
+                as AdminClient.Failure
+            {
                 let upgrade: String = try client.ifAvailable(\.cell)?.upgrade.map { " \($0)." } ?? ""
                 throw RecoveryKit.Failure("\(failure).\(upgrade) Keep the earlier kits, and run the command again")
             }

@@ -95,7 +95,7 @@ struct KitCommand: ParsableCommand {
             guard let secret: KitSecret = kit.secret, try LocalNode(file: config).url != nil,
                 case let client = try AdminOptions.parse(["--config", config]).client(nil), client.isListening
             else { return print("The node registers the kit with its cell when it runs.") }
-            try KitCommand.send(secret, to: client, replacing: false)
+            try KitCommand.send(secret, of: kit.cell, to: client, replacing: false)
             for line in try KitCommand.awaitPending(at: client, within: .seconds(10)) {
                 StandardStreams.say("Note: the cell is still \(line)")
             }

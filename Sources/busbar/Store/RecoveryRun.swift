@@ -139,7 +139,10 @@ final class RecoveryRun {
             print("Wrote \(layout.configuration) and its files.")
         case .restore:
             // A directory's copy is complete, and stays as it is.
-            if case .directory = steps.source.place, try directory.content(for: "") == .store { return .done }
+            if case .directory = steps.source.place, try directory.content(for: "") == .store {
+                try steps.readAcquaintances()
+                return .done
+            }
             if try Unpromoted(in: layout.data) != nil { try directory.endFollower() }
             try steps.restore()
             for line in steps.report?.lines ?? [] { print(line) }

@@ -88,6 +88,11 @@ final class RecoverySteps {
         report = try pipeline.run()
         // Only the caller may be able to read a directory's backup.
         if case .directory = source.place { try RecoveryDirectory(path: layout.data).giveToOwner() }
+        try readAcquaintances()
+    }
+
+    func readAcquaintances() throws {
+        let node: NodeConfiguration = try node()
         let owner: DataOwner = try DataOwner(of: layout.data)
         defer { owner.end() }
         let store: StandbyStore = try StandbyStore.open(configuration: node.store)
@@ -118,9 +123,14 @@ final class RecoverySteps {
     }
 
     func check() throws {
-        let obstacles: [String]
+        var obstacles: [String]
         do { obstacles = try promotion(in: nil).obstacles() } catch let invalid as ConfigurationFile.Invalid {
             obstacles = invalid.problems
+        }
+        if !source.hasEscrow, let authority: Certificate = try RecoveryKit.installed(at: config).nodeAuthority(),
+            try acquaintances?.hasReplaced(authority, using: OpenSSLCertificates()) == true
+        {
+            obstacles.append("the node CA was replaced after the kit was written; use a later kit")
         }
         guard !obstacles.isEmpty else { return }
         let recovery: Recovery = progress.recovery

@@ -1,8 +1,14 @@
 import ArgumentParser
 import Backups
+import EventModel
 import Foundation
+import MemoryNode
+import MemoryPorts
 import Replication
 import SansIO
+import ServiceKit
+import StorePorts
+import TLS
 import Testing
 
 @testable import NodeSettings
@@ -97,6 +103,22 @@ import Testing
         #expect(node.cluster?.gossip?.host == "127.0.0.1")
         try DurableFile.write(roots, to: target.inData("roots.pem"))
         #expect(scene.failure { try ConfigurationFile.load(target.configuration) }.contains("peers."))
+    }
+
+    @Test func aNodeCAThatHasIssuedNoPresentCertificateIsKnownToBeReplaced() throws {
+        let second = try RecoveryKitTests()
+        let (kit, store) = (try scene.install(), MemoryStore { $0() })
+        let (own, other) = (try #require(try kit.nodeAuthority()), try second.begin().kit)
+        func isReplaced() throws -> Bool {
+            try Acquaintances(in: store, own: nil).hasReplaced(own, using: OpenSSLCertificates())
+        }
+        #expect(try !isReplaced())
+        for (issuer, expected) in [(other, true), (kit, false)] {
+            let leaf = try #require(try issuer.peerCertificate())
+            let record = JSONValue.object(["peer": .object(["pem": .string(leaf.pem)])]).bytes
+            try store.overwrite([ConfigurationChange(key: "enrolled-node/hub/hub-1", value: record)])
+            #expect(try isReplaced() == expected)
+        }
     }
 
     @Test func theSecretOfAKitHasAChecksumOfItsOwn() throws {

@@ -33,6 +33,8 @@ import Testing
             issuer: ("hub", ["127.0.0.1:7410"])
         )
         node.enrollment = (7410, nil)
+        // `kit write` would call a node at a fixed port.
+        node.admin.port = 0
         return try UnfinishedInit(FirstKit.make(for: node, hosts: hosts, now: .system), kitFile: kitFile) {}
     }
 

@@ -11,6 +11,8 @@ package struct Acquaintances: Sendable {
     /// Those that this cell has enrolled and not revoked.
     private let cells: [CellIdentity]
     private let edges: [String]
+    /// The latest certificates of those nodes, as PEM text.
+    private let issued: [String]
 
     /// It must be read before the restored node announces its own address. `own` is nil for a node without peers.
     package init(in store: any OfflineStore, own: CellIdentity?) throws {
@@ -24,6 +26,18 @@ package struct Acquaintances: Sendable {
         let authority: String = own?.authority ?? ""
         cells = Set(try names(below: "enrolled-node/")).sorted().map { CellIdentity(authority: authority, cell: $0) }
         edges = try names(below: "edge/")
+        issued = try store.configuration(prefix: "enrolled-node/").compactMap { row in
+            let record: JSONObject? = try JSONValue(parsing: row.value).object
+            return record?["revoked"] == nil ? record?["peer"]?.object?["pem"]?.string : nil
+        }
+    }
+
+    /// Whether a node CA was replaced before the backup, so that peers would refuse what it issues. The files of a kit may have one.
+    package func hasReplaced(_ authority: Certificate, using certificates: any CertificatePort) throws -> Bool {
+        try !issued.isEmpty
+            && !issued.contains {
+                certificates.isSigned(try certificates.certificates(in: $0, name: "a node's record")[0], by: authority)
+            }
     }
 
     /// The DNS names and standby hosts at which peers look for the cell.

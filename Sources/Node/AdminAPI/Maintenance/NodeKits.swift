@@ -24,6 +24,7 @@ package final class NodeKits {
     func serve(_ routes: AdminDispatcher) {
         routes.serve(\.kits) { [unowned self] _, reply in reply.send(view) }
         routes.serve(\.addKit) { [unowned self] input, reply in
+            guard input.cell == cell else { return reply.refuse("this is cell \(cell)", status: 409) }
             let recipient: KitRecipient = KitRecipient(
                 publicKey: input.publicKey,
                 credential: input.credential,

@@ -3,6 +3,8 @@ import NodeSupport
 package struct KitInput: AdminBody {
     package static let usage: String = usage("what `busbar kit write` sends")
     package static let isClosed: Bool = true
+    /// Another node of the machine may listen at the same address, with the same token.
+    package var cell: String
     package var publicKey, credential: String
     /// In milliseconds since 1970.
     package var written: Int

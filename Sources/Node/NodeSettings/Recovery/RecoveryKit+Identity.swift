@@ -50,6 +50,9 @@ extension RecoveryKit {
     /// Nil for a node without peers.
     package func peerCertificate() throws -> Certificate? { try pair(in: "peers").map(leaf) }
 
+    /// Nil unless these are the files of the issuing cell.
+    package func nodeAuthority() throws -> Certificate? { try pair(in: "enrollment.nodes").map(leaf) }
+
     /// Whether a node CA renews a certificate of its listeners.
     package var hasListenerCertificate: Bool { get throws { try listenerPair() != nil } }
 
