@@ -82,10 +82,10 @@ class Host:
         request = self.etc / "request"
         if request.exists():
             verb, _, unit = request.read_text().strip().partition(" busbar@")
-            check(verb in ("enable --now", "start", "restart"), verb)
-            if verb == "restart":
+            check(verb in ("enable --now", "start", "restart", "stop"), verb)
+            if verb in ("restart", "stop"):
                 self.kill()
-            if not self.is_running:
+            if verb != "stop" and not self.is_running:
                 self._start_unit(unit)
             request.unlink()
 
