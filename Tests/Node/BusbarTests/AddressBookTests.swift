@@ -129,6 +129,24 @@ private final class SceneAuthority: CellAuthorityPort {
         #expect(edge.homes[hub]?.endpoint.host == "events.example.com")
     }
 
+    @Test func aStandbyLeadsToTheLeader() throws {
+        let scene = try cluster()
+        try scene["hub"].keeper.listenerHosts = { ["events.example.com"] }
+        scene.run(1)
+        _ = try startEdge(in: scene, isConnected: true)
+        for host in ["hub", "west"] { scene.stop(host) }
+        try scene.start("hub-3", at: "hub-leader", promotedTo: second)
+        try scene.start("west-2", at: "west-leader")
+        scene.standbys["events.example.com"] = [
+            FactScene.node("hub-2", at: "b"), FactScene.node("hub-3", at: "hub-leader"),
+        ]
+        scene.standbys["west"] = [FactScene.node("west-1", at: "west"), FactScene.node("west-2", at: "west-leader")]
+        let (edge, east) = (try startEdge(in: scene, isConnected: false), try scene.start("east-1", at: "east"))
+        east.neighbours.peers = []
+        scene.run(2)
+        #expect(edge.homes[hub]?.endpoint.host == "hub-leader" && Set(east.met) == ["hub-leader", "west-leader"])
+    }
+
     @Test func theRowsTellWhoWouldNotFindTheCell() throws {
         let scene = try cluster()
         try scene["hub"].keeper.listenerHosts = { ["hub", "events.example.com"] }

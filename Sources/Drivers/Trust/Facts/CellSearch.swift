@@ -11,6 +11,13 @@ struct CellSearch {
         let incarnation: Incarnation
     }
 
+    /// The members that a standby has named.
+    private struct Referral {
+        let members: [PeerNode]
+        /// Whether the standby is in the address book. At any other address, it may belong to a trial restore.
+        let isTrusted: Bool
+    }
+
     /// The addresses that are told of new successions.
     private(set) var endpoints: [NodeEndpoint] = []
     /// Whether the node asks around without having news, because others may have missed some, or it may be superseded itself.
@@ -27,6 +34,7 @@ struct CellSearch {
     /// The members of the cells that gossip has known, and misses now.
     private var absent: [CellIdentity: [PeerNode]] = [:]
     private var found: [CellIdentity: Home] = [:]
+    private var referrals: [CellIdentity: Referral] = [:]
 
     private static let searchInterval: Duration = .seconds(5)
     /// For a cell that is merely absent. It dials this node when it returns.
@@ -54,8 +62,23 @@ struct CellSearch {
             if neighbours.peers != nil { surveyGossip(neighbours, context) }
             asksAround = hasBackup || relay.digest != nil
         }
+        referrals = referrals.filter { misses($0.key) }
+        for (cell, referral) in referrals where referral.isTrusted { absent[cell]? += referral.members }
         found = found.filter { wanted[$0.key] != nil && isCurrent($0.value, of: $0.key) }
         endpoints = Set(endpoints + found.values.map(\.node.endpoint)).sorted()
+    }
+
+    /// Whether the node looks for the leader of a cell.
+    func misses(_ cell: CellIdentity) -> Bool {
+        absent[cell] != nil || wanted[cell] != nil && !connected.contains(cell)
+    }
+
+    /// Takes the roster of a standby. Only the leader has the successions, and a name may always lead to the same member.
+    mutating func refer(to members: [PeerNode], by standby: PeerNode) {
+        let cell: CellIdentity = CellIdentity(of: standby.identity)
+        let isTrusted: Bool = absent[cell]?.contains(standby) == true
+        guard isTrusted || referrals[cell]?.isTrusted != true || members != referrals[cell]?.members else { return }
+        referrals[cell] = Referral(members: members, isTrusted: isTrusted)
     }
 
     private mutating func surveyUplinks(_ seeds: [NodeEndpoint]) {
@@ -109,7 +132,9 @@ struct CellSearch {
             next.retry = Self.slowInterval
             targets[endpoint] = next
         }
-        for node in absent.values.joined() { probe(node.endpoint, Self.searchInterval...Self.absentInterval) }
+        for node in Array(absent.values.joined()) + referrals.values.flatMap(\.members) {
+            probe(node.endpoint, Self.searchInterval...Self.absentInterval)
+        }
         for (cell, configured) in wanted {
             guard let succession = rows.others[cell.description] else { continue }
             let isPromoted: Bool = succession.incarnation > .first

@@ -2,6 +2,7 @@ import Certificates
 import Cluster
 import EventModel
 import Membership
+import PeerProtocol
 import SansIO
 
 /// Keeps the address book, announces where the own cell is, and looks for other cells.
@@ -119,6 +120,7 @@ extension FactKeeper {
 
     func take(_ outcome: FactOutcome, from endpoint: NodeEndpoint, took time: Duration) {
         defer { wake() }
+        if let standby = outcome.standby { askForRoster(PeerNode(identity: standby, endpoint: endpoint)) }
         guard members != nil, let leader = outcome.leader, let incarnation = outcome.incarnation else { return }
         let node: PeerNode = PeerNode(identity: leader, endpoint: endpoint)
         let isWanted: Bool = search.note(node, of: incarnation, rows: successions.set) { [inquiries] in
@@ -135,6 +137,29 @@ extension FactKeeper {
         }
         // A suspected node refutes the suspicion itself.
         if peer?.state != .suspect { ports.neighbours.meet(node) }
+    }
+
+    /// A failure needs no report: the search reaches the standby again.
+    private func askForRoster(_ standby: PeerNode) {
+        let cell: CellIdentity = CellIdentity(of: standby.identity)
+        guard members != nil, cell != successions.context.cell, search.misses(cell) else { return }
+        ports.links.exchange([], path: PeerPath.roster, with: standby.address, timeout: .seconds(30)) {
+            [weak self] result in
+            guard let self, case .success(let reply) = result, reply.status == 200,
+                let roster = Self.roster(in: reply.body)
+            else { return }
+            let named: [PeerNode] = roster.members.compactMap { member in
+                NodeIdentity(authority: cell.authority, cell: cell.cell, node: member.name).map {
+                    PeerNode(identity: $0, endpoint: member.endpoint)
+                }
+            }
+            search.refer(to: named, by: standby)
+            wake()
+        }
+    }
+
+    private static func roster(in body: [UInt8]) -> CellRoster? {
+        do { return try CellRoster(decoding: body) } catch { return nil }
     }
 
     func successionsChanged(since former: SuccessionRows, hasNewDigest: Bool) {

@@ -13,6 +13,8 @@ package struct FactOutcome {
     /// The node that has responded with its facts, and therefore leads its cell.
     var leader: NodeIdentity?
     var incarnation: Incarnation?
+    /// The node that has responded that it does not lead.
+    var standby: NodeIdentity?
 }
 
 /// Enforces and stores the signed facts of one kind, and exchanges them with other nodes. Belongs to the shard.
@@ -167,7 +169,11 @@ package final class FactRelay<Facts: FactSet> {
             }
             guard reply.status == 200, let response = Facts.Message(untrustedJSON: reply.body) else {
                 let problem: String = reply.status == 503 ? "it has no leader" : "its release does not receive them"
-                return completion(FactOutcome(problem: problem, isSettled: !Facts.kind.needsConfirmation))
+                var outcome: FactOutcome = FactOutcome(problem: problem, isSettled: !Facts.kind.needsConfirmation)
+                if reply.status == 503 {
+                    outcome.standby = NodeIdentity(reply.identity, trustDomain: context.trustDomain)
+                }
+                return completion(outcome)
             }
             take(response) { [self] in
                 let isSettled: Bool = set.agrees(with: response, in: context)

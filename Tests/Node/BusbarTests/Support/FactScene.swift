@@ -4,6 +4,7 @@ import Foundation
 import Membership
 import MemoryPorts
 import NodeSettings
+import PeerProtocol
 import SansIO
 import StorePorts
 import Synchronization
@@ -51,6 +52,8 @@ final class FactScene: PeerLinkPort {
     let authority: any AuthorityKey
     let folder: String
     var sites: [String: Site] = [:]
+    /// The roster of the standby at a host, which is its first member.
+    var standbys: [String: [PeerNode]] = [:]
     var dialled: [String] = []
     var superseded: [String: Incarnation] = [:]
     private let root: any AuthorityKey
@@ -242,6 +245,12 @@ final class FactScene: PeerLinkPort {
         completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
     ) {
         dialled.append(peer.endpoint.host)
+        if let members = standbys[peer.endpoint.host] {
+            let roster = CellRoster(members: members.map { .init(name: $0.identity.node, endpoint: $0.endpoint) })
+            let identity = CertificateIdentity(uris: [members[0].identity.uri], dnsNames: [])
+            let reply = PeerReply(status: path == PeerPath.roster ? 200 : 503, body: roster.encoded, identity: identity)
+            return shard.post { completion(.success(reply)) }
+        }
         guard let site = sites[peer.endpoint.host] else {
             return shard.post { completion(.failure(PeerLinkError(.unreachable, "connection refused"))) }
         }
