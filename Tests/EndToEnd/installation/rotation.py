@@ -1,9 +1,13 @@
-"""Every command of docs/operations/rotation.md on an installation of `init` and `join`, while events flow and members are down."""
+"""Every command of docs/operations/rotation.md on an installation of `init` and `join`, while events flow and members are down.
+
+The argument is the program of the last release, for one of the edges that are offline meanwhile.
+"""
 
 import itertools
 import json
 import re
 import subprocess
+import sys
 import time
 
 import boto3
@@ -15,10 +19,20 @@ from botocore.config import Config
 from harness import REGION, A, B, check, entry, equal, part, put, until
 from installed_hosts import WORK, Host
 
-SHOPS = {"shop": "700000000001", "away": "700000000002"}
+SHOPS = {"shop": "700000000001", "away": "700000000002", "old": "700000000003"}
+
+
+class FormerHost(Host):
+    def start(self, text, **options):
+        return super().start(f"PATH={WORK}/former:$PATH\n{text}", **options)
+
+
 installed_hosts.prepare("")
+(WORK / "former").mkdir()
+(WORK / "former/busbar").symlink_to(sys.argv[1])
 first, second, third, east, shop, away = (Host(namespaces.Place(number)) for number in range(1, 7))
-NAMES = {first: "hub", second: "hub", third: "hub", east: "east", shop: "shop", away: "away"}
+old = FormerHost(namespaces.Place(7))
+NAMES = {first: "hub", second: "hub", third: "hub", east: "east", shop: "shop", away: "away", old: "old"}
 hub, numbers, trusted = [first, second], itertools.count(), WORK / "clients.pem"
 
 
@@ -30,8 +44,8 @@ def start(host):
     host.run(f"systemctl start busbar@{NAMES[host]}")
 
 
-def eventually(host, command, accepts):
-    deadline = time.monotonic() + 90 * harness.SLOWDOWN
+def eventually(host, command, accepts, seconds=90):
+    deadline = time.monotonic() + seconds * harness.SLOWDOWN
     while not accepts("".join((result := host.attempt(command))[1:])):
         check(time.monotonic() < deadline, command, result)
         time.sleep(1)
@@ -95,7 +109,7 @@ def authority(host):
 
 def is_revoked(certificate, host):
     (WORK / "former.pem").write_text(certificate + "\n")
-    roots, lists = ("ca.pem", "crl.pem") if host in (shop, away) else ("roots.pem", "revocations.pem")
+    roots, lists = ("ca.pem", "crl.pem") if host is shop else ("roots.pem", "revocations.pem")
     command = ["openssl", "verify", "-crl_check", "-CAfile", data(host, roots), "-CRLfile", data(host, lists), WORK / "former.pem"]
     return "certificate revoked" in subprocess.run(command, capture_output=True, text=True, check=False).stderr
 
@@ -104,7 +118,7 @@ def configured(host):
     return {file.name: file.read_bytes() for file in (host.etc / "busbar").iterdir()}
 
 
-part("a cell of two, a further cell and two edges")
+part("a cell of two, a further cell and three edges")
 first.run("busbar init --address 10.99.0.1 --certificate-seconds 90 --start")
 trusted.write_text((first.etc / "busbar/hub.ca.pem").read_text())
 second.run(f"busbar join {first.run('busbar cell invite').strip()} --start")
@@ -114,7 +128,7 @@ events, sqs = (client(centre, name, "https://10.99.0.1") for name in ("events", 
 queue = harness.make_queue(sqs, A, "inbox")
 cluster.route(events, A, "default", "in", harness.queue_arn(A, "inbox"))
 senders = {east: client(east.run(f"busbar tenant add {B}"), "events", "https://10.99.0.4")}
-for host in (shop, away):
+for host in (shop, away, old):
     token = first.run(f"busbar edge invite --name {NAMES[host]} --account {SHOPS[NAMES[host]]}").strip()
     senders[host] = client(host.run(f"busbar join {token} --start"), "events", "http://127.0.0.1:8080")
 for host, sender in senders.items():
@@ -124,6 +138,7 @@ for host, sender in senders.items():
         cluster.route(sender, account, "default", "out", harness.bus_arn(A, "default"))
 expect({send(host) for host in senders})
 away.kill()
+old.kill()
 before = configured(first)
 
 part("an admin token, with a pause for the clients")
@@ -193,13 +208,14 @@ trusted.write_text(first.run("busbar rotate show roots"))
 refused(first, "busbar rotate node-ca --kit hub.kit --yes", "but the cell has")
 refused(first, "busbar rotate node-ca --kit hub-2.kit", "--yes")
 
-part("all members restart, and the edge that has missed everything returns")
+part("all members restart, and the edges that have missed everything return")
 for host in hub:
     host.kill()
-for host in [*hub, away]:
+for host in [*hub, away, old]:
     start(host)
 leader()
-eventually(first, "busbar edge list", lambda text: re.search(r"^away .*connected", text, re.MULTILINE))
+# Every 10 s, the old edge gets the roots with the signature of one of three CAs.
+eventually(first, "busbar edge list", lambda text: text.count(" connected ") == 3, 400)
 expect({send(host) for host in senders})
 eventually(first, "busbar doctor --json", lambda text: not re.search(r'"check": ?"(rotation|rootKey|adminUsers|settings|trust|revocation)"', text))
 
