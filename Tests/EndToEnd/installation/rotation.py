@@ -62,9 +62,9 @@ def leader():
 
 
 def client(printed, service, url):
-    """A client that repeats no call."""
-    key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", printed))
-    config = Config(retries={"total_max_attempts": 1})
+    """Only the consumer repeats calls, because its cell has failovers."""
+    key = {name.lower(): value for name, value in re.findall(r"(?i)(aws_access_key_id|aws_secret_access_key) *= *(\S+)", printed)}
+    config = Config(retries={"total_max_attempts": 10 if service == "sqs" else 1})
     return boto3.Session(**key, region_name=REGION).client(service, endpoint_url=url, verify=str(trusted), config=config)
 
 
