@@ -107,6 +107,7 @@ final class IsolatedNode {
     private func awaitService(of process: Process, at client: AdminClient) throws -> Int {
         var deadline: ContinuousClock.Instant = .now + Self.patience
         var isListening: Bool = false
+        var lastFit: ContinuousClock.Instant = .now
         while process.isRunning {
             // Opening a large store may take any time, and a single node listens only afterwards.
             isListening = isListening || client.isListening
@@ -118,9 +119,10 @@ final class IsolatedNode {
             }
             let cell: CellView? = isListening ? try client.ifAvailable(\.cell) : nil
             let causes: [String] = cell?.members.flatMap { $0.unfit ?? [] }.map(\.problem) ?? []
-            if !causes.isEmpty { deadline = min(deadline, .now + .seconds(15)) }
-            guard .now < deadline else { throw try failure("does not serve", causes) }
-            Thread.sleep(forTimeInterval: 0.1)
+            // A member that is alone leads also before its certificate covers the accounts.
+            if causes.isEmpty || cell?.role == .active { lastFit = .now }
+            guard .now < min(deadline, lastFit + .seconds(15)) else { throw try failure("does not serve", causes) }
+            Thread.sleep(forTimeInterval: 0.25)
         }
         throw try failure("has ended", [])
     }

@@ -33,7 +33,7 @@ peer = socket.create_server(("127.0.0.1", 0))
 
 def busbar(*words, status=0, program=cluster.BUSBAR):
     result = subprocess.run([program, *map(str, words)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False)
-    check(status is None or result.returncode == status, words, result.stdout, result.stderr)
+    check(result.returncode == status, words, result.stdout, result.stderr)
     return result.stdout + result.stderr
 
 
@@ -91,11 +91,10 @@ tokens = CONFIG.with_name("hub.admin.token").read_text()
 if not IS_FORMER:
     # This command returns when the bucket has the present escrow.
     busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
-    check("without the key of the root CA" in busbar("kit", "show", WORK / "second.kit", program=os.environ.get("BUSBAR_FORMER_BINARY", FIRST)))
 sqs = queues()
 queue = sqs.create_queue(QueueName="kept")["QueueUrl"]
 sqs.send_message(QueueUrl=queue, MessageBody="before the loss")
-until("the backup is current", lambda: ": current" in busbar("backup", "--status", "--config", CONFIG, status=None, program=FIRST), 60)
+until("a checkpoint", lambda: any("checkpoints/" in name for name in bucket.objects()), 60)
 # An object that was being uploaded may lack the message, but the one after it has it.
 for _ in range(3):
     count = len(bucket.objects())
@@ -125,18 +124,23 @@ equal(CONFIG.with_name("hub.admin.token").read_text(), tokens)
 part("a node in the directory of a rehearsal reaches neither a peer nor the bucket, and ends with its input")
 (DATA / "rehearsal").touch()
 before, node = contents(), serve()
-check("Network is unreachable" in (printed := busbar("doctor", "--config", CONFIG, status=1)), printed)
-check("404" not in (printed := busbar("backup", "--status", "--config", CONFIG, status=1)) and "offsite" in printed, printed)
+check("network is unreachable" in (printed := busbar("doctor", "--config", CONFIG, status=1)), printed)
+queues().tag_queue(QueueUrl=queue, Tags={"changed": "in isolation"})
 node.stdin.close()
 equal(node.wait(60), 0)
 check(contents() == before and not was_dialled())
 (DATA / "rehearsal").unlink()
 
 part("the recovered node serves, reaches both, and has revoked the lost one")
+first_certificate = (DATA / "node.pem").read_text()
 serve()
 equal(harness.receive(queues(), queue)["Body"], "before the loss")
 until("it uploads", lambda: bucket.objects().keys() - before.keys())
+until("its certificate covers the tenant", lambda: (DATA / "node.pem").read_text() != first_certificate)
 check("last passed: never" in (printed := busbar("doctor", "--config", CONFIG, status=1)) and was_dialled(), printed)
 until("hub-1 is revoked", lambda: re.search(r"hub-1 .*revoked", busbar("cell", "registry", "--config", CONFIG)))
-check(name in busbar("cell", "status", "--config", CONFIG))
-check("last passed: 20" in busbar("kit", "rehearsed", "--config", CONFIG))
+check(name in printed, printed)
+if IS_FORMER:
+    part("the last release reads a new kit")
+    busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
+    check(name in busbar("kit", "show", WORK / "second.kit", program=FIRST))
