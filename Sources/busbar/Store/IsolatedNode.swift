@@ -88,8 +88,11 @@ final class IsolatedNode {
             fileURLWithPath: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         )
         process.arguments = ["serve", "--config", layout.configuration]
-        process.environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: layout.configuration)
-            .filter { !Self.withheldVariables.contains($0.key) }
+        let own: [String: String] = ProcessInfo.processInfo.environment.filter {
+            !Self.withheldVariables.contains($0.key)
+        }
+        process.environment = TenantFiles.environment([:], beside: layout.configuration)
+            .filter { $0.key.hasPrefix(RecoveryKit.isolatedVariablePrefix) }.merging(own) { first, _ in first }
         process.standardInput = input
         process.standardOutput = output
         process.standardError = output

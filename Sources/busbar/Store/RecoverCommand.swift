@@ -58,6 +58,9 @@ struct RecoverCommand: AsyncParsableCommand {
     @Option(help: "HOST:PORT of the issuing cell's enrollment listener, if that has moved since the backup ended.")
     var issuer: String?
 
+    @Option(help: "The URL of Vault, KMS or their proxy, if that has changed since the kit was written. Repeatable.")
+    var keyHolder: [String] = []
+
     @OptionGroup var bucket: BucketOptions
 
     @Flag(help: "For a directory: do not promote in the cell's bucket, because that is lost too.")
@@ -98,14 +101,20 @@ struct RecoverCommand: AsyncParsableCommand {
             planned || setAside || start || withoutBucket || [config, data, issuer].contains { $0 != nil }
         try require(
             !rehearse || !changesMachine && (isURL || !bucket.isGiven),
-            "--rehearse takes only --kit, --address, --until, --scratch and, with a URL, the options of the bucket"
+            "--rehearse takes only --kit, --address, --until, --scratch, --key-holder and, with a URL, the options of the bucket"
         )
     }
 
     func run() async throws {
         do {
             let kit: RecoveryKit = try RecoveryKit(file: kit)
-            let source: RecoverySource = try RecoverySource(backup, kit: kit, options: bucket, isReadOnly: rehearse)
+            let source: RecoverySource = try RecoverySource(
+                backup,
+                kit: kit,
+                options: bucket,
+                keyHolders: keyHolder,
+                isReadOnly: rehearse
+            )
             guard !rehearse else {
                 return try Rehearsal(source, address: address, until: until, scratch: scratch).run(reportingTo: nil)
             }

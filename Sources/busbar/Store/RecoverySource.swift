@@ -23,7 +23,7 @@ struct RecoverySource {
     let credential: String?
 
     /// `text` is a URL or a directory.
-    init(_ text: String, kit: RecoveryKit, options: BucketOptions, isReadOnly: Bool) throws {
+    init(_ text: String, kit: RecoveryKit, options: BucketOptions, keyHolders: [String] = [], isReadOnly: Bool) throws {
         let opened: Escrow.Opened?
         if BucketURL.isURL(text) {
             let url: BucketURL = try BucketURL(text)
@@ -33,7 +33,7 @@ struct RecoverySource {
             opened = try kit.secret.flatMap { secret in
                 try Repository.escrow(in: source.bucket) { try Escrow.open($0, with: secret, tools: .system) }
             }
-            let found: RecoveryKit = try kit.recoveryFiles(escrow: opened?.content)
+            let found: RecoveryKit = try kit.recoveryFiles(escrow: opened?.content, accepted: keyHolders)
             place = .bucket(
                 try found.withFiles { try OffsiteBackup(source, config: found.configuration.path, kit: kit) }
             )
@@ -41,7 +41,7 @@ struct RecoverySource {
         } else {
             let path: String = URL(fileURLWithPath: text).standardizedFileURL.path
             opened = try Self.escrow(in: path, for: kit)
-            let found: RecoveryKit = try kit.recoveryFiles(escrow: opened?.content)
+            let found: RecoveryKit = try kit.recoveryFiles(escrow: opened?.content, accepted: keyHolders)
             if let wrapped: WrappedStoreKey = try WrappedStoreKey.read(in: path) {
                 _ = try found.withFiles { try RootKeyCheck.open(wrapped, with: found.configuration.path) }
             }

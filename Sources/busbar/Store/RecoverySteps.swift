@@ -49,8 +49,7 @@ final class RecoverySteps {
         var files: RecoveryKit = source.files
         let kit: RecoveryKit = source.kit
         let isInPlace: Bool = layout.configuration == kit.layout.configuration && layout.data == kit.layout.data
-        let trusted: [String] = isInPlace ? [kit.configuration.path] + kit.files.map(\.path) : []
-        try files.relocate(to: layout, trusting: Set(trusted))
+        try files.relocate(to: layout, trusting: isInPlace ? kit : nil)
         try files.standAlone()
         if let address: String = progress.request.address {
             if try files.setting(["peers", "port"]) != nil { _ = try files.move(to: address, now: .system) }

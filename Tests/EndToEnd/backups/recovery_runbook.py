@@ -75,7 +75,8 @@ eventually(second, "busbar cell remove hub-1; busbar cell revoke hub-1", "are re
 first.kill()
 point_name_at(second)
 second.run("busbar config set maximumHops 7")
-second.run(f"busbar rotate root-key --yes\nbusbar rotate node-ca --kit {WORK}/hub.kit --yes")
+second.run(f"busbar rotate root-key --yes\nbusbar rotate node-ca --kit {WORK}/hub.kit --yes --no-wait")
+eventually(second, "busbar rotate status", "No rotation is unfinished", seconds=300)
 harness.make_queue(queues(second), A, "orders", harness.rule_arn(SHOP, "up"))
 events = client(edge, "events", "http://127.0.0.1:8080")
 with shop.place:

@@ -20,12 +20,12 @@ def bucket_options(bucket):
     return f"--endpoint {bucket.endpoint} --access-key-id {buckets.KEY_ID} --secret-file {WORK}/bucket.secret"
 
 
-def eventually(host, command, pattern):
+def eventually(host, command, pattern, seconds=120):
     """Repeats a command until its output has a pattern."""
-    deadline = time.monotonic() + 120 * harness.SLOWDOWN
+    deadline = time.monotonic() + seconds * harness.SLOWDOWN
     while not re.search(pattern, "".join((result := host.attempt(command))[1:]), re.MULTILINE):
         check(time.monotonic() < deadline, command, pattern, result, host.log.read_text()[-3000:])
-        time.sleep(1)
+        time.sleep(seconds / 60)
 
 
 def refused(host, command, says):

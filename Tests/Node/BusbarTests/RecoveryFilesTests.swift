@@ -49,7 +49,7 @@ import Testing
         var files = try escrow(for: kit)
         #expect(files.secret == nil && files.authority == nil)
         try scene.remove("etc", "data")
-        try files.relocate(to: target, trusting: [])
+        try files.relocate(to: target, trusting: nil)
         #expect(try files.move(to: "10.1.0.1", now: .system))
         try files.issue(as: "hub-9", now: .system)
         _ = try files.overwrite(asCaller: true)
@@ -77,20 +77,54 @@ import Testing
         let secret = String(repeating: "b", count: 40)
         let content = try EscrowReading(configuration: scene.file, environment: ["KIT_SECRET": secret]).content
         try scene.remove("etc", "elsewhere")
+        var moved = try JSONDecoder().decode(RecoveryKit.self, from: Data(content))
+        moved.configuration.content = Data(text.replacing("127.0.0.1:1", with: "127.0.0.1:2").utf8)
+        let other = [UInt8](try JSONEncoder().encode(moved))
+        #expect(scene.failure { try kit.recoveryFiles(escrow: other) }.contains("--key-holder"))
+        _ = try kit.recoveryFiles(escrow: other, accepted: ["http://127.0.0.1:2"])
         var files = try kit.recoveryFiles(escrow: content)
-        try files.relocate(to: target, trusting: [])
+        try files.relocate(to: target, trusting: nil)
         _ = try files.overwrite(asCaller: true)
         #expect(try scene.contents().keys.allSatisfy { $0.hasPrefix("new/") })
         #expect(try TextFile.read(target.folder + "/vault.token") == "s.first")
         let node = try ConfigurationFile.check(target.configuration).configuration
         #expect(node.accounts.first?.keys.first?.secret == secret && node.audit.file == nil)
         #expect(node.identities?.file.hasPrefix(target.data + "/") == true)
+        try files.isolate(adminToken: "token") { 0 }
+        let variables = files.withFiles { TenantFiles.environment([:], beside: target.configuration) }
+        #expect(variables == ["BUSBAR_REHEARSED_KIT_SECRET": secret])
+        #expect(try files.reading().configuration.accounts.first?.keys.first?.secret == secret)
+    }
+
+    @Test func anEscrowWithOtherPathsWritesNothingThere() throws {
+        let kit = try scene.install()
+        try write("mine", to: "elsewhere/node.key")
+        var altered = try escrow(for: kit)
+        let text = String(decoding: altered.configuration.content, as: UTF8.self)
+            .replacing(folder + "/etc/hub.node.key", with: folder + "/elsewhere/node.key")
+        altered.configuration.content = Data((text + "secrets: \(folder)/elsewhere/secrets\n").utf8)
+        altered.rotated = String(decoding: HeldSecrets().jsonBytes, as: UTF8.self)
+        for path in ["elsewhere/new", "data/../elsewhere/new", "data/link/new"] {
+            altered.files.append(.init("\(folder)/\(path)", Data("theirs".utf8)))
+        }
+        var files = try kit.recoveryFiles(escrow: [UInt8](JSONEncoder().encode(altered)))
+        try files.relocate(to: kit.layout, trusting: kit)
+        try FileManager.default.createSymbolicLink(
+            atPath: folder + "/data/link",
+            withDestinationPath: folder + "/elsewhere"
+        )
+        #expect(scene.failure { try files.overwrite(asCaller: true) }.contains("is a link"))
+        try scene.remove("data/link")
+        _ = try files.overwrite(asCaller: true)
+        #expect(try files.namedPaths().allSatisfy { !$0.path.contains("elsewhere") })
+        #expect(try FileManager.default.contentsOfDirectory(atPath: folder + "/elsewhere") == ["node.key"])
+        #expect(try TextFile.read(folder + "/elsewhere/node.key") == "mine")
     }
 
     @Test func aStandInIsTrustedOnlyByItself() throws {
         var files = try escrow(for: scene.install())
         let roots = try TextFile.read(folder + "/data/roots.pem")
-        try files.relocate(to: target, trusting: [])
+        try files.relocate(to: target, trusting: nil)
         var port: UInt16 = 20_000
         try files.isolate(adminToken: SealingKey.generate()) {
             port += 1

@@ -66,8 +66,9 @@ extension RecoveryKit {
 
     /// The files for a recovery with this kit: those of an escrow, if there is one, and else its own.
     ///
-    /// A login to Vault or KMS comes from this machine if it has the file, because the kit's may have expired.
-    package func recoveryFiles(escrow: [UInt8]?) throws -> RecoveryKit {
+    /// A login to Vault or KMS comes from this machine if it has the file, because the kit's may have expired. It is sent only to the
+    /// servers that the kit names, and to those that the operator has `accepted`.
+    package func recoveryFiles(escrow: [UInt8]?, accepted: [String] = []) throws -> RecoveryKit {
         var result: RecoveryKit = self
         result.authority = nil
         result.secret = nil
@@ -79,18 +80,47 @@ extension RecoveryKit {
                 throw Failure("the backup is of cell \(result.cell), and the kit of \(cell)")
             }
             result.addVariables(of: self)
+            let known: [String] = try keyHolders() + accepted
+            if let other: String = try result.keyHolders().first(where: { !known.contains($0) }) {
+                throw Failure(
+                    "the backup's root key is at or behind \(other), which the kit does not know. If that is right, "
+                        + "run `busbar recover` with --key-holder and that URL"
+                )
+            }
         }
         let own: [NamedPath] = try namedPaths()
         for login in try result.namedPaths() where login.isKeyHolderLogin {
-            let kept: File? = own.first { $0.key == login.key }.flatMap { named in files.first { $0.path == named.path }
-            }
-            let local: Data? = FileManager.default.contents(atPath: login.path)
+            let source: String? = own.first { $0.key == login.key }?.path
+            var content: Data? = files.first { $0.path == source }?.content
             result.files.removeAll { $0.path == login.path }
-            // An agent keeps such a file current.
-            if local != nil, !result.isInOwnFolders(login.path) { continue }
-            if let content: Data = local ?? kept?.content { result.files.append(File(login.path, content)) }
+            if let path: String = result.place(ofOwn: login.path, in: layout) {
+                // In the data directory, the node's user could have put a link.
+                if !path.hasPrefix(layout.data + "/") {
+                    content = FileManager.default.contents(atPath: path) ?? content
+                }
+            } else if Self.exists(login.path) {
+                // An agent keeps such a file current.
+                continue
+            }
+            if let content { result.files.append(File(login.path, content)) }
         }
         return result
+    }
+
+    /// The URLs of Vault or KMS, and that of the proxy on the way there.
+    private func keyHolders() throws -> [String] {
+        func urls(in node: FileNode?) -> [String] {
+            guard let node else { return [] }
+            let kms: FileNode? = node["awsKms"]
+            // Without an endpoint, it is Amazon's.
+            return [node["vault"]?["url"]?.text, kms?["endpoint"]?.text].compactMap { $0 }
+        }
+        let tree: FileNode = try reading().tree
+        let sources: [FileNode?] =
+            [tree["encryption"]?["rootKey"]] + (tree["encryption"]?["previousRootKeys"]?.list ?? [])
+        let found: [String] = sources.flatMap(urls)
+        let isRemote: Bool = sources.contains { $0?["vault"] != nil || $0?["awsKms"] != nil }
+        return found + (isRemote ? [tree["proxy"]?["url"]?.text].compactMap { $0 } : [])
     }
 
     /// Puts the variables of another kit before the own ones, which win.
@@ -102,8 +132,6 @@ extension RecoveryKit {
         files.removeAll { $0.path == path }
         files.append(File(path, earlier.content + Data("\n".utf8) + own))
     }
-
-    func isInOwnFolders(_ path: String) -> Bool { path.hasPrefix(data + "/") || path.hasPrefix(layout.folder + "/") }
 
     /// What the configuration says, even if it has mistakes.
     package func reading() throws -> ConfigurationFile.Reading {

@@ -66,6 +66,7 @@ extension RecoveryKit {
     /// With `asCaller`, root keeps them for itself, instead of giving them to the node's user.
     package func overwrite(asCaller: Bool) throws -> [String] {
         var lines: [String] = []
+        for file in files { try requireNoLink(above: file.path) }
         for path in displacedFiles {
             let kept: String = Self.unused(path + Self.formerSuffix)
             guard Glibc.rename(path, kept) == 0 else { throw DurableFile.failure(path) }
@@ -84,6 +85,7 @@ extension RecoveryKit {
     /// Writes the files that differ on this machine, and the configuration last.
     package func update(asCaller: Bool) throws {
         for file in files + [configuration] where FileManager.default.contents(atPath: file.path) != file.content {
+            try requireNoLink(above: file.path)
             try makeDirectory(URL(fileURLWithPath: file.path).deletingLastPathComponent().path, asCaller: asCaller)
             let mode: mode_t = file.isPublic && !file.path.hasPrefix(data + "/") ? 0o644 : 0o600
             try DurableFile.write(
@@ -92,6 +94,18 @@ extension RecoveryKit {
                 owner: asCaller ? nil : layout.owner,
                 mode: mode
             )
+        }
+    }
+
+    /// Another user, such as the node's, could make root write anywhere with a link below the two folders.
+    private func requireNoLink(above path: String) throws {
+        guard let top: String = [data, layout.folder].first(where: { path.hasPrefix($0 + "/") }) else { return }
+        var folder: String = top
+        for name in path.dropFirst(top.count).split(separator: "/").dropLast() {
+            folder += "/" + name
+            var status: stat = stat()
+            guard lstat(folder, &status) == 0, status.st_mode & S_IFMT == S_IFLNK else { continue }
+            guard top != data, status.st_uid == geteuid() else { throw Failure("\(folder) is a link; remove it") }
         }
     }
 

@@ -6,39 +6,52 @@ import Yams
 extension RecoveryKit {
     /// Moves the files to another configuration file and data directory.
     ///
-    /// Root installs them, so a backup does not choose directories: a file stays outside of these two only if `trusted` has its path.
-    package mutating func relocate(to target: JoinLayout, trusting trusted: Set<String>) throws {
+    /// Root installs them, and whoever can write a backup may have written its escrow. So a file stays outside of these two only if `kit`
+    /// has its path, and this machine has no other content there. `kit` is nil unless `target` is its own layout.
+    package mutating func relocate(to target: JoinLayout, trusting kit: RecoveryKit?) throws {
         let named: [NamedPath] = try namedPaths()
         let secrets: String? = Self.fleetSecrets(of: try reading().configuration)
         var places: [String: String] = [:]
         for (number, path) in (files.map(\.path) + named.map(\.path)).enumerated() where places[path] == nil {
-            let isWritten: Bool = named.contains { $0.path == path && ($0.isOutput || $0.key == "gossip.keyRing") }
-            let name: String = URL(fileURLWithPath: path).lastPathComponent
-            if let inside: String = place(ofOwn: path, in: target) {
-                places[path] = inside
-            } else if trusted.contains(path) || !isWritten && !files.contains(where: { $0.path == path }) {
-                places[path] = path
-            } else {
-                places[path] = isWritten ? target.inData("\(number)-\(name)") : target.beside("\(number)-\(name)")
-            }
+            let uses: [NamedPath] = named.filter { $0.path == path }
+            let isWritten: Bool = uses.contains { $0.isOutput || $0.key == "gossip.keyRing" }
+            let name: String = "\(number)-\(path.split(separator: "/").last ?? "")"
+            let other: String = isWritten ? target.inData(name) : target.beside(name)
+            places[path] = place(ofOwn: path, in: target) ?? (mayStay(path, uses, kit) ? path : other)
         }
         let movedSecrets: String? = secrets.map { place(ofFleetSecrets: $0, &places, in: target) }
-        let audit: String? = try setting(["audit", "file"]).flatMap { place(ofAuditLog: $0, in: target, trusted) }
+        let audit: String? = try setting(["audit", "file"]).flatMap { try place(ofAuditLog: $0, in: target, kit) }
+        let rotations: String? = try kit?.setting(["secrets"])
         try editConfiguration { root in
             root = Self.rewritten(root, at: "") { key, text in
                 named.first { $0.key == key && $0.text == text }.flatMap { places[$0.path] }
             }
+            root["data"] = Self.quoted(target.data)
             if let movedSecrets { root["uplink"]?["fleet"]?["secrets"] = Self.quoted(movedSecrets) }
             if root["audit"]?["file"] != nil { root["audit"]?.mapping?["file"] = audit.map(Self.quoted) }
-            if trusted.isEmpty { root.mapping?["secrets"] = nil }
+            root.mapping?["secrets"] = rotations.map(Self.quoted)
         }
         for index in files.indices { files[index].path = places[files[index].path] ?? files[index].path }
         configuration.path = target.configuration
         data = target.data
+        // A way of writing YAML that the reader knows and this function does not must not let a path through.
+        let placed: Set<String> = Set(places.values).union([target.data])
+        let node: NodeConfiguration = try reading().configuration
+        guard try namedPaths().allSatisfy({ placed.contains($0.path) }), node.audit.file == audit,
+            (node.secretsDirectory == nil) == (rotations == nil)
+        else { throw Failure("the paths of the backup's configuration cannot be fitted to this machine") }
+    }
+
+    private func mayStay(_ path: String, _ uses: [NamedPath], _ kit: RecoveryKit?) -> Bool {
+        let content: Data? = files.first { $0.path == path }?.content
+        // It is only read.
+        if content == nil, uses.allSatisfy(\.isKeyHolderLogin) { return true }
+        guard kit?.files.contains(where: { $0.path == path }) == true else { return false }
+        return content == nil || !Self.exists(path) || FileManager.default.contents(atPath: path) == content
     }
 
     /// Nil for a path outside of the data directory and the configuration's folder.
-    private func place(ofOwn given: String, in target: JoinLayout) -> String? {
+    func place(ofOwn given: String, in target: JoinLayout) -> String? {
         let path: String = URL(fileURLWithPath: given).standardized.path
         let own: JoinLayout = layout
         if path == own.data { return target.data }
@@ -60,10 +73,10 @@ extension RecoveryKit {
     }
 
     /// Nil for the default, which is in the data directory.
-    private func place(ofAuditLog path: String, in target: JoinLayout, _ trusted: Set<String>) -> String? {
+    private func place(ofAuditLog path: String, in target: JoinLayout, _ kit: RecoveryKit?) throws -> String? {
         let folder: String = URL(fileURLWithPath: path).deletingLastPathComponent().path
         if folder == data { return place(ofOwn: path, in: target) }
-        return !trusted.isEmpty && Self.exists(folder) ? path : nil
+        return try kit?.setting(["audit", "file"]) == path && Self.exists(folder) ? path : nil
     }
 
     /// A copy without anchors, in which `replacement` has changed scalars. It gets the keys as ``NamedPath`` has them.
@@ -129,6 +142,7 @@ extension RecoveryKit {
             if listener["advertiseHost"] != nil { listener["advertiseHost"] = loopback }
             listener.mapping?["advertisePort"] = nil
         }
+        try renameVariables()
         let tokenFile: String = layout.beside("rehearsal.token")
         let name: String = node
         files.append(File(tokenFile, Data((token + "\n").utf8)))
@@ -138,6 +152,28 @@ extension RecoveryKit {
             root["admin"] = ["host": loopback, "port": adminPort, "users": Node([user])]
             guard root["cell"]?["members"] != nil, let port: String = root["peers"]?["port"]?.string else { return }
             root["cell"]?["members"] = Node([(Self.quoted(name), Self.quoted("127.0.0.1:\(port)"))])
+        }
+    }
+
+    /// The start of the names of an isolated node's variables. Others could change how its program is loaded.
+    package static let isolatedVariablePrefix: String = "BUSBAR_REHEARSED_"
+
+    private mutating func renameVariables() throws {
+        let names: Set<String> = Set(JoinBundle.variables(in: try reading().tree))
+        let values: [String: String] = withFiles {
+            TenantFiles.environment(ProcessInfo.processInfo.environment, beside: configuration.path)
+        }
+        let prefix: String = Self.isolatedVariablePrefix
+        let lines: [String] = names.sorted().compactMap { name in
+            values[name].map { "\(prefix)\(name)=\"\($0.asSecret)\"\n" }
+        }
+        let path: String = Self.variablesFile(beside: configuration.path)
+        files.removeAll { $0.path == path }
+        files.append(File(path, Data(lines.joined().utf8)))
+        try editConfiguration { root in
+            root = Self.rewritten(root, at: "") { key, text in
+                key.hasSuffix("Environment") && !key.contains(".tags.") && names.contains(text) ? prefix + text : nil
+            }
         }
     }
 
