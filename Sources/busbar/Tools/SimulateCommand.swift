@@ -1,6 +1,7 @@
 import ArgumentParser
 import SansIO
 import Simulation
+import TrustSimulation
 
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -31,6 +32,8 @@ struct SimulateCommand: AsyncParsableCommand {
         case gateways
         /// Rules deliver to queues and functions of other cells, and one cell lies.
         case targets
+        /// An operator changes, loses and recovers cells and edges over years.
+        case trust
     }
 
     @Option(
@@ -38,7 +41,8 @@ struct SimulateCommand: AsyncParsableCommand {
             What the nodes do: membership, forwarding (at least 3 cells send events to each other), cells (both), tunnels \
             (cells with edges behind relays) or cell (3 \
             members replicate the log of one cell). With gateways, calls are relayed to cells, one of which lies. \
-            With targets, rules deliver to queues and functions of other cells.
+            With targets, rules deliver to queues and functions of other cells. With trust, an operator enrolls, revokes, \
+            rotates, backs up and recovers cells and edges over years.
             """
     )
     var workload = WorkloadName.membership
@@ -49,8 +53,8 @@ struct SimulateCommand: AsyncParsableCommand {
     @Option(help: "Additional edges, 0 to 1000, which the first three nodes announce.")
     var leaves = 0
 
-    @Option(help: "The simulated duration.")
-    var hours = 1.0
+    @Option(help: "The simulated duration; by default 1 hour, and two years with --workload trust.")
+    var hours: Double?
 
     @Option(
         help: "What goes wrong: all, none, or some of \(FaultKind.allCases.map(\.rawValue).joined(separator: ","))."
@@ -60,7 +64,15 @@ struct SimulateCommand: AsyncParsableCommand {
     @Flag(help: "Run it twice and compare the unseeds.")
     var twice = false
 
+    @Flag(help: "With --workload trust, print each command, each fault and the log lines of the nodes.")
+    var trace: Bool = false
+
     func validate() throws {
+        if let hours, !(hours > 0 && hours <= 100_000) {
+            throw ValidationError("--hours must be above 0, at most 100000.")
+        }
+        guard workload != .trust else { return try validateTrust() }
+        guard !trace else { throw ValidationError("--trace needs --workload trust.") }
         guard (1...1000).contains(nodes) else { throw ValidationError("--nodes must be 1 to 1000.") }
         guard workload == .membership || nodes >= 3 else {
             throw ValidationError("--workload \(workload.rawValue) takes at least 3 nodes.")
@@ -79,7 +91,6 @@ struct SimulateCommand: AsyncParsableCommand {
                 : workload == .cell ? "its nodes are one cell" : "its last cell always dials out only"
             throw ValidationError("--workload \(workload.rawValue) takes no --leaves: \(reason).")
         }
-        guard hours > 0, hours <= 100_000 else { throw ValidationError("--hours must be above 0, at most 100000.") }
         switch FaultKind.list(faults) {
         case .failure(let error): throw ValidationError("\(error).")
         case .success(let kinds):
@@ -91,19 +102,35 @@ struct SimulateCommand: AsyncParsableCommand {
         }
     }
 
+    private func validateTrust() throws {
+        guard nodes == 10, leaves == 0 else {
+            throw ValidationError("--workload trust takes no --nodes or --leaves: its operator adds and removes them.")
+        }
+        switch FaultKind.list(faults) {
+        case .failure(let error): throw ValidationError("\(error).")
+        case .success(let kinds):
+            guard faults != "all", let kind = kinds.first(where: { !supports($0) }) else { return }
+            let known: String = TrustRun.faults.map(\.rawValue).joined(separator: ", ")
+            throw ValidationError("--workload trust takes no \(kind.rawValue); its faults are \(known).")
+        }
+    }
+
     private func supports(_ kind: FaultKind) -> Bool {
-        workload == .membership || !FaultKind.ofMembership.contains(kind) || (workload == .tunnels && kind == .lie)
+        guard workload != .trust else { return TrustRun.faults.contains(kind) }
+        return workload == .membership || !FaultKind.ofMembership.contains(kind)
+            || (workload == .tunnels && kind == .lie)
     }
 
     func run() async throws {
         guard case .success(let all) = FaultKind.list(faults) else { return }
         let kinds = all.filter(supports)
-        let duration = Duration.milliseconds(Int64(hours * 3_600_000))
+        let usual: Duration = workload == .trust ? TrustRun.usualDuration : .seconds(3_600)
+        let duration: Duration = hours.map { .milliseconds(Int64($0 * 3_600_000)) } ?? usual
         let seed = seed ?? .random(in: 1...UInt64(UInt32.max))
         var options = SimulationOptions(seed: seed, nodes: nodes, duration: duration, faults: kinds)
         options.edges = leaves
         if workload == .cell { options = .cell(seed: seed, duration: duration, faults: kinds) }
-        print("workload \(workload.rawValue), \(options.summary)")
+        print("workload \(workload.rawValue), \(workload == .trust ? TrustRun.summary(of: options) : options.summary)")
         let report = simulate(options)
         print("faults: \(report.faultLine)")
         for violation in report.violations { print("violation \(violation)") }
@@ -123,6 +150,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     /// Prints progress at most once in ten minutes of simulated time.
     private func simulate(_ options: SimulationOptions) -> SimulationReport {
+        guard workload != .trust else { return simulateTrust(options) }
         var shown: Duration = .zero
         let show: (SimulationReport) -> Void = { report in
             guard report.elapsed - shown >= .seconds(600) else { return }
@@ -138,9 +166,22 @@ struct SimulateCommand: AsyncParsableCommand {
             case .targets: Scenario.remoteTargets(in: world, nodes: options.nodes)
             case .tunnels: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true, hasTunnels: true)
             case .cell: Scenario.cell(faults: options.faults)
+            case .trust: preconditionFailure("it has a run of its own")
             }
         }.run()
         if report.elapsed > shown { print(report.progressLine) }
+        return report
+    }
+
+    private func simulateTrust(_ options: SimulationOptions) -> SimulationReport {
+        let narrate: (String) -> Void = { print($0) }
+        let report: SimulationReport = TrustRun(options, narrate: trace ? narrate : nil).run()
+        let days: Int64 = report.elapsed.components.seconds / 86_400
+        print(
+            "\(days) days: \(report.events) events, settled \(report.settlings) times, \(report.violations.count) violations"
+        )
+        let counts: [String] = report.figures.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+        print("counts: \(counts.joined(separator: ", "))")
         return report
     }
 }

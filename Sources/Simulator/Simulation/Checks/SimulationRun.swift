@@ -148,3 +148,8 @@ public final class SimulationRun {
         return summed()
     }
 }
+
+extension SimulationReport {
+    /// The report of a run that has not begun.
+    package init(_ options: SimulationOptions) { self.init(options: options) }
+}

@@ -73,3 +73,9 @@ public struct Violation: Equatable, Sendable, CustomStringConvertible {
         return "at \(milliseconds / 1000).\(fraction) s, \(checker): \(text)"
     }
 }
+
+extension Violation {
+    package init(at time: Duration, of checker: String, _ text: String) {
+        self.init(time: time, checker: checker, text: text)
+    }
+}

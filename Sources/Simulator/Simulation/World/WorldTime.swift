@@ -9,7 +9,7 @@ extension Duration {
 extension RandomNumberGenerator {
     /// True with the given probability, 0 to 1.
     @inline(__always)
-    mutating func chance(_ probability: Double) -> Bool {
+    package mutating func chance(_ probability: Double) -> Bool {
         guard probability > 0 else { return false }
         // 53 bits, which a Double holds exactly.
         return Double(next() >> 11) < probability * 9_007_199_254_740_992
@@ -17,7 +17,7 @@ extension RandomNumberGenerator {
 
     /// A whole number below `bound`, which must be positive. The bias is below 2^-32 for bounds below 2^32.
     @inline(__always)
-    mutating func below(_ bound: Int) -> Int {
+    package mutating func below(_ bound: Int) -> Int {
         Int(UInt64(bound).multipliedFullWidth(by: next()).high)
     }
 
@@ -32,7 +32,7 @@ extension RandomNumberGenerator {
     }
 
     /// An element, or nil when there is none.
-    mutating func pick<Element>(_ elements: [Element]) -> Element? {
+    package mutating func pick<Element>(_ elements: [Element]) -> Element? {
         elements.isEmpty ? nil : elements[below(elements.count)]
     }
 }

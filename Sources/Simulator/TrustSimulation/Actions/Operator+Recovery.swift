@@ -1,0 +1,216 @@
+import Backups
+import EventModel
+import Membership
+import MemoryPorts
+import Replication
+import SansIO
+import Simulation
+
+/// Rehearsals, restores, recoveries and planned switches.
+extension Operator {
+    /// What a cell is brought back from.
+    enum Origin {
+        case bucket
+        /// `--until`.
+        case moment(Moment)
+        case directory(DirectoryBackup)
+    }
+
+    private struct Plan {
+        let site: Site
+        let place: RecoverySource.Place
+        let kit: Kit
+        let until: Timestamp?
+        /// What the store will have.
+        let contents: Ledger.Contents
+        /// That of the site.
+        let incarnation: Incarnation
+    }
+
+    func bucket(of site: Site) -> MemoryBucket? {
+        ledger[site.name].settings[SettingKey.offsiteURL].flatMap { installation.buckets[$0] }
+    }
+
+    private func plan(for site: Site, from origin: Origin) -> Plan {
+        var contents: Ledger.Contents = ledger[site.name]
+        var place: RecoverySource.Place? = bucket(of: site).map { .bucket($0) }
+        var until: Timestamp?
+        switch origin {
+        case .bucket: break
+        case .moment(let moment):
+            until = moment.time
+            contents.labels = moment.labels
+        case .directory(let backup):
+            place = .directory(backup.place, backup.time)
+            contents = backup.contents
+        }
+        guard let place, let kit = generator.pick(contents.kits) else {
+            preconditionFailure("it has a backup and a kit")
+        }
+        return Plan(
+            site: site,
+            place: place,
+            kit: kit,
+            until: until,
+            contents: contents,
+            incarnation: site.hosts[0].incarnations.own
+        )
+    }
+
+    /// Recovers a site on a machine that reaches nobody, from a bucket that it can only read. Returns what it knows of its peers.
+    @discardableResult
+    private func rehearse(_ plan: Plan) throws -> Acquaintances {
+        let host: Host = installation.addHost()
+        let others: [Machine] = installation.world.machines.filter { $0 !== host.machine }
+        installation.world.network.part([host.machine], others)
+        var place: RecoverySource.Place = plan.place
+        if case .bucket(let bucket) = place { place = .bucket(ReadOnlyBucket(bucket)) }
+        installation.say("$ recover --rehearse, of \(plan.site.name)")
+        do {
+            let source: RecoverySource = try RecoverySource(place, kit: plan.kit, in: installation)
+            let run: RecoveryCommand = try RecoveryCommand(
+                .rehearsal,
+                from: source,
+                until: plan.until,
+                on: host,
+                by: self
+            )
+            try run.run()
+            let peers: Acquaintances = try run.copy.acquaintances
+            let site: Site = try run.copy.serve()
+            site.isIsolated = true
+            site.isGivenUp = true
+            if let breach = checker.contents(of: try leader(of: site), plan.contents) { throw breach }
+            host.clear()
+            installation.sites.removeAll { $0 === site }
+            return peers
+        } catch {
+            throw Breach(
+                .recovery,
+                "the rehearsal of \(plan.site.name) fails: \((error as? Breach)?.text ?? "\(error)")"
+            )
+        }
+    }
+
+    func rehearse(_ site: Site) throws {
+        try settle()
+        try rehearse(plan(for: site, from: .bucket))
+        try command("recover --rehearse, noting it", at: site) {
+            try tell(site) { $0.kits.noteRehearsal(at: now, completion: $1) }
+        }
+    }
+
+    /// Does what the rehearsal advises for the peers that would not find the cell, and nothing more.
+    private func guide(_ peers: Acquaintances, to host: Host) throws {
+        let lost: [LostPeer] = peers.lostPeers(at: host.address)
+        for peer in lost {
+            guard let name = peer.names.first else {
+                throw Breach(.recovery, "nothing helps \(peer.name): \(peer.reason)")
+            }
+            installation.network.names[name] = host.address
+        }
+        figures[lost.isEmpty ? "recoveries that peers find" : "recoveries with a repointed name", default: 0] += 1
+    }
+
+    /// Rehearses, loses a site, and recovers it on another machine. The lost site may come back.
+    func recover(_ site: Site, from origin: Origin) throws {
+        try settle()
+        let plan: Plan = plan(for: site, from: origin)
+        let host: Host = spares[site.name].flatMap { generator.chance(0.5) ? $0 : nil } ?? installation.addHost()
+        let peers: Acquaintances = try rehearse(plan)
+        installation.say("the site of \(site.name) is lost")
+        for member in site.hosts { member.stop() }
+        site.isGivenUp = true
+        if site.name != Installation.issuingCell, mishaps.allows(.pause), generator.chance(0.25) {
+            mishaps.switchOff(hub.hosts)
+        }
+        try guide(peers, to: host)
+        if case .directory(let backup) = origin { goBack(site, to: backup) }
+        ledger[site.name] = plan.contents
+        let recovered: Site = try run(.disaster, plan, on: host)
+        if generator.chance(0.3) {
+            installation.say("the lost site of \(site.name) comes back")
+            for member in site.hosts { member.start() }
+            try settle()
+        }
+        spares[site.name] = nil
+        if bucket(of: recovered) != nil { try keepSpare(installation.addHost(), for: recovered) }
+        switched.remove(site.name)
+    }
+
+    /// Hands a site over to its spare machine, which is the former one after a switch.
+    func switchSites(_ site: Site) throws {
+        try settle()
+        guard let host = spares[site.name] else { preconditionFailure("a site with a bucket has a spare") }
+        let recovered: Site = try run(.plannedSwitch, plan(for: site, from: .bucket), on: host)
+        let former: Host = site.hosts[0]
+        for member in site.hosts { member.clear() }
+        installation.sites.removeAll { $0 === site }
+        try keepSpare(former, for: recovered)
+        switched.insert(site.name)
+    }
+
+    private func run(_ purpose: Recovery.Purpose, _ plan: Plan, on host: Host) throws -> Site {
+        let site: Site = plan.site
+        var begun: RecoveryCommand?
+        let done: RecoveryCommand = try command("recover \(site.name), as \(purpose), on \(host.address)", at: site) {
+            let source: RecoverySource = try RecoverySource(plan.place, kit: plan.kit, in: installation)
+            let next: RecoveryCommand =
+                try begun ?? RecoveryCommand(purpose, from: source, until: plan.until, on: host, by: self)
+            begun = next
+            try next.run()
+            return next
+        }
+        if purpose == .plannedSwitch {
+            guard site.serving == nil else { throw Breach(.oneHost, "both sites of \(site.name) serve after a switch") }
+            guard done.copy.origin == site.place else {
+                throw Breach(.recovery, "the switch of \(site.name) loses changes")
+            }
+        }
+        site.isGivenUp = true
+        for member in site.hosts where member.files?.peerKey != done.copy.files.peerKey {
+            try noteRevoked(member.files, incarnation: plan.incarnation)
+        }
+        for warning in done.recovery.warnings { installation.say("warning: \(warning)") }
+        figures[done.recovery.isRenamed ? "recoveries with new keys" : "recoveries without the issuer", default: 0] += 1
+        let recovered: Site = try done.copy.serve()
+        directories[site.name] = nil
+        moments[site.name] = []
+        do {
+            // Without the issuer, the node has the certificate for the address of the lost one.
+            if !done.recovery.isRenamed, site.role == .node { try keepAddress(of: recovered) }
+            try settle()
+        } catch let breach as Breach {
+            throw Breach(.recovery, "after the recovery of \(site.name): \(breach.text)")
+        }
+        pointNames(at: recovered)
+        return recovered
+    }
+
+    /// `busbar restore` of a directory on the only machine of a site without a bucket.
+    func restoreInPlace(_ site: Site, from backup: DirectoryBackup) throws {
+        try settle()
+        let host: Host = site.hosts[0]
+        guard let files = host.files, let kit = backup.contents.kits.first else { preconditionFailure("it has a kit") }
+        installation.say("$ restore, of \(site.name)")
+        host.stop()
+        let copy: RestoredCopy = RestoredCopy(files, on: host)
+        try copy.restore(
+            from: RecoverySource(.directory(backup.place, backup.time), kit: kit, in: installation),
+            until: nil
+        )
+        installation.sites.removeAll { $0 === site }
+        goBack(site, to: backup)
+        _ = try copy.serve()
+    }
+
+    /// What a directory lacks is lost. Only revocations and enrollments return, from the peers.
+    private func goBack(_ site: Site, to backup: DirectoryBackup) {
+        ledger[site.name] = backup.contents
+        for index in ledger.revocations.indices { ledger.revocations[index].isSpread = false }
+        guard site.name == Installation.issuingCell else { return }
+        ledger.names[site.name] = backup.names
+        ledger.gateways = [:]
+        revokedEdges = []
+    }
+}
