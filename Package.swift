@@ -214,6 +214,7 @@ let modules: [Target] = [
     library(.simulator, "MemoryNode", ["Assembly", "MemoryPorts"]),
     library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
     library(.simulator, "Simulation", ["Backups", "Gateway", "MemoryNode"]),
+    library(.simulator, "TrustSimulation", ["Rollouts", "Simulation"]),
     library(.node, "AdminAPI", ["Enrollment", "Monitoring", "Offsite", "WebConsole"]),
     library(.node, "CellMember", ["NodeRuntime"]),
     library(.node, "ClientCredentials", ["NodeSettings"]),
@@ -233,7 +234,7 @@ let modules: [Target] = [
     library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
     library(.node, "Offsite", ["NodeCluster"]),
     library(.node, "RootKeys", ["ClientCredentials"]),
-    program(["CAllocator", "CellMember", "FunctionHost", "Simulation", argumentParser]),
+    program(["CAllocator", "CellMember", "FunctionHost", "TrustSimulation", argumentParser]),
 ]
 
 let testTargets: [Target] = [
@@ -289,7 +290,7 @@ let testTargets: [Target] = [
         ["ExampleService", "NodeSettings", "Simulation", "TestSupport"]
     ),
     tests(.cores, "SigV4Tests", ["SigV4"]),
-    tests(.simulator, "SimulationTests", ["Simulation", "TestSupport"]),
+    tests(.simulator, "SimulationTests", ["TestSupport", "TrustSimulation"]),
     tests(.adapters, "TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
     tests(.services, "WebhookSourcesTests", ["NodeSettings", "RouterTestSupport", "SourcesAPI", "TestSupport"]),
     tests(.cores, "XMLReaderTests", ["SansIO", "XMLReader"]),
