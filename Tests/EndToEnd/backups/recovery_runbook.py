@@ -37,7 +37,7 @@ def follow(title, host, index=0, kit="hub.kit", **more):
     text = blocks["What have you lost?"][0] + blocks[title][index]
     for old, new in {
         "https://minio.example.com:9000": bucket.endpoint, "busbar-hub": buckets.KEY_ID, "bucket.secret": f"{WORK}/bucket.secret",
-        "s3://backups/hub": bucket.url, "10.1.0.1": host.place.host, "hub.kit": f"{WORK}/{kit}", "hub-2.kit": f"{WORK}/hub-2.kit --yes",
+        "s3://backups/hub": bucket.url, "10.1.0.1": host.place.host, "hub-2.kit": f"{WORK}/hub-2.kit --yes", "hub.kit": f"{WORK}/{kit}",
         "--start": "--start --yes", "/mnt/backup": f"{WORK}/backup", "2026-12-22T10:04:00Z": more.get("until", ""),
     }.items():
         text = text.replace(old, new)
