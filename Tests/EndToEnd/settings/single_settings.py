@@ -1,16 +1,18 @@
-"""A single node takes settings and its offsite backup from commands, and its file never changes."""
+"""An edge whose centre is away takes settings and its offsite backup from commands, and its file never changes."""
 
 import pathlib
 
 import buckets
 import cluster
+import free_ports
 import harness
 import settings_tools as tools
 from harness import A, check, entry, equal, fails, part, until
 from settings_tools import ask
 
 audit = pathlib.Path(harness.WORK, "audit.log")
-node = cluster.Node("shop", "shop-1", [A], extra={"endpoints": tools.sealing(), "audit": {"file": str(audit)}}).start()
+extra = {"role": "edge", "endpoints": tools.sealing(), "audit": {"file": str(audit)}}
+node = cluster.Node("shop", "shop-1", [A], peers=False, uplink={"seeds": [f"127.0.0.1:{free_ports.reserve()}"]}, extra=extra).start()
 file = pathlib.Path(node.directory, "busbar.yaml")
 text, events = file.read_text(), node.client("events", A)
 fifteen = [entry(number) for number in range(15)]

@@ -118,6 +118,20 @@ import Testing
         #expect(node.offsite?.bucket == bucket)
     }
 
+    @Test func theAuthoritiesOfABucketOutlastNewCredentials() throws {
+        var request = OffsiteRequest(url: "s3://backups/hub")
+        request.endpoint = "https://store.example.com"
+        for key in [
+            SealedBucketKey(id: "A", secret: "a", roots: "PEM"), SealedBucketKey(id: "B", secret: "b", roots: nil),
+        ] {
+            request.key = key
+            try run(.enableOffsite(request))
+        }
+        try FileManager.default.removeItem(atPath: try #require(node.offsite?.bucket.roots))
+        let bucket = try #require(node.offsite?.bucket)
+        #expect(try bucket.credentials?.id == "B" && bucket.roots.map { try TextFile.read($0) } == "PEM")
+    }
+
     @Test func aCellBeginsWithWhatCommandsHaveSetOnItsFirstNode() throws {
         try start("maximumHops: 2")
         try set("maximumHops", "3")
