@@ -23,9 +23,10 @@ import Testing
     private func promoteElsewhere() throws {
         let other = rig.folder + "/other"
         _ = try rig.restore(into: other).restore(until: start)
-        _ = try Promotion(rig.configuration(other), repository: rig.repository) { [rig] in
+        let site = DirectorySite(rig.configuration(other)) { [rig] in
             CellSuccession(cell: "hub", incarnation: $0, time: rig.now)
-        }.run(id: 5)
+        }
+        _ = try CellPromotion(site: site).run(in: rig.repository, id: 5)
     }
 
     private func lags() throws -> Bool { try #require(try Unpromoted(in: rig.data)).lags(behind: rig.repository) }
