@@ -85,13 +85,13 @@ def under_load(host, command):
     """Runs a rotation while events of another cell and of an edge arrive. Returns its output."""
     with (WORK / "rotation.log").open("w") as log:
         process = host.start(command, stdout=log, stderr=log)
-    deadline = time.monotonic() + 240 * harness.SLOWDOWN
+    deadline = time.monotonic() + 300 * harness.SLOWDOWN
     while process.poll() is None:
         began = time.monotonic()
         expect({send(east), send(shop)})
         harness.timing(time.monotonic() - began < 5, "the events have waited")
         check(time.monotonic() < deadline, (WORK / "rotation.log").read_text())
-        time.sleep(1)
+        time.sleep(3)
     check(process.returncode == 0, command, (WORK / "rotation.log").read_text())
     return (WORK / "rotation.log").read_text()
 

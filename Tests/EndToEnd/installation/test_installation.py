@@ -48,7 +48,7 @@ def test_tokens_alone_grow_a_cell_and_add_another(workspace):
 @pytest.mark.long
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.former_release
-@pytest.mark.deadline(1_200)
+@pytest.mark.deadline(1_800)
 def test_every_secret_is_rotated_while_events_flow(workspace):
     workspace.script("rotation.py", earlier_releases()[0])
 

@@ -91,7 +91,7 @@ import Testing
         return order
     }
 
-    private func stage(after seconds: Int = 200) -> Rotation.Stage? {
+    private func stage(after seconds: Int = 300) -> Rotation.Stage? {
         scene.shard.advance(by: .seconds(seconds))
         return scene.status.rotations.first?.stage
     }
@@ -118,7 +118,7 @@ import Testing
         #expect(throws: RotationRefusal.self) { try scene.ask { $0.cancel(id: "n", completion: $1) } }
         issuer.lagging.removeFirst()
         scene.lead(1)
-        #expect(try stage(after: 80) == .switching && revoked(at: scene.disks[0]).isEmpty)
+        #expect(try stage(after: 125) == .switching && revoked(at: scene.disks[0]).isEmpty)
         #expect(stage() == nil)
         #expect(try scene.disks.map(revoked) == [[[2]], [[2]], [[2]]])
         // The next list keeps the entry.

@@ -107,6 +107,8 @@ package struct RevocationSet: Sendable {
     /// Adds a list from another node.
     package mutating func receive(_ text: String, roots: [Certificate], now: Timestamp) throws {
         let new = try EdgeRevocations(text, using: port)
+        // While a root is being removed, the nodes that still have it offer its lists to those that have retired them.
+        guard !lists.contains(where: { $0.digest == new.digest }) else { return }
         // A CA further down could take the name of another one, and displace its list.
         guard isSigned(new, byOneOf: roots) else {
             throw JoinFailure("no root of this node has signed \(new.issuer.subject)")

@@ -9,10 +9,17 @@ extension SecretRotator {
         case next(HeldSecrets)
     }
 
-    /// How long a replaced certificate may still be in use on a connection or in gossip. It also covers the edges that poll.
-    private static let longestOverlap: Duration = .seconds(90)
-    /// How long a new list takes to reach the connected edges.
-    private static let longestSpread: Duration = .seconds(15)
+    /// How long a stage lasts after all have followed, if certificates have a lifetime.
+    private static func overlap(of stage: Rotation.Stage, lifetime: Duration) -> Duration {
+        switch stage {
+        // Edges that dial only other cells poll for the new root each minute.
+        case .distributing, .cancelling: min(.seconds(90), lifetime / 3)
+        // Gossip signs with a replaced certificate for up to a minute, and twice as long after two renewals.
+        case .switching: min(.seconds(130), lifetime)
+        // A new list reaches the connected edges within 10 s.
+        case .retiring: min(.seconds(15), lifetime / 3)
+        }
+    }
 
     /// Ends the stage of the first rotation that is ready for it.
     func advance(_ rotations: ArraySlice<Rotation>, _ survey: SecretSurvey, done: @escaping () -> Void) {
@@ -143,8 +150,7 @@ extension SecretRotator {
             since = $0.readySince ?? since
             $0.readySince = since
         }
-        let longest: Duration = rotation.stage == .retiring ? Self.longestSpread : Self.longestOverlap
-        let overlap: Duration = min(longest, issuer.lifetime / 3)
+        let overlap: Duration = Self.overlap(of: rotation.stage, lifetime: issuer.lifetime)
         let isOver: Bool = clock.uptime.milliseconds - since.milliseconds >= overlap.milliseconds
         completion(isOver ? [] : ["\(overlap.components.seconds) s for connections to follow"])
     }
