@@ -249,6 +249,8 @@ import Testing
         #expect(try hub.refusal(of: renewed, at: hub.day(1)) == nil)
         lists.follow(roots: hub.signer.roots)
         signedAgain.follow(roots: hub.signer.roots)
+        // A node that still has the former root offers the retired list, which is no error.
+        try lists.receive(lists.lists[0].text, roots: hub.signer.roots, now: hub.day(1))
         #expect(lists.digests.isEmpty && lists.inForce.count == 1 && signedAgain.current.map(\.keys.count) == [1])
     }
 
