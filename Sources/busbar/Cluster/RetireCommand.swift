@@ -9,7 +9,7 @@ struct RetireCommand: AsyncParsableCommand {
         discussion: CommandScope.cell.help(
             """
             Run it in the cell that `busbar init` has made, after you have moved the other cell's accounts away. It revokes that \
-            cell's nodes, tokens and recovery kits, frees its accounts, and makes all cells forget its addresses. It shows this \
+            cell's nodes, tokens and recovery kits, releases its accounts, and makes all cells forget its addresses. It shows this \
             first, and asks. The name cannot be used again. If it is interrupted, run it again.
             """
         )

@@ -17,14 +17,6 @@ NAME = "api.example.com"
 
 
 class Host(installed_hosts.Host):
-    def _serve_systemctl(self):
-        request = self.etc / "request"
-        if request.exists() and (words := request.read_text().split())[0] == "restart":
-            self.stop()
-            self._start_unit(words[1].removeprefix("busbar@"))
-            request.unlink()
-        super()._serve_systemctl()
-
     def stop(self):
         """Lets the node leave gossip, so that nobody pings it."""
         if self.is_running:
@@ -167,6 +159,7 @@ refused(hub, "busbar cell retire west", "cannot be undone")
 for _ in range(2):
     check("is retired" in second.run("busbar cell retire west --yes"))
 refused(hub, "busbar cell invite --new-cell west", "retired")
+hub.run(f"busbar tenant grant {B} --to east")
 east.run(f"busbar tenant add {B}")
 west.run("systemctl start busbar@west")
 eventually(west, "busbar doctor", lambda text: "revoked" in text)
