@@ -12,8 +12,10 @@ extension ClusterNode {
         let signs = ClusterSigns(of: self, waiting: router.eventsWaitingForOtherCells)
         let (domain, role) = (configuration.trustDomain, configuration.role.rawValue)
         var view = ClusterView(node: identity.uri, trustDomain: domain, role: role)
-        (view.links, view.uplinks) = (forwarder.cells.map(\.view), signs.uplinkViews)
-        (view.tunnels, view.remoteCells) = (tunnels.outbound.map(\.json), follower.cells.map(\.view))
+        view.links = forwarder.cells.filter { !isRetired($0.cell) }.map(\.view)
+        view.uplinks = signs.uplinkViews
+        view.tunnels = tunnels.outbound.map(\.json)
+        view.remoteCells = follower.cells.filter { !isRetired($0.identity) }.map(\.view)
         let dialled = self.dialled.map { $0.view(hosting: $0.peer.map(dialledAccounts.accounts) ?? []) }
         view.dialled = dialled.isEmpty ? nil : dialled
         view.slowedAccounts = receiver.slowedAccounts.map { account, entries in
@@ -23,7 +25,8 @@ extension ClusterNode {
         let (driver, directory) = (gossip.driver, gossip.driver.directory)
         (view.present, view.leaves, view.localHealth) = (driver.presentCount, driver.edgeCount, Int(driver.localHealth))
         view.view = String(driver.viewFingerprint, radix: 16)
-        (view.members, view.edges) = (driver.members.map(signs.view), driver.edgeViews.map(signs.view))
+        view.members = driver.members.filter { !isRetired(CellIdentity(of: $0.identity)) }.map(signs.view)
+        view.edges = driver.edgeViews.map(signs.view)
         (view.unknownKeys, view.accountCount) = (signs.unknownKeyViews, directory.accountCount)
         view.accounts = directory.accounts.prefix(Self.shownAccounts).compactMap { account in
             directory.entry(for: account).map { .object($0.json(account: account)) }

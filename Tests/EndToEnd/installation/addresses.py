@@ -163,6 +163,7 @@ hub.run(f"busbar tenant grant {B} --to east")
 east.run(f"busbar tenant add {B}")
 west.run("systemctl start busbar@west")
 eventually(west, "busbar doctor", lambda text: "revoked" in text)
+check("west" not in hub.run("busbar cluster members"))
 for host in (east, edge):
     is_healthy(host)
 findings = json.loads(hub.attempt("busbar doctor --json")[1])["findings"]

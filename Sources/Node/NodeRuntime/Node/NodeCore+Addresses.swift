@@ -14,6 +14,7 @@ import TLS
 extension NodeCore {
     /// Serves changes of address and retirements, and lets the cell announce its names.
     func serveAddresses(_ fleet: FleetNode) {
+        fleet.cluster.isRetired = { [weak facts = fleet.facts] in facts?.isRetired($0) == true }
         if let file = configuration.renewedListenerFiles?.certificateChainFile {
             let own: String? = configuration.cluster?.gossip?.advertiseHost?.canonicalHost
             fleet.facts.listenerHosts = {
