@@ -52,7 +52,7 @@ check(is_relayed())
 hub.run("busbar cell gateway gateway --revoke --yes")
 until("the hub refuses the gateway", lambda: not is_relayed(), 30)
 gateway.run("systemctl restart busbar@gateway")
-check("without a grant" in gateway.log.read_text())
+check("without a grant" in (report := gateway.attempt("busbar doctor")[1]), report)
 until("the gateway's cell serves", lambda: gateway.attempt("busbar config set gateway.enabled false")[0] == 0, 30)
 
 part("an existing cell becomes a gateway")
