@@ -1,0 +1,101 @@
+"""The original of a planned switch stops, serves again if the standby fails, and loses nothing that it has acknowledged."""
+
+import contextlib
+import itertools
+import re
+import shutil
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import buckets
+import harness
+import installed_hosts
+import namespaces
+from botocore.exceptions import BotoCoreError, ClientError
+from harness import A, check, equal, part, until
+from installed_hosts import WORK, Host
+from recovery_scene import await_upload, bucket_options, client, eventually
+
+installed_hosts.prepare("")
+first, second, third, standby = (Host(namespaces.Place(number)) for number in range(1, 5))
+bucket = buckets.Fake(page_size=1000, host=namespaces.HUB)
+RECOVER = f"busbar recover {bucket.url} --kit {WORK}/hub.kit --address {standby.place.host} {bucket_options(bucket)} --planned --start --yes"
+numbers, acknowledged = itertools.count(), set()
+
+
+def queues(host):
+    return client(tenant, "sqs", f"https://{host.place.host}")
+
+
+def is_acknowledged(sqs):
+    with contextlib.suppress(BotoCoreError, ClientError):
+        sqs.send_message(QueueUrl="kept", MessageBody=(body := str(next(numbers))))
+        acknowledged.add(body)
+        return True
+    return False
+
+
+def switch(host, at_record):
+    """Runs the command while a client writes to a host. `at_record` runs when the standby stores its record, and returns a fault."""
+    sqs, is_asked, decided, fault = queues(host), threading.Event(), threading.Event(), None
+
+    def hold(operation, name):
+        if operation != "PUT" or not re.fullmatch(r"incarnations/\w+-\w+", name):
+            return None
+        is_asked.set()
+        decided.wait(240)
+        return fault
+
+    bucket.faults = hold
+    with ThreadPoolExecutor(1) as pool:
+        command = pool.submit(standby.attempt, RECOVER)
+        try:
+            while not is_asked.wait(0.2):
+                check(not command.done(), command.done() and command.result())
+                is_acknowledged(sqs)
+            check(not is_acknowledged(sqs), "the original still serves")
+            fault = at_record()
+        finally:
+            decided.set()
+        status, out, err = command.result()
+    return status, out + err
+
+
+def await_service(host):
+    sqs = queues(host)
+    until("the original serves again", lambda: is_acknowledged(sqs), 90)
+
+
+def restart_first():
+    check("stopped serving for a planned switch" in first.attempt("busbar backup --status")[1])
+    first.run("systemctl restart busbar@hub")
+    await_service(first)
+
+
+part("a single node restarts during the switch, and the standby's late record is void")
+first.run(f"busbar init --address {first.place.host} --kit {WORK}/hub.kit --start")
+shutil.copy(first.etc / "busbar/hub.ca.pem", WORK / "clients.pem")
+first.run(f"busbar backup enable {bucket.url} {bucket_options(bucket)}")
+tenant = first.run(f"busbar tenant add {A}")
+queues(first).create_queue(QueueName="kept")
+await_upload(first)
+status, printed = switch(first, restart_first)
+check(status == 1 and "withdrawn" in printed and not standby.is_running, printed)
+await_service(first)
+
+part("a cell serves again when the standby cancels")
+for host in (second, third):
+    host.run(f"busbar join {first.run('busbar cell invite').strip()} --start")
+eventually(first, "busbar cell status && echo whole", "^whole")
+await_upload(first)
+status, printed = switch(second, lambda: "deny")
+check(status == 1 and "AccessDenied" in printed, printed)
+await_service(second)
+
+part("the next attempt gets all that the cell has acknowledged")
+await_upload(second)
+status, printed = switch(second, lambda: None)
+equal(status, 0, printed)
+equal(acknowledged - set(harness.drain(queues(standby), "kept", at_least=len(acknowledged))), set(), "lost in the switch")
+for host in (first, second, third):
+    eventually(host, "busbar doctor", "superseded")
