@@ -12,6 +12,7 @@ from by_hand import ACCOUNT, CELL
 import buckets
 import cell_members
 import cluster
+import defaults
 import harness
 from harness import check, equal, part, until
 
@@ -68,6 +69,8 @@ part("a restore names an archived object, and the next leader uploads a backup t
 fake.archive(name for name in fake.objects() if "/files/" in name)
 heir = machine("heir", fake)
 check("is archived" in busbar(1, "restore", fake.url, "--config", heir._write_configuration()))
+# The heir has the name of a member, and has taken its place among those that get the admin token.
+defaults.present_token_to(cell.members[0])
 leader.kill()
 leader = cell.await_active()
 until("a new checkpoint", lambda: leader.metrics().get("busbar_offsite_checkpoints_total"), 120)

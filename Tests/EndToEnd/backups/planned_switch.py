@@ -5,6 +5,7 @@ import itertools
 import re
 import shutil
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import buckets
@@ -19,7 +20,7 @@ from recovery_scene import await_upload, bucket_options, client, eventually
 installed_hosts.prepare("")
 first, second, third, standby = (Host(namespaces.Place(number)) for number in range(1, 5))
 bucket = buckets.Fake(page_size=1000, host=namespaces.HUB)
-RECOVER = f"busbar recover {bucket.url} --kit {WORK}/hub.kit --address {standby.place.host} {bucket_options(bucket)} --planned --start --yes"
+RECOVER = f"busbar recover {bucket.url} --kit {WORK}/hub.kit --address {standby.place.host} {bucket_options(bucket)} --planned --set-aside --start --yes"
 numbers, acknowledged = itertools.count(), set()
 
 
@@ -63,7 +64,7 @@ def switch(host, at_record):
 
 def await_service(host):
     sqs = queues(host)
-    until("the original serves again", lambda: is_acknowledged(sqs), 90)
+    until("the original serves again", lambda: time.sleep(1) or is_acknowledged(sqs), 180)
 
 
 def restart_first():
@@ -83,7 +84,7 @@ status, printed = switch(first, restart_first)
 check(status == 1 and "withdrawn" in printed and not standby.is_running, printed)
 await_service(first)
 
-part("a cell serves again when the standby cancels")
+part("a cell serves again when the standby has been silent for two minutes")
 for host in (second, third):
     host.run(f"busbar join {first.run('busbar cell invite').strip()} --start")
 eventually(first, "busbar cell status && echo whole", "^whole")
