@@ -21,6 +21,8 @@ installed_hosts.prepare("")
 first, second, third, standby = (Host(namespaces.Place(number)) for number in range(1, 5))
 bucket = buckets.Fake(page_size=1000, host=namespaces.HUB)
 RECOVER = f"busbar recover {bucket.url} --kit {WORK}/hub.kit --address {standby.place.host} {bucket_options(bucket)} --planned --set-aside --start --yes"
+# The standby's node ends with the thread that has started it.
+pool = ThreadPoolExecutor(1)
 numbers, acknowledged = itertools.count(), set()
 
 
@@ -48,17 +50,16 @@ def switch(host, at_record):
         return fault
 
     bucket.faults = hold
-    with ThreadPoolExecutor(1) as pool:
-        command = pool.submit(standby.attempt, RECOVER)
-        try:
-            while not is_asked.wait(0.2):
-                check(not command.done(), command.done() and command.result())
-                is_acknowledged(sqs)
-            check(not is_acknowledged(sqs), "the original still serves")
-            fault = at_record()
-        finally:
-            decided.set()
-        status, out, err = command.result()
+    command = pool.submit(standby.attempt, RECOVER)
+    try:
+        while not is_asked.wait(0.2):
+            check(not command.done(), command.done() and command.result())
+            is_acknowledged(sqs)
+        check(not is_acknowledged(sqs), "the original still serves")
+        fault = at_record()
+    finally:
+        decided.set()
+    status, out, err = command.result()
     return status, out + err
 
 
@@ -67,30 +68,31 @@ def await_service(host):
     until("the original serves again", lambda: time.sleep(1) or is_acknowledged(sqs), 180)
 
 
-def restart_first():
+def lose_the_leader():
     check("stopped serving for a planned switch" in first.attempt("busbar backup --status")[1])
-    first.run("systemctl restart busbar@hub")
-    await_service(first)
+    first.kill()
+    await_service(second)
+    first.run("systemctl start busbar@hub")
 
 
-part("a single node restarts during the switch, and the standby's late record is void")
+part("a single node serves again when the standby has been silent for two minutes")
 first.run(f"busbar init --address {first.place.host} --kit {WORK}/hub.kit --start")
 shutil.copy(first.etc / "busbar/hub.ca.pem", WORK / "clients.pem")
 first.run(f"busbar backup enable {bucket.url} {bucket_options(bucket)}")
 tenant = first.run(f"busbar tenant add {A}")
 queues(first).create_queue(QueueName="kept")
 await_upload(first)
-status, printed = switch(first, restart_first)
-check(status == 1 and "withdrawn" in printed and not standby.is_running, printed)
+status, printed = switch(first, lambda: "deny")
+check(status == 1 and "AccessDenied" in printed, printed)
 await_service(first)
 
-part("a cell serves again when the standby has been silent for two minutes")
+part("the next leader of a cell withdraws the switch, and the standby's late record is void")
 for host in (second, third):
     host.run(f"busbar join {first.run('busbar cell invite').strip()} --start")
 eventually(first, "busbar cell status && echo whole", "^whole")
 await_upload(first)
-status, printed = switch(second, lambda: "deny")
-check(status == 1 and "AccessDenied" in printed, printed)
+status, printed = switch(second, lose_the_leader)
+check(status == 1 and "withdrawn" in printed and not standby.is_running, printed)
 await_service(second)
 
 part("the next attempt gets all that the cell has acknowledged")
