@@ -68,9 +68,26 @@ def await_service(host):
     until("the original serves again", lambda: time.sleep(1) or is_acknowledged(sqs), 180)
 
 
+def stop_first():
+    first.process.terminate()
+    equal(first.process.wait(60), 0, first.log.read_text()[-3000:])
+
+
+def start_without_the_bucket():
+    stop_first()
+    file = first.etc / "busbar/hub.yaml"
+    text = file.read_text()
+    file.write_text(text + "\noffsite: {suspended: true}\n")
+    first.run("systemctl start busbar@hub")
+    await_service(first)
+    file.write_text(text)
+    first.run("systemctl restart busbar@hub")
+    await_service(first)
+
+
 def lose_the_leader():
     check("stopped serving for a planned switch" in first.attempt("busbar backup --status")[1])
-    first.kill()
+    stop_first()
     await_service(second)
     first.run("systemctl start busbar@hub")
 
@@ -85,6 +102,11 @@ await_upload(first)
 status, printed = switch(first, lambda: "deny")
 check(status == 1 and "AccessDenied" in printed, printed)
 await_service(first)
+
+part("a stopped node whose backup is suspended serves, and withdraws the switch at its next start with the bucket")
+await_upload(first)
+status, printed = switch(first, start_without_the_bucket)
+check(status == 1 and "withdrawn" in printed, printed)
 
 part("the next leader of a cell withdraws the switch, and the standby's late record is void")
 for host in (second, third):
