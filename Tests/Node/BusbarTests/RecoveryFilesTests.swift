@@ -87,7 +87,7 @@ import Testing
         _ = try files.overwrite(asCaller: true)
         #expect(try scene.contents().keys.allSatisfy { $0.hasPrefix("new/") })
         #expect(try TextFile.read(target.folder + "/vault.token") == "s.first")
-        let node = try ConfigurationFile.check(target.configuration).configuration
+        let node = try TenantFiles(target.configuration, environment: [:]).configuration
         #expect(node.accounts.first?.keys.first?.secret == secret && node.audit.file == nil)
         #expect(node.identities?.file.hasPrefix(target.data + "/") == true)
         try files.isolate(adminToken: "token") { 0 }
