@@ -450,7 +450,8 @@ import Transport
         try reload(standby)
         try enable("s3://backups/hub")
         let restored = try Member(key: key)
-        let loaded = try LoadedConfiguration(restored.files.file, environment: [:])
+        var loaded = try LoadedConfiguration(restored.files.file, environment: [:])
+        loaded.configuration.cellMembers = CellSettings(members: [])
         let rows = try CellState().rowChanges(to: state).compactMap { change in
             change.value.map { ConfigurationEntry(key: change.key, value: $0, revision: 1) }
         }
