@@ -49,9 +49,10 @@ package struct AddressEdit {
             let hosts: [String] = member.former.map { [$0.canonicalHost] } ?? own
             move(root["cell"]?["members"]?[member.name], from: nil, to: member.host)
             move(root["enrollment"]?["addresses"]?[member.name], from: hosts, to: member.host)
-            guard let enrollment = node.cluster?.enrollment, enrollment.nodes != nil else { continue }
+            guard root["enrollment"]?["nodes"] != nil, let port = Int(root["enrollment"]?["port"]?.scalar?.string ?? "")
+            else { continue }
             for address in root["peers"]?["enrolledBy"]?["addresses"]?.sequence.map(Array.init) ?? [] {
-                move(address, from: hosts, to: member.host, port: enrollment.listener.port)
+                move(address, from: hosts, to: member.host, port: port)
             }
         }
         self.text = try Self.apply(changes, to: text)

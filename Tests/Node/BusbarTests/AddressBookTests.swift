@@ -98,7 +98,8 @@ private final class SceneAuthority: CellAuthorityPort {
 
         east.neighbours.peers = [FactScene.peer("west-1", at: "west")]
         scene.stop("west")
-        scene.run(120)
+        // By then, the pause has grown to a minute.
+        scene.run(240)
         scene.dialled = []
         scene.run(120)
         #expect(scene.dialled.count { $0 == "hub" } == 2 && east.met == ["west"])
