@@ -141,7 +141,7 @@ extension SecretRotator {
             }
         }.map(\.name)
         guard awaited.isEmpty else {
-            let what: String = rotation.stage == .switching ? "a new certificate" : "the present roots"
+            let what: String = rotation.stage == .switching ? "a new certificate" : "the new roots or lists"
             return completion(["these lack \(what): \(RotationStart.list(awaited, separator: ", "))"])
         }
         // A new leader waits too, because the edges have not all connected to it yet.
