@@ -40,7 +40,7 @@ import Testing
             "/cell/members": #"{"add":{"name":"a","address":"h:1"}}"#, "/cell/hand-over": #"{"to":"a"}"#,
             "/cell/invitations": #"{"seconds":5,"node":"a"}"#, "/drain": drain, "/drain/node": drain,
             "/drain/cell": drain, "/cell/invitations/revocations": #"{"invitation":"a"}"#,
-            "/cell/revocations": #"{"node":"a"}"#,
+            "/cell/revocations": #"{"node":"a"}"#, "/gateways": #"{"cell":"b","revoke":true}"#,
             "/store/scrub": "{}", "/backup": #"{"directory":"/b"}"#, "/encryption/enable": "{}",
             "/encryption/rotate": #"{"force":true}"#, "/cluster/leave": "{}", "/cluster/keys": #"{"use":"0a"}"#,
             "/edges/invitations": #"{"accounts":["1"],"seconds":5}"#, "/edges/revocations": #"{"name":"e"}"#,

@@ -79,7 +79,7 @@ package final class ControlPlane {
                 identity: settings.own,
                 trustDomain: settings.trustDomain,
                 interval: settings.interval,
-                seed: ports.random()
+                seed: ports.generator.next()
             ),
             ports: .init(
                 certificates: ports.certificates,

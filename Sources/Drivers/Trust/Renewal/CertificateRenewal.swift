@@ -241,7 +241,7 @@ package final class CertificateRenewal {
             )
             return fail("\(obstacle.problem); \(obstacle.remedy) (\(failure))", isLasting: false, obstacle)
         }
-        let request: SignedRoots.Request = SignedRoots.Request(nonce: ports.random() >> 1, key: authority.keyID)
+        let request: SignedRoots.Request = SignedRoots.Request(nonce: ports.generator.next() >> 1, key: authority.keyID)
         let path: String = role == .edge ? SignedRoots.path : SignedRoots.nodePath
         links.unverified.exchange(request.jsonBytes, path: path, with: peer, timeout: .seconds(120)) { [self] result in
             guard !isStopped else { return }
