@@ -108,16 +108,7 @@ package final class NodeCore {
         let side = SideWork(eventLoop: eventLoop)
         self.side = side
         let reloads = ReloadEndpoint(side: side)
-        var ports: ClusterPorts?
-        if let cluster = configuration.cluster, let certificates {
-            ports = try ClusterPorts(
-                cluster,
-                proxy: configuration.proxy,
-                certificates: certificates,
-                eventLoop: eventLoop,
-                clock: clock
-            )
-        }
+        let ports: ClusterPorts? = try Self.clusterPorts(configuration, certificates, on: eventLoop, clock)
         environment = SystemEnvironment(
             configuration,
             clock: cellClock,
@@ -153,6 +144,22 @@ package final class NodeCore {
             log: log
         )
         configure()
+    }
+
+    private static func clusterPorts(
+        _ configuration: NodeConfiguration,
+        _ certificates: CertificateStore?,
+        on eventLoop: any EventLoop,
+        _ clock: EventLoopClock
+    ) throws -> ClusterPorts? {
+        guard let cluster = configuration.cluster, let certificates else { return nil }
+        return try ClusterPorts(
+            cluster,
+            proxy: configuration.proxy,
+            certificates: certificates,
+            eventLoop: eventLoop,
+            clock: clock
+        )
     }
 
     private func configure() {
