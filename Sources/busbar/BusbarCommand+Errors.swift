@@ -2,9 +2,6 @@ import ArgumentParser
 import Glibc
 import NodeSettings
 
-/// An error whose line breaks are the program's own. In any other error, they are escaped.
-protocol MultilineError: Error {}
-
 extension ConfigurationFile.Invalid: MultilineError {}
 extension IdentityFile.Failure: MultilineError {}
 

@@ -67,7 +67,7 @@ enum ModuleTable {
         "AdminAPI": process.union(["WebConsole"]),
         "NodeRuntime": process.union(["UnixSignals"]),
         "CellMember": process.union(["UnixSignals"]),
-        "busbar": process.union(["ArgumentParser", "UnixSignals", "Yams"]),
+        "busbar": process.union(["ArgumentParser", "CProcess", "UnixSignals", "Yams"]),
     ]
 
     private static let layers: [String: ModuleRule.Layer] = Repository.sources.reduce(into: [:]) { layers, file in

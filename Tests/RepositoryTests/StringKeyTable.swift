@@ -17,6 +17,7 @@ enum StringKeyTable {
         "Assembly": ["limits"],
         "Authorization": ["roles", "users"],
         "Backups": ["archived", "files", "former", "found", "locked", "objects", "seen"],
+        "Certificates": ["hosts", "others"],
         "CloudWatchAPI": ["ids"],
         "Cluster": ["acceptors", "failures", "verdicts"],
         "Consensus": ["CellMember"],

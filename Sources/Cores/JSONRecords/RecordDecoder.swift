@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Reads one value of parsed JSON.
 struct RecordDecoder: Decoder, SingleValueDecodingContainer {
@@ -13,7 +14,9 @@ struct RecordDecoder: Decoder, SingleValueDecodingContainer {
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
         guard let object = value.object else { throw Self.mismatch(JSONObject.self) }
-        let fields: [String: JSONValue] = Dictionary(object.members.map { ($0.key, $0.value) }) { first, _ in first }
+        let fields: [TextKey: JSONValue] = Dictionary(object.members.map { (TextKey($0.key), $0.value) }) { first, _ in
+            first
+        }
         return KeyedDecodingContainer(Fields<Key>(fields: fields))
     }
 
@@ -50,19 +53,19 @@ struct RecordDecoder: Decoder, SingleValueDecodingContainer {
     }
 
     private struct Fields<Key: CodingKey>: KeyedDecodingContainerProtocol {
-        let fields: [String: JSONValue]
+        let fields: [TextKey: JSONValue]
         var codingPath: [any CodingKey] { [] }
-        var allKeys: [Key] { fields.keys.sorted().compactMap(Key.init(stringValue:)) }
+        var allKeys: [Key] { fields.keys.sorted().compactMap { Key(stringValue: $0.text) } }
 
         private func field(_ key: Key) throws -> RecordDecoder {
-            guard let value = fields[key.stringValue] else {
+            guard let value = fields[TextKey(key.stringValue)] else {
                 let context: DecodingError.Context = .init(codingPath: [], debugDescription: "a field is missing")
                 throw DecodingError.keyNotFound(key, context)
             }
             return RecordDecoder(value: value)
         }
 
-        func contains(_ key: Key) -> Bool { fields[key.stringValue] != nil }
+        func contains(_ key: Key) -> Bool { fields[TextKey(key.stringValue)] != nil }
         func decodeNil(forKey key: Key) throws -> Bool { try field(key).decodeNil() }
         func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
             try field(key).decode(type)

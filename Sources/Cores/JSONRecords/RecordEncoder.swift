@@ -1,10 +1,11 @@
 import EventModel
+import SansIO
 
 /// One value of the JSON that is being built. A container has a further encoder for each of its elements.
 final class RecordEncoder: Encoder, SingleValueEncodingContainer {
     private var scalar: JSONValue?
     private var elements: [RecordEncoder]?
-    private var fields: [String: RecordEncoder] = [:]
+    private var fields: [TextKey: RecordEncoder] = [:]
 
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
@@ -12,10 +13,8 @@ final class RecordEncoder: Encoder, SingleValueEncodingContainer {
     var result: JSONValue {
         if let scalar { return scalar }
         if let elements { return .array(elements.map(\.result)) }
-        let sorted: [(key: String, value: RecordEncoder)] = fields.sorted {
-            $0.key.utf8.lexicographicallyPrecedes($1.key.utf8)
-        }
-        return .object(JSONObject(sorted.map { JSONObject.Member(key: $0.key, value: $0.value.result) }))
+        let sorted: [(key: TextKey, value: RecordEncoder)] = fields.sorted { $0.key < $1.key }
+        return .object(JSONObject(sorted.map { JSONObject.Member(key: $0.key.text, value: $0.value.result) }))
     }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
@@ -51,8 +50,8 @@ final class RecordEncoder: Encoder, SingleValueEncodingContainer {
         var codingPath: [any CodingKey] { [] }
 
         private func field(_ name: String) -> RecordEncoder {
-            let field: RecordEncoder = owner.fields[name] ?? RecordEncoder()
-            owner.fields[name] = field
+            let field: RecordEncoder = owner.fields[TextKey(name)] ?? RecordEncoder()
+            owner.fields[TextKey(name)] = field
             return field
         }
 

@@ -95,6 +95,10 @@ final class CellEntrance {
         relay.onFailure = { [log = setup.log] error in
             log.notice("the leader accepts no requests at the moment", metadata: ["reason": "\(error)"])
         }
+        serveCheckpoints(driver)
+    }
+
+    private func serveCheckpoints(_ driver: NIOLoopBound<CellDriver>) {
         checkpoints.make = { [weak self, setup] directory, completion in
             guard let store = self?.core?.store else {
                 return completion(.failure(StoreError(.closed, "this member is not the leader")))

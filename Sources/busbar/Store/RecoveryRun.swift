@@ -102,7 +102,9 @@ final class RecoveryRun {
         }
         try confirm(local)
         if stopsUnit {
-            try JoinCommand.execute(["systemctl", "stop", unit])
+            guard ChildCommand.succeeds(["systemctl", "stop", unit]) else {
+                throw RecoveryFailure("`systemctl stop \(unit)` failed; stop the node, and run this command again")
+            }
             try requireFreePorts(of: files)
         }
         if try Unpromoted(in: layout.data) != nil { try directory.endFollower() }

@@ -5,7 +5,7 @@ import Simulation
 /// The clock of a part of a process, such as its leadership. Its timers never run once it has ended.
 ///
 /// `@unchecked Sendable`: a world has one thread.
-final class RoleClock: ClockPort, SidePort, @unchecked Sendable {
+final class RoleClock: @unchecked Sendable, SidePort, ClockPort {
     let machine: Machine
     private let life: Int
     private var hasEnded: Bool = false
