@@ -174,6 +174,10 @@ final class RecoveryRun {
         var outcome: CellPromotion.Outcome?
         if case .directory = steps.source.place, try command.withoutBucket || !hasBucket(promotion.node) {
             outcome = try promotion.runWithoutBucket()
+            StandardStreams.say(
+                "warning: no bucket has a record of this recovery. Make sure that the original cannot start again, and "
+                    + "run `busbar backup enable` if the cell is to have an offsite backup"
+            )
         } else {
             outcome = try await promoteInBucket(promotion)
         }

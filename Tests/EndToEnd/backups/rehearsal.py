@@ -1,6 +1,6 @@
 """The cell of `busbar init` is lost. Its first kit rehearses without any effect, and then recovers it.
 
-With the argument `former`, the last release has written the kit and the bucket. Otherwise its secrets have changed since the kit.
+With the argument `former`, the last release has written the kit, the bucket and a directory. Otherwise its secrets have changed since the kit.
 """
 
 import atexit
@@ -84,7 +84,8 @@ node = serve(FIRST)
 added = busbar("tenant", "add", A, "--config", CONFIG, program=FIRST)
 key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", added))
 if not IS_FORMER:
-    busbar("rotate", "root-key", "--config", CONFIG, "--yes")
+    if harness.LONG:
+        busbar("rotate", "root-key", "--config", CONFIG, "--yes")
     with CONFIG.with_name("hub.admin.token").open("a") as file:
         file.write(secrets.token_hex(32) + "\n")
 tokens = CONFIG.with_name("hub.admin.token").read_text()
@@ -99,6 +100,10 @@ until("a checkpoint", lambda: any("checkpoints/" in name for name in bucket.obje
 for _ in range(3):
     count = len(bucket.objects())
     until("a further upload", lambda count=count: sqs.tag_queue(QueueUrl=queue, Tags={"n": secrets.token_hex(4)}) and len(bucket.objects()) > count)
+if IS_FORMER:
+    busbar("backup", WORK / "backup", "--config", CONFIG, program=FIRST)
+    # Unlike the first kit, this one has the section `offsite`.
+    busbar("kit", "write", WORK / "later.kit", "--config", CONFIG, program=FIRST)
 node.kill()
 node.wait()
 shutil.rmtree(WORK / "site")
@@ -116,7 +121,14 @@ part("the recovery asks, and can be repeated")
 recover = ("recover", bucket.url, "--kit", KIT, "--address", "127.0.0.1")
 check("--address" in busbar(*recover[:-2], "--yes", status=64))
 check("stops for good" in busbar(*recover, status=64) and contents() == before and not DATA.exists())
+if IS_FORMER:
+    with (WORK / "log-follower").open("w") as log:
+        follower = subprocess.Popen([cluster.BUSBAR, "restore", bucket.url, "--kit", KIT, "--follow"], stdout=log, stderr=log)
+    atexit.register(follower.kill)
+    until("a standby follows", lambda: "Following" in (WORK / "log-follower").read_text(), 60)
 name = re.search(r"incarnation 1-\w+, with the node (hub-\w{6})\.", busbar(*recover, "--yes"))[1]
+if IS_FORMER:
+    check(follower.wait(60) == 0 and not (DATA / "former").exists(), "the standby's copy is continued")
 check("is recovered already" in busbar(*recover))
 check("--set-aside" in busbar(*recover[:-1], "127.0.0.2", "--yes", status=1))
 equal(CONFIG.with_name("hub.admin.token").read_text(), tokens)
@@ -133,7 +145,7 @@ check(contents() == before and not was_dialled())
 
 part("the recovered node serves, reaches both, and has revoked the lost one")
 first_certificate = (DATA / "node.pem").read_text()
-serve()
+node = serve()
 equal(harness.receive(queues(), queue)["Body"], "before the loss")
 until("it uploads", lambda: bucket.objects().keys() - before.keys())
 until("its certificate covers the tenant", lambda: (DATA / "node.pem").read_text() != first_certificate)
@@ -144,3 +156,19 @@ if IS_FORMER:
     part("the last release reads a new kit")
     busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
     check(name in busbar("kit", "show", WORK / "second.kit", program=FIRST))
+
+    part("a directory is rehearsed, and recovered at other paths without the bucket")
+    check("--set-aside" in busbar("recover", WORK / "backup", *recover[2:], "--yes", status=1))
+    check("stop it first" in busbar("recover", WORK / "backup", *recover[2:], "--yes", "--set-aside", status=1))
+    node.kill()
+    node.wait()
+    shutil.rmtree(WORK / "site")
+    bucket.stop()
+    check("has passed" in busbar("recover", WORK / "backup", "--kit", KIT, "--rehearse", "--scratch", SCRATCH))
+    CONFIG = WORK / "other/etc/hub.yaml"
+    recover = ("recover", WORK / "backup", "--kit", WORK / "later.kit", *recover[4:], "--config", CONFIG, "--data", WORK / "other/data", "--yes")
+    check("add --without-bucket" in busbar(*recover, status=1))
+    check("Promoted cell hub" in busbar(*recover, "--without-bucket"))
+    serve()
+    equal(harness.receive(queues(), queue)["Body"], "before the loss")
+    check(not (WORK / "site").exists())
