@@ -50,6 +50,8 @@ import Testing
             "/dead-letters": #"{"action":"purge","queue":"q"}"#,
             "/config/set": #"{"name":"maximumHops","value":"3"}"#, "/config/unset": #"{"name":"maximumHops"}"#,
             "/backup/enable": #"{"url":"s3://backups"}"#, "/backup/disable": "{}",
+            "/kits": #"{"cell":"b","publicKey":"","credential":"","written":1,"replace":true}"#,
+            "/kits/rehearsals": #"{"cell":"b"}"#,
         ]
         for route in AdminRoutes.all where route.method != "GET" && !questions.contains(route.stem) {
             let body = try #require(changes[route.stem], "\(route.name)")
@@ -72,6 +74,8 @@ import Testing
         #expect(lines.records.last?["requestParameters"] == .object([:]))
         #expect(post("/backup/enable", #"{"url":"s3://a:5ec2e7@b","secretAccessKey":"5ec2e7"}"#) == 1)
         #expect(lines.records.last?["requestParameters"] == .object(["url": "(not shown)"]))
+        #expect(post("/kits", #"{"cell":"b","publicKey":"5ec2e7","credential":"5ec2e7","written":1}"#) == 1)
+        #expect(lines.records.last?["requestParameters"]?.text.contains("5ec2e7") == false)
         #expect(post("/config/set", #"{"name":"offsite.credentials","value":"5ec2e7"}"#) == 1)
         #expect(lines.records.last?["requestParameters"]?.object?["value"] == "(not shown)")
         #expect(post("/replays", #"{"archive":"\#(long)","from":1,"before":2,"rules":["\#(long)"]}"#) == 1)
