@@ -146,9 +146,15 @@ final class HeldRenewals {
     }
 
     private func lagging(in cell: String) -> [String] {
-        issuer.registry.records(of: cell).filter { $0.revoked == nil && !(usesLatest($0) && hasPresentNames($0)) }.map(
+        let records: [Enrollee] = issuer.registry.records(of: cell)
+        let known: [String] = records.filter { $0.revoked == nil && !(usesLatest($0) && hasPresentNames($0)) }.map(
             \.node
         )
+        // After `init` or a recovery, the leader has no record until its first request.
+        guard cell == issuer.own.cell, !records.contains(where: { $0.node == issuer.own.node }),
+            let leaf = issuer.ports.trust.ownChain.first, issuer.usableSigner(.node)?.hasIssued(leaf) == true
+        else { return known }
+        return known + [issuer.own.node]
     }
 
     private func finishWaiters() {

@@ -163,9 +163,12 @@ struct IssuancePolicy {
         else { return }
         if let known = record.api {
             // A change of the hosts that is yet to be issued has emptied `authority`.
-            guard known.key == api.key, known.end < leaf.notAfter.milliseconds, !known.authority.isEmpty,
-                Set(leaf.hosts) == Set(try signer.leaf(known).hosts)
-            else { return }
+            guard known.key == api.key, known.end < leaf.notAfter.milliseconds, !known.authority.isEmpty else { return }
+            if Set(leaf.hosts) != Set(try signer.leaf(known).hosts) {
+                // Only a restore lets the registry miss a later certificate, and so a change of the hosts.
+                guard known.start < leaf.notBefore.milliseconds else { return }
+                record.hosts = leaf.ipAddresses + leaf.identity.dnsNames
+            }
         } else {
             // A certificate lists its addresses last, and a record has the node's own address first.
             record.hosts = leaf.ipAddresses + leaf.identity.dnsNames

@@ -75,6 +75,7 @@ extension Issuer {
                     "cell \(own.cell) has not enrolled \(order.cell)/\(order.node); see `busbar cell registry`"
                 )
             }
+            try checkQuorum(without: known.identity)
             // Another cell may have got the hosts of a revoked node.
             if caller != own.cell, known.revoked != nil { try tokens.checkOwner(of: known.hosts, is: caller, context) }
         } else if order.members.isEmpty {

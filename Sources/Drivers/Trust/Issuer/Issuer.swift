@@ -136,12 +136,26 @@ package final class Issuer {
         let known: Enrollee? = registry[application.role, application.id]
         try checkIsOther(policy(application.role).check(application, known: known))
         if application.role == .node { try checkIsNotRetired(application.cell) }
+        if application.role == .node, let known, known.peer.key != application.peer.keyID {
+            try checkQuorum(without: known.identity)
+        }
         try registry.checkCapacity(application.role, for: application.id)
     }
 
     func checkIsOther(_ node: NodeIdentity) throws {
         guard node == own else { return }
         throw JoinFailure("\(node.node) is the leader of the issuing cell; hand over to another member first")
+    }
+
+    /// A new key revokes the former one at once. If that ends the quorum, the new certificate can never be stored.
+    func checkQuorum(without node: NodeIdentity) throws {
+        let members: [String] = view.members.map(\.name)
+        guard node.cell == own.cell, members.contains(node.node), 2 * (members.count - 1) <= members.count else {
+            return
+        }
+        throw JoinFailure(
+            "the issuing cell needs \(node.node) for its quorum; first add a member, or run `busbar cell remove \(node.node)`"
+        )
     }
 
     func checkIsNotRetired(_ cell: String) throws {
