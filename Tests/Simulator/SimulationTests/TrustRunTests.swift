@@ -4,21 +4,108 @@ import Testing
 import TrustSimulation
 
 @Suite struct TrustRunTests {
-    private func run(
-        _ seed: UInt64,
-        actions: [TrustAction] = TrustAction.allCases,
-        days: Int = 730,
-        faults: [FaultKind] = TrustRun.faults,
-        planted: PlantedFault? = nil
-    ) -> SimulationReport {
-        let options = SimulationOptions(seed: seed, nodes: 0, duration: .seconds(days * 86_400), faults: faults)
-        return TrustRun(options, actions: actions, planted: planted).run()
+    /// Each action, after those that it needs.
+    private static let tour: [TrustAction] = [
+        .backUpToDirectory, .restoreDirectory, .addCell, .addTenant, .grantTenant, .moveTenant, .addForeignTenant,
+        .changeSetting, .setGateway, .addName, .addMember, .changeAddress, .joinAgain, .revokeAndJoinAgain,
+        .removeMember, .retireCell, .labelEdge, .revokeEdge, .enrollEdgeAgain, .inviteEdgeForForeignAccount,
+        .rotateAdminToken, .rotateRootKey, .rotateNodeAuthority, .rotateEdgeAuthority, .rotateRootAuthority, .writeKit,
+        .backUpToDirectory, .recoverFromDirectory, .enableBackup, .recoverUntil, .replaceKit, .rehearse, .recover,
+        .switchSites, .switchBack, .addEdge,
+    ]
+
+    private func options(_ seed: UInt64, days: Int = 730) -> SimulationOptions {
+        SimulationOptions(seed: seed, nodes: 0, duration: .seconds(days * 86_400), faults: TrustRun.faults)
     }
 
     @Test func aSeedReplays() {
-        let report = run(1, days: 365)
+        let report = TrustRun(options(1, days: 365)).run()
         #expect(report.violations == [])
-        #expect(run(1, days: 365) == report)
-        #expect(run(2, days: 365).unseed != report.unseed)
+        #expect(TrustRun(options(1, days: 365)).run() == report)
+        #expect(TrustRun(options(2, days: 365)).run().unseed != report.unseed)
+    }
+
+    @Test func everyActionSucceedsAmidFaults() {
+        let report = TrustRun(options(3)).run(script: Self.tour)
+        #expect(report.violations == [])
+        #expect(TrustAction.allCases.filter { report.figures[$0.rawValue] == nil } == [])
+        #expect(report.faults.count >= 5)
+        #expect(report.figures["refusals of revoked certificates", default: 0] > 0)
+    }
+
+    @Test func orderedEventsArriveAfterRestores() {
+        #expect(TrustRun.hasRouters(seed: 25))
+        let report = TrustRun(options(25)).run(script: [.backUpToDirectory, .restoreDirectory, .enableBackup, .recover])
+        #expect(report.violations == [])
+        #expect(report.figures["restoreDirectory"] == 1 && report.figures["recover"] == 1)
+        #expect(report.figures["ordered events"] == 4 * report.settlings)
+    }
+
+    struct Sample: Sendable, CustomTestStringConvertible {
+        let fault: PlantedFault
+        let actions: [TrustAction]
+        let checker: String
+        let text: String
+
+        var testDescription: String { "\(fault)" }
+    }
+
+    static let samples: [Sample] = [
+        Sample(
+            fault: .forgottenOrganization,
+            actions: [.addEdge, .revokeEdge, .enrollEdgeAgain],
+            checker: "traffic returns",
+            text: "lacks the organization"
+        ),
+        Sample(
+            fault: .volatileAddresses,
+            actions: [.addCell],
+            checker: "traffic returns",
+            text: "does not find its address"
+        ),
+        Sample(
+            fault: .overlookedGrants,
+            actions: [.inviteEdgeForForeignAccount],
+            checker: "one host",
+            text: "both east and shop"
+        ),
+        Sample(
+            fault: .reusedOrigin,
+            actions: [.backUpToDirectory, .restoreDirectory],
+            checker: "traffic returns",
+            text: "of the ordered events"
+        ),
+    ]
+
+    /// The default run draws only the actions that matter, and `--long` draws from all.
+    @Test(arguments: samples) func aPlantedFaultIsFound(_ sample: Sample) throws {
+        let actions = TestScale.isLong ? TrustAction.allCases : sample.actions
+        let seeds = (1...UInt64(2_000)).filter { TrustRun.hasRouters(seed: $0) == (sample.fault == .reusedOrigin) }
+        var found: SimulationReport?
+        for seed in seeds.prefix(TestScale.count(20, long: 300)) where found == nil {
+            let report = TrustRun(options(seed), actions: actions, planted: sample.fault).run()
+            if !report.violations.isEmpty { found = report }
+        }
+        let report = try #require(found)
+        #expect(report.violations[0].checker == sample.checker && report.violations[0].text.contains(sample.text))
+        #expect(TrustRun(report.options, actions: actions).run().violations == [])
+    }
+
+    @Test(.enabled(if: TestScale.isLong, "2,000 seeds need --long"), arguments: UInt64(0)..<10)
+    func twoHundredSeedsAreClean(_ block: UInt64) {
+        var figures: [String: Int] = [:]
+        var faults: [FaultKind: Int] = [:]
+        for seed in block * 200 + 1...block * 200 + 200 {
+            let report = TrustRun(options(seed)).run()
+            #expect(report.violations == [], "busbar simulate --workload trust --seed \(seed) --trace")
+            figures.merge(report.figures, uniquingKeysWith: +)
+            faults.merge(report.faults, uniquingKeysWith: +)
+        }
+        let outcomes = [
+            "kits locked out", "ordered events", "recoveries with a repointed name", "recoveries without the issuer",
+            "refusals of revoked certificates", "repeated commands",
+        ]
+        #expect((TrustAction.allCases.map(\.rawValue) + outcomes).filter { figures[$0, default: 0] < 5 } == [])
+        #expect(TrustRun.faults.filter { faults[$0, default: 0] < 50 } == [])
     }
 }

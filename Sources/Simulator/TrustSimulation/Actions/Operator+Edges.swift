@@ -58,6 +58,12 @@ extension Operator {
 
     /// The operator mistypes an account, and names that of another cell or edge. If the cell accepts that, the edge joins.
     func inviteEdge(forForeign tenant: Tenant) throws {
+        if installation.planted == .overlookedGrants, let view = hub.serving?.cluster,
+            !view.hosts(tenant.account), view.cell(hosting: tenant.account) == nil
+        {
+            installation.overlookedAccount = tenant.account
+            hub.depose()
+        }
         let order: EdgeOrder = order(for: tenant)
         let token: JoinToken? = try command("edge invite \(order.name ?? "") --account \(tenant.account)", at: hub) {
             do { return try invite(order) } catch let refusal as TrustRefusal

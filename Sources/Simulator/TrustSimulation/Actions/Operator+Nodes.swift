@@ -231,11 +231,32 @@ extension Operator {
         }
         var order: NodeOrder = NodeOrder(node: id, seconds: Self.tokenSeconds)
         order.isRepeat = true
+        if site === hub, site.seats.count == 2, try isRefused(order, of: host) { return }
         let enrolled: Enrollment = try enroll(order, at: hub, on: host)
         host.stop()
         try noteRevoked(host.files)
         host.files?.take(enrolled.response.credentials, for: enrolled.keys, as: name)
         host.start()
+    }
+
+    /// Whether the issuing cell keeps the key of a member without which it has no quorum.
+    private func isRefused(_ order: NodeOrder, of host: Host) throws -> Bool {
+        try command("cell invite \(order.node ?? "") --again, in a cell of two", at: hub) {
+            hub.handOver(from: host)
+            do {
+                _ = try ask(hub) { try $0.requireAdmissions().invite(order, completion: $1) }
+                return false
+            } catch let refusal as TrustRefusal where refusal.text.contains("for its quorum") {
+                return true
+            }
+        }
+    }
+
+    /// Revokes a node that the issuing cell has forgotten in a restore.
+    func revokeForgotten(_ node: String) throws {
+        try command("cell revoke \(node) --force", at: hub) {
+            _ = try ask(hub) { try $0.requireAdmissions().revoke(node, force: true, isConfirmed: true, completion: $1) }
+        }
     }
 
     private func requireConfirmation(ofRevoking id: String) throws {

@@ -46,7 +46,7 @@ extension Operator {
             guard let entry = status.rotations.first(where: { $0.id == id }) else { throw JoinFailure("it is unknown") }
             waiting = entry.waitingFor
             if waiting.contains(where: { $0.hasSuffix("for connections to follow") }) {
-                installation.leap(by: .seconds(90))
+                installation.leap(by: .seconds(130))
             }
             installation.run(for: .milliseconds(600))
         }
@@ -124,7 +124,8 @@ extension Operator {
             place: site.place,
             time: now,
             contents: ledger[site.name],
-            names: ledger.names[site.name] ?? []
+            names: ledger.names[site.name] ?? [],
+            members: site.hosts.map(\.name)
         )
     }
 }

@@ -11,6 +11,7 @@ final class Operator {
         let time: Timestamp
         let contents: Ledger.Contents
         let names: [String]
+        let members: [String]
     }
 
     /// A time to which a cell's bucket can go back.

@@ -16,6 +16,7 @@ package final class ModelCertificates: CertificatePort, @unchecked Sendable {
     struct Entries: Sendable {
         let issuerKey: String
         let serials: [[UInt8]]
+        let revoked: Set<[UInt8]>
         let names: NameRevocation.Index
     }
 
@@ -154,6 +155,7 @@ package final class ModelCertificates: CertificatePort, @unchecked Sendable {
                 native: Entries(
                     issuerKey: certificate.keyID,
                     serials: sorted,
+                    revoked: Set(sorted),
                     names: NameRevocation.Index(serials: sorted)
                 )
             )

@@ -10,8 +10,8 @@ package enum PlantedFault: CaseIterable, Sendable {
     case forgottenOrganization
     /// The address book is not stored, so a cell that restarts knows only its seeds.
     case volatileAddresses
-    /// The issuer forgets the grants of cells that are down when it starts.
-    case volatileGrants
+    /// When an edge is invited, the issuer knows only the accounts to which it has a route.
+    case overlookedGrants
     /// A store that is restored from a directory keeps its origin.
     case reusedOrigin
 }
@@ -29,6 +29,8 @@ final class Installation: @unchecked Sendable {
     /// Whether the leaders of the first two cells run routers.
     var hasRouters: Bool = false
     var planted: PlantedFault?
+    /// The account whose grant the issuer does not read; see ``PlantedFault/overlookedGrants``.
+    var overlookedAccount: AccountID?
     /// Gets the operator's steps and the log lines of the nodes.
     var narrate: ((String) -> Void)?
 

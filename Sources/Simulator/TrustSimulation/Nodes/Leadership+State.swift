@@ -75,8 +75,8 @@ extension Leadership {
         settings = state.settings.reduce(into: [:]) { $0[$1.name] = $1.value }
         accounts = process.files.contents.accounts + tenants.filter { $0.move != .arriving }.map(\.account)
         installation.changes += 1
-        guard isServing else { return }
         plane.facts.standby = bucket == nil ? nil : [state.value(of: Self.standbySetting)].compactMap { $0 }
+        guard isServing else { return }
         if upload == nil, let bucket { upload = Upload(of: self, to: bucket) }
         reportHoldings()
     }

@@ -269,11 +269,8 @@ final class Leadership: @unchecked Sendable {
         if installation.planted == .volatileAddresses {
             lost = try store.configuration(prefix: SuccessionRows.prefix + "at/")
         }
-        if installation.planted == .volatileGrants {
-            let down: [String] = installation.present.filter { $0 !== site && $0.serving == nil }.map(\.name)
-            lost = try store.configuration(prefix: "grant/").filter { row in
-                Grant(json: row.value).map { down.contains($0.cell) } == true
-            }
+        if let account = installation.overlookedAccount, process.issuer != nil {
+            lost = try store.configuration(prefix: "grant/account/\(account)")
         }
         if !lost.isEmpty { try store.overwrite(lost.map { ConfigurationChange(key: $0.key, value: nil) }) }
     }

@@ -48,11 +48,14 @@ package final class TrustRun {
     package static func hasRouters(seed: UInt64) -> Bool { seed % 25 == 0 }
 
     /// The figures of the report count each action that has succeeded, by its name.
-    package func run() -> SimulationReport {
+    ///
+    /// With a `script`, the run has these actions in their order, however long it takes. The seed decides all the rest.
+    package func run(script: [TrustAction]? = nil) -> SimulationReport {
         var report: SimulationReport = SimulationReport(options)
         do {
             try begin()
-            while installation.world.elapsed < options.duration { try step() }
+            for action in script ?? [] { try step(among: [action]) }
+            while script == nil, installation.world.elapsed < options.duration { try step(among: urn) }
         } catch {
             let breach: Breach = error as? Breach ?? Breach(.completion, "\(error)")
             report.violations = [Violation(at: installation.world.elapsed, of: breach.rule.rawValue, breach.text)]
@@ -75,7 +78,6 @@ package final class TrustRun {
 
     private func begin() throws {
         try user.initialize()
-        installation.run(for: .seconds(2))
         for name in RouterNode.cells {
             if name != Installation.issuingCell { try user.addCell(name) }
             guard let site = installation.site(name), let account = RouterNode.account(of: name) else { continue }
@@ -85,11 +87,11 @@ package final class TrustRun {
         try user.settle()
     }
 
-    private func step() throws {
+    private func step(among actions: [TrustAction]) throws {
         if user.mishaps.allows(.pause), generator.chance(0.3) { try beginOutage() }
         if generator.chance(idleness) { passTime() }
         for _ in 0..<100 {
-            guard let action = generator.pick(urn), let work = user.prepare(action) else { continue }
+            guard let action = generator.pick(actions), let work = user.prepare(action) else { continue }
             installation.say("action: \(action)")
             try work()
             user.figures[action.rawValue, default: 0] += 1
