@@ -166,5 +166,5 @@ eventually(west, "busbar doctor", lambda text: "revoked" in text)
 check("west" not in hub.run("busbar cluster members"))
 for host in (east, edge):
     is_healthy(host)
-findings = json.loads(hub.attempt("busbar doctor --json")[1])["findings"]
-equal([one for one in findings if one["check"] not in ("quorum", "kit")], [])
+# A cell of two members cannot lose one, and the kit is older than the changes.
+eventually(hub, "busbar doctor --json 2>/dev/null", lambda text: {one["check"] for one in json.loads(text)["findings"]} <= {"quorum", "kit"})
