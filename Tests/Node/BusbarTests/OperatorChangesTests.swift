@@ -52,6 +52,7 @@ import Testing
             "/backup/enable": #"{"url":"s3://backups"}"#, "/backup/disable": "{}",
             "/kits": #"{"cell":"b","publicKey":"","credential":"","written":1,"replace":true}"#,
             "/kits/rehearsals": #"{"cell":"b"}"#,
+            "/cell/addresses": #"{"member":"a","host":"h"}"#, "/cell/retirements": #"{"cell":"b","confirm":true}"#,
         ]
         for route in AdminRoutes.all where route.method != "GET" && !questions.contains(route.stem) {
             let body = try #require(changes[route.stem], "\(route.name)")
