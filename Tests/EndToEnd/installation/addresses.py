@@ -2,6 +2,7 @@
 
 import json
 import re
+import socket
 import ssl
 import subprocess
 import time
@@ -35,8 +36,17 @@ class Host(installed_hosts.Host):
     def certified(self):
         """The hosts in the certificate that the API shows."""
         context = ssl.create_default_context(cafile=authority)
-        with ssl.create_connection((self.place.host, 443), timeout=30) as plain, context.wrap_socket(plain, server_hostname=self.place.host) as secure:
+        with until("the API listens", self._connect) as plain, context.wrap_socket(plain, server_hostname=self.place.host) as secure:
             return sorted(value for _, value in secure.getpeercert()["subjectAltName"])
+
+    def _connect(self):
+        """A leader that loses its role, as on a busy machine, opens its listeners anew."""
+        log = self.log.read_text()
+        check(self.is_running and "Fatal error" not in log, log[-5000:])
+        try:
+            return socket.create_connection((self.place.host, 443), timeout=30)
+        except ConnectionRefusedError:
+            return None
 
     def has_logged(self, text):
         return text in self.log.read_text()
