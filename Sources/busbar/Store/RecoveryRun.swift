@@ -46,6 +46,9 @@ final class RecoveryRun {
             throw RecoveryFailure("\(error). Run the command again, with --set-aside")
         }
         stop = nil
+        if case .directory = steps.source.place, recovery.subject.issuer == .own {
+            StandardStreams.say("note: run `busbar cell revoke NODE --force` for members that joined after the backup")
+        }
         for line in recovery.warnings + steps.lostPeers { StandardStreams.say("warning: \(line)") }
         if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
         try steps.progress.write(in: layout.data)
