@@ -66,6 +66,33 @@ import Testing
         #expect(scene.disks[2].accepted == ["a"])
     }
 
+    @Test func anOutdatedListGivesARemovedMemberNothingUntilItJoinsAgain() throws {
+        scene.lists[0] = [0, 2]
+        try scene.ask { $0.begin(token("a"), completion: $1) }
+        // The removed one asks too.
+        for index in [2, 1] {
+            scene.keepers[index]?.catchUp()
+            scene.shard.advance(by: .seconds(5))
+        }
+        #expect(accepted == [["a"], [first], ["a"]] && scene.disks[1].stored.version == 0)
+        scene.lists[0] = [0, 1, 2]
+        scene.keepers[1]?.catchUp()
+        scene.shard.advance(by: .seconds(1))
+        #expect(scene.disks[1].accepted == ["a"])
+    }
+
+    @Test func aCancelledRootKeyOfAKitBeginsAgain() throws {
+        var outcome: Result<RootKeyOutcome, RotationRefusal>?
+        scene.rotator?.safeguard = { $0(JoinFailure("no bucket")) }
+        scene.rotator?.rotateRootKey(id: "k") { outcome = $0 }
+        scene.shard.advance(by: .seconds(1))
+        try scene.ask { $0.cancel(id: "k", completion: $1) }
+        #expect(outcome == .failure(RotationRefusal("it was cancelled")) && scene.status.rotations.isEmpty)
+        scene.rotator?.safeguard = { $0(nil) }
+        #expect(try scene.ask { $0.rotateRootKey(id: "k", completion: $1) } == .rotated)
+        #expect(scene.wrappedBy == "m0-2" && scene.status.finished.map(\.isCancelled) == [false])
+    }
+
     @Test func nothingBeginsUnlessEveryMemberThatRespondsCanFollow() throws {
         scene.earlierRelease = 1
         #expect(scene.refusal(of: token("a")) == "upgrade m1 first")

@@ -1,16 +1,6 @@
 import EventModel
 import SansIO
 
-/// Whether a node or an edge has followed a change of its CA or of the roots.
-package struct EnrolleeStanding: Equatable, Sendable {
-    /// See ``Enrollee/id``.
-    package let name: String
-    package let role: AuthorityKind
-    package let isReachable: Bool
-    /// Whether it is known to use a certificate below the CA's present one, with the present roots.
-    package let isCurrent: Bool
-}
-
 /// The renewal of certificates.
 extension Issuer {
     /// The record of the machine that has made a request. Names that the registry has lost in a restore are adopted.
@@ -95,25 +85,6 @@ extension Issuer {
     /// do not.
     package func renewNow(_ cell: String, within limit: Duration, completion: @escaping ([String]) -> Void) {
         held.renewNow(cell, within: limit, completion: completion)
-    }
-
-    /// All nodes and edges that are not revoked.
-    package func standings() -> [EnrolleeStanding] {
-        let records: [Enrollee] = [registry.nodes, registry.edges].flatMap {
-            $0.sorted { $0.key < $1.key }.map(\.value)
-        }
-        return records.filter { $0.revoked == nil }.map { record in
-            let signer: Signer? = usableSigner(record.role)
-            let hasTrust: Bool =
-                record.role == .edge ? record.anchors == signer?.anchors : held.hasEverything(record)
-            return EnrolleeStanding(
-                name: record.id,
-                role: record.role,
-                isReachable: record.role == .edge
-                    ? view.accounts(ofEdge: record.identity) != nil : held.isAsking(record.id),
-                isCurrent: hasTrust && record.peer.authority == signer?.fingerprint
-            )
-        }
     }
 }
 

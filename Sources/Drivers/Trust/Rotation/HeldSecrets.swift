@@ -11,6 +11,8 @@ package struct HeldSecrets: JSONRecord, Equatable, Sendable {
     package var rotations: [Rotation] = []
     /// Latest first.
     package var finished: [FinishedRotation] = []
+    /// The members when the leader made this version. Only they are sent it, because the sender's own list may be older.
+    var members: [String]?
 
     package static let maximumRootKeys: Int = 100
     static let maximumFormerAuthorities: Int = 4
@@ -19,6 +21,8 @@ package struct HeldSecrets: JSONRecord, Equatable, Sendable {
     static let maximumReplaced: Int = 256
 
     package init() {}
+
+    func isMeant(for member: String) -> Bool { version == 0 || members?.contains(member) == true }
 
     /// What stands in for the content of a configured file; nil if that counts itself.
     package func replacement(for configured: Secret) -> SecretReplacement? { replacement(for: configured.digest) }

@@ -19,14 +19,23 @@ extension Issuer: RotatedIssuer {
     package func reload(completion: @escaping ((any Error)?) -> Void) { refreshAll(completion: completion) }
 
     package func laggards(below kind: Secret.Kind) -> [Laggard] {
-        standings().filter { !$0.isCurrent && $0.role == (kind == .nodeAuthority ? .node : .edge) }.map { standing in
-            guard standing.role == .node else {
-                return Laggard(name: standing.name, role: standing.isReachable ? .connectedEdge : .absentEdge)
+        let role: AuthorityKind = kind == .nodeAuthority ? .node : .edge
+        let signer: Signer? = usableSigner(role)
+        let anchors: String? = signer?.anchors
+        let authority: String? = signer?.fingerprint
+        let lagging: [Laggard] = (role == .node ? registry.nodes : registry.edges).compactMap { name, record in
+            guard record.revoked == nil else { return nil }
+            let hasTrust: Bool = role == .edge ? record.anchors == anchors : held.hasEverything(record)
+            guard !hasTrust || record.peer.authority != authority else { return nil }
+            guard role == .node else {
+                let isConnected: Bool = view.accounts(ofEdge: record.identity) != nil
+                return Laggard(name: name, role: isConnected ? .connectedEdge : .absentEdge)
             }
             // A node of this cell that is no member has left, or has not finished its join.
-            let isMember: Bool = view.members.contains { "\(own.cell)/\($0.name)" == standing.name }
-            return Laggard(name: standing.name, role: isMember ? .member : .otherNode)
+            let isMember: Bool = view.members.contains { "\(own.cell)/\($0.name)" == name }
+            return Laggard(name: name, role: isMember ? .member : .otherNode)
         }
+        return lagging.sorted { $0.name < $1.name }
     }
 
     /// Only what the present CA does not get wrong too, so that its key can always be replaced.

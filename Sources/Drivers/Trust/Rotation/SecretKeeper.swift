@@ -3,8 +3,8 @@ import SansIO
 
 /// Keeps a member's ``HeldSecrets`` on its disk, and exchanges them with the other members, in every role. Belongs to the shard.
 ///
-/// Secrets travel only in requests, so they reach only the addresses of members. A member that hears from one with an earlier
-/// version calls it back.
+/// Secrets travel only in requests, so they reach only the addresses of the members that they name. A member that hears from
+/// one with an earlier version calls it back.
 package final class SecretKeeper {
     package struct Member {
         let name: String
@@ -26,6 +26,11 @@ package final class SecretKeeper {
             self.links = links
             self.others = others
         }
+    }
+
+    /// What a member gets in place of secrets that do not name it.
+    private struct Inquiry: JSONRecord {
+        var heldVersion: Int64
     }
 
     private struct Outcome: Sendable {
@@ -74,6 +79,12 @@ package final class SecretKeeper {
         self.log = log
     }
 
+    /// All members in order; nil while they are unknown.
+    var members: [String]? {
+        guard let cell else { return [name] }
+        return cell.others().map { ([name] + $0.map(\.name)).sorted() }
+    }
+
     /// Compares its copy with those of the others, until a majority has responded and none has a later one. Call it when the member
     /// starts, and when the cell has another leader.
     package func catchUp() {
@@ -101,16 +112,19 @@ package final class SecretKeeper {
 
     /// Responds to a request for ``path``. The caller has checked that it is from a member.
     package func answer(_ body: [UInt8], respond: @escaping (HTTPResponse) -> Void) {
-        guard let offered = HeldSecrets(untrustedJSON: body) else { return respond(HTTPResponse(status: 400)) }
+        let offered: HeldSecrets? = HeldSecrets(untrustedJSON: body)
+        guard let version: Int64 = offered?.version ?? Inquiry(untrustedJSON: body)?.heldVersion else {
+            return respond(HTTPResponse(status: 400))
+        }
         let former: Int64 = held.version
         store(offered) { [self] report in
             respond(HTTPResponse(status: 200, body: report.jsonBytes))
-            if offered.version < held.version { compare(after: .zero) }
-            if offered.version < held.version || former != held.version { onNews() }
+            if version < held.version { compare(after: .zero) }
+            if version < held.version || former != held.version { onNews() }
         }
     }
 
-    /// Sends this member's copy to all others, and completes with what each has then.
+    /// Sends this member's copy to the others that it names, and completes with what each member has then.
     func survey(completion: @escaping (SecretSurvey) -> Void) {
         store(nil) { [self] own in
             var survey: SecretSurvey = SecretSurvey(held: held, own: .init(name: name, outcome: .report(own)))
@@ -120,8 +134,11 @@ package final class SecretKeeper {
                 return completion(survey)
             }
             guard !others.isEmpty else { return completion(survey) }
-            let body: [UInt8] = held.jsonBytes
+            let sent: HeldSecrets = held
+            let secrets: [UInt8] = sent.jsonBytes
             for other in others {
+                let body: [UInt8] =
+                    sent.isMeant(for: other.name) ? secrets : Inquiry(heldVersion: sent.version).jsonBytes
                 cell.links.exchange(body, path: Self.path, with: other.address, timeout: Self.timeout) { result in
                     survey.others.append(SecretSurvey.Entry(name: other.name, outcome: .init(result)))
                     guard survey.others.count == others.count else { return }

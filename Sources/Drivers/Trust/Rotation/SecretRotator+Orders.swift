@@ -60,13 +60,21 @@ extension SecretRotator {
 
     /// Begins a rotation. If the leader fails at once, the next one may not know it: then repeat the order.
     package func begin(_ order: RotationOrder, completion: @escaping Completion<RotationStatus>) {
+        begin(order, repeatsCancelled: false, completion: completion)
+    }
+
+    private func begin(_ order: RotationOrder, repeatsCancelled: Bool, completion: @escaping Completion<RotationStatus>)
+    {
         decide(completion) { [self] survey, finish in
-            let known: [String] = survey.held.rotations.map(\.id) + survey.held.finished.map(\.id)
+            let ended: [FinishedRotation] = survey.held.finished.filter { !repeatsCancelled || !$0.isCancelled }
+            let known: [String] = survey.held.rotations.map(\.id) + ended.map(\.id)
             guard !known.contains(order.id) else { return finish(.success(status)) }
             prepare(order, survey) { [self] _, result in
                 switch result {
                 case .failure(let refusal): finish(.failure(refusal))
-                case .success(let next): commit(next, logging: "a rotation begins", order.subject, finish)
+                case .success(var next):
+                    next.finished.removeAll { $0.id == order.id }
+                    commit(next, logging: "a rotation begins", order.subject, finish)
                 }
             }
         }
@@ -100,20 +108,28 @@ extension SecretRotator {
     }
 
     /// Completes when only a key that was generated for this id opens the store. It first completes an unfinished rotation.
+    ///
+    /// It fails if the rotation is cancelled meanwhile. The next call begins that again.
     package func rotateRootKey(id: String, completion: @escaping Completion<RootKeyOutcome>) {
+        rotateRootKey(id: id, hasBegun: false, completion: completion)
+    }
+
+    private func rotateRootKey(id: String, hasBegun: Bool, completion: @escaping Completion<RootKeyOutcome>) {
         survey { [self] result in
             let status: RotationStatus
             do throws(RotationRefusal) { status = try result.get() } catch { return completion(.failure(error)) }
             if status.isRootKeyExternal { return completion(.success(.external)) }
-            if let end = status.finished.first(where: { $0.id == id }) {
+            if let end = status.finished.first(where: { $0.id == id }), hasBegun || !end.isCancelled {
                 return completion(end.isCancelled ? .failure(RotationRefusal("it was cancelled")) : .success(.rotated))
             }
-            let again: () -> Void = { [self] in rotateRootKey(id: id, completion: completion) }
+            let running: Rotation? = keeper.held.rotations.first { $0.subject == .rootKey }
+            let isOwn: Bool = running == nil || running?.id == id
+            let again: () -> Void = { [self] in rotateRootKey(id: id, hasBegun: isOwn, completion: completion) }
             let next: Completion<RotationStatus> = { result in
                 if case .failure(let refusal) = result { completion(.failure(refusal)) } else { again() }
             }
-            guard let running = keeper.held.rotations.first(where: { $0.subject == .rootKey }) else {
-                return begin(RotationOrder(id: id, subject: .rootKey), completion: next)
+            guard let running else {
+                return begin(RotationOrder(id: id, subject: .rootKey), repeatsCancelled: true, completion: next)
             }
             if running.isHeld { return proceed(id: running.id, isHeld: false, isForced: false, completion: next) }
             waiters.append(again)

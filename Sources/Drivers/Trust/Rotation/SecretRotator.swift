@@ -118,11 +118,22 @@ package final class SecretRotator {
                 progress.first { $0.id == rotation.id && $0.stage == rotation.stage }
                     ?? Progress(id: rotation.id, stage: rotation.stage)
             }
-            guard hasTask else { return advance(survey.held.rotations[...], survey) { [self] in end(survey) } }
-            tasks.removeFirst()(survey) { [self] in
-                isDue = true
-                end(survey)
+            let namesAll: Bool = survey.all.allSatisfy { survey.held.isMeant(for: $0.name) }
+            guard survey.obstacle == nil, !namesAll else { return work(survey, hasTask: hasTask) }
+            // A member that has joined gets the secrets with a version that names it.
+            commit(survey.held) { [self] refusal in
+                guard let refusal, !isStopped else { return end(survey) }
+                keeper.log.warning("a new member cannot get the rotated secrets", ["reason": refusal.description])
+                work(survey, hasTask: hasTask)
             }
+        }
+    }
+
+    private func work(_ survey: SecretSurvey, hasTask: Bool) {
+        guard hasTask else { return advance(survey.held.rotations[...], survey) { [self] in end(survey) } }
+        tasks.removeFirst()(survey) { [self] in
+            isDue = true
+            end(survey)
         }
     }
 
@@ -146,7 +157,9 @@ package final class SecretRotator {
             do { entry = try result.get().first ?? nil } catch { return fail("the store cannot be read: \(error)") }
             let given: Int64 = entry.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) } ?? 0
             guard max(given, changed.version) < .max else { return fail("the version of the secrets is at its limit") }
+            guard let members: [String] = keeper.members else { return fail("the cell has changed") }
             var next: HeldSecrets = changed
+            next.members = members
             // With the time, a cell that was restored from a backup repeats no version.
             next.version = max(max(given, changed.version) + 1, clock.wall.milliseconds)
             var change: ConfigurationChange = ConfigurationChange(key: Self.row, value: Array("\(next.version)".utf8))

@@ -128,6 +128,8 @@ final class RotationScene {
     /// The root key that opens the store.
     var wrappedBy = firstKey.key
     var responses: [UInt8] = []
+    /// The members that each one knows of.
+    var lists: [[Int]] = Array(repeating: [0, 1, 2], count: 3)
 
     init(authorities: [Secret] = []) {
         store = MemoryStore(schedule: shard.post)
@@ -149,7 +151,9 @@ final class RotationScene {
         keepers[index] = SecretKeeper(
             name: "m\(index)",
             files: disks[index],
-            cell: .init(links: own) { others },
+            cell: .init(links: own) { [unowned self] in
+                zip((0..<3).filter { $0 != index }, others).filter { lists[index].contains($0.0) }.map(\.1)
+            },
             clock: shard,
             side: InlineWork(),
             log: TrustLog { _, _, _ in }
