@@ -7,6 +7,7 @@ import Foundation
 import NodeSettings
 import Offsite
 import Replication
+import ServiceKit
 import StorePorts
 
 struct GoAloneCommand: AsyncParsableCommand {
@@ -40,7 +41,10 @@ struct GoAloneCommand: AsyncParsableCommand {
             // The lost members may have sent events that this one does not know.
             let store: StandbyStore = try StandbyStore.open(configuration: node.store)
             defer { store.close() }
-            try StoreRenewal.renew(store, origin: .random(in: 1 ... .max))
+            // This is still the original, whose standby may have been promoted.
+            let pending: [UInt8]? = try store.value(at: PlannedSwitch.row)
+            let kept: ConfigurationChange = ConfigurationChange(key: PlannedSwitch.row, value: pending)
+            try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: [kept])
             return try files.leave(state)
         }
         for line in lines { print(line) }

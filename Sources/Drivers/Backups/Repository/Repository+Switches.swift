@@ -105,12 +105,15 @@ extension Repository {
     }
 
     /// The messages of switches that have ended before the cutoff. Those that decide about a record stay with it.
+    ///
+    /// `resumed` stays for good, because a standby that was interrupted may write its record at any later time.
     func expiredSwitches(before cutoff: Timestamp) throws -> [String] {
         let listing: PromotionListing = try PromotionListing(bucket)
         let recorded: Set<UInt64> = Set(listing.records.map(\.id))
         let recent: Set<UInt64> = Set(listing.messages.filter { $0.time >= cutoff }.map(\.id))
         return listing.messages.filter { message in
-            !recent.contains(message.id) && (message.step == .asked || !recorded.contains(message.id))
+            message.step != .resumed && !recent.contains(message.id)
+                && (message.step == .asked || !recorded.contains(message.id))
         }.map(\.text)
     }
 }

@@ -28,6 +28,14 @@ struct RepositoryPruningTests {
         #expect(try rig.repository.verify().damage.isEmpty)
     }
 
+    @Test func aResumedSwitchStaysWithdrawn() throws {
+        let pending = PlannedSwitch(incarnation: .first, id: 7)
+        #expect(try pending.withdraw(in: rig.repository, now: rig.time(1)) == nil)
+        try rig.prune(before: 1_000_000)
+        #expect(try PromotionListing(rig.repository.bucket).messages.map(\.step) == [.resumed])
+        #expect(throws: SwitchFailure.withdrawn) { try rig.repository.confirm(Incarnation(epoch: 1, id: 7)) }
+    }
+
     @Test func theLastChainOutlastsAnyRetention() throws {
         for _ in 1...5 { try rig.idle(60) }
         let stranger = ChangesName.folder(.first) + "notes.txt"
