@@ -148,13 +148,15 @@ package final class CellHistory {
     package func repeatChanges(
         from place: BackupManifest.LogPlace,
         until time: Timestamp?,
-        in store: StandbyStore
+        in store: StandbyStore,
+        reaching: (Timestamp) -> Void = { _ in }
     ) throws(StoreError) -> Reach {
         var reached = place.mark.time
         let isEnd = try readChanges(from: place.mark.index, upTo: log.lastIndex) { change throws(StoreError) in
             if let mark = StoreMark(change) {
                 if let time, mark.time > time { return false }
                 reached = mark.time
+                reaching(reached)
             }
             try store.apply(change)
             return true

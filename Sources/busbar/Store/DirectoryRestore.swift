@@ -37,11 +37,12 @@ struct DirectoryRestore {
     func run(into data: String) throws -> RestoreReport {
         let history: CellHistory? = try log.map { try CellHistory(at: $0) }
         let place: BackupManifest.LogPlace? = try history?.place(of: backup.manifest, until: until)
-        func repeatLog(in store: StandbyStore, until time: Timestamp?) throws -> CellHistory.Reach? {
+        func repeatLog(in store: StandbyStore) throws -> CellHistory.Reach? {
             guard let history, let place else { return nil }
-            return try history.repeatChanges(from: place, until: time, in: store)
+            return try history.repeatChanges(from: place, until: until, in: store)
         }
-        let latest: Latest? = until == nil ? nil : try readLatest(in: data) { try repeatLog(in: $0, until: nil) }
+        var latest: Latest?
+        if until != nil, let history, let place { latest = try readLatest(in: data, of: history, from: place) }
         let taken: Timestamp = Timestamp(rfc3339: backup.manifest.time) ?? .zero
         var report: RestoreReport = RestoreReport(
             time: taken,
@@ -50,7 +51,7 @@ struct DirectoryRestore {
         )
         var rows: [ConfigurationEntry] = []
         try copy(into: data) { store in
-            if let reach = try repeatLog(in: store, until: until) {
+            if let reach = try repeatLog(in: store) {
                 let notes: [String] = try latest.map { try $0.rules.carry($0.state, into: store) } ?? []
                 let last: String = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
                 report.time = reach.time
@@ -81,21 +82,23 @@ struct DirectoryRestore {
         }
     }
 
-    /// Repeats the whole log in a copy that is then removed, so the directory needs the space of one store. Nil if the log's later part
-    /// is corrupt, which the data does not need.
-    private func readLatest(in data: String, repeatLog: @escaping (StandbyStore) throws -> CellHistory.Reach?) throws
+    /// Repeats the whole log in a copy that is then removed, so the directory needs the space of one store. If the log's later part is
+    /// corrupt, which the data does not need, the state is the one before that.
+    private func readLatest(in data: String, of history: CellHistory, from place: BackupManifest.LogPlace) throws
         -> Latest?
     {
         var latest: Latest?
         do {
             try copy(into: data) { store in
-                let reach: CellHistory.Reach?
-                do { reach = try repeatLog(store) } catch let error as StoreError where error.code == .corrupt {
+                var time: Timestamp = place.mark.time
+                do throws(StoreError) {
+                    _ = try history.repeatChanges(from: place, until: nil, in: store) { time = $0 }
+                } catch {
+                    guard error.code == .corrupt else { throw error }
                     StandardStreams.say("warning: later revocations may be unknown, because \(error.message)")
-                    throw Discard()
                 }
                 let rules: RestoreRules = RestoreRules(isMember: true, reader: try reader(of: store))
-                latest = Latest(rules: rules, state: try rules.latestState(of: store), time: reach?.time ?? .zero)
+                latest = Latest(rules: rules, state: try rules.latestState(of: store), time: time)
                 throw Discard()
             }
         } catch is Discard {}
