@@ -202,6 +202,19 @@ struct ChangeSourceTests {
         try reader.expectEqual([try second.upload()], to: test)
     }
 
+    @Test func theRecordingEndsWithItsReaderAndBeginsWithTheNextCheckpoint() throws {
+        let test = try StoreUnderTest()
+        let reader = try SourceUnderTest(test)
+        let first = try reader.checkpoint()
+        StoreFeed(of: try #require(test.embedded)).stopRecording()
+        try test.configure([ConfigurationChange(key: "unseen", value: [1])])
+        #expect(test.embedded?.journal.tap.isRecording == false)
+        let second = try reader.checkpoint()
+        #expect(second.stream != first.stream)
+        try test.configure([ConfigurationChange(key: "seen", value: [1])])
+        try reader.expectEqual([try second.upload()], to: test)
+    }
+
     @Test func marksComeOnceASecondAndOnlyWithChanges() throws {
         let test = try StoreUnderTest()
         let reader = try SourceUnderTest(test, step: 400)

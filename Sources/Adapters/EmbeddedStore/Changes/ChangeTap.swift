@@ -73,6 +73,9 @@ final class ChangeTap: Sendable {
     /// Ends the recording, because the store has changed in an unknown way. Earlier changes can still be read.
     func interrupt() { shared.withLock { $0.settings = nil } }
 
+    /// Ends the recording, and frees what was not read.
+    func stop() { shared.withLock { $0.discard() } }
+
     /// See ``StoreFeed/changes(after:bytes:)``.
     func changes(after number: UInt64, bytes: Int) -> ChangeRun? {
         shared.withLock { state in

@@ -26,6 +26,9 @@ package struct StoreFeed: Sendable {
         tapping = ChangeTap.Settings(limitBytes: bufferBytes, clock: clock ?? wall)
     }
 
+    /// Call it when the reader has ended. A single node then records nothing until the next checkpoint.
+    package func stopRecording() { journal.tap.stop() }
+
     /// Whether the numbers of the changes outlast this process.
     var isOfCell: Bool { journal.changes != nil }
 

@@ -85,7 +85,11 @@ extension NodeCore {
         admin.offsite = nil
         let ended: EventLoopPromise<Void> = shard.makePromise()
         ending.stop(within: Self.lastUploadTimeout) { ended.succeed(()) }
-        ended.futureResult.assumeIsolated().whenComplete { _ in completion() }
+        let feed: StoreFeed = StoreFeed(of: store)
+        ended.futureResult.assumeIsolated().whenComplete { _ in
+            feed.stopRecording()
+            completion()
+        }
     }
 
     /// Call it after the store has closed.
