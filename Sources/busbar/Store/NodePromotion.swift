@@ -87,6 +87,11 @@ struct NodePromotion {
         return try holdingDirectory { try site.withStore { try site.obstacles(with: $0) } }
     }
 
+    func storedSettings() throws -> StoredSettings {
+        let site: DirectorySite = try makeSite()
+        return try holdingDirectory { try site.withStore { try StoredSettings(rows: $0.cellStateRows()) } }
+    }
+
     /// Checks and renews the copy as a promotion does, and lets it start. It touches no bucket, and signs nothing.
     func rehearse() throws {
         let promotion: CellPromotion = try makePromotion(in: nil)

@@ -48,8 +48,7 @@ final class RecoverySteps {
     func plannedFiles() throws -> RecoveryKit {
         var files: RecoveryKit = source.files
         let kit: RecoveryKit = source.kit
-        let isInPlace: Bool = layout.configuration == kit.layout.configuration && layout.data == kit.layout.data
-        try files.relocate(to: layout, trusting: isInPlace ? kit : nil)
+        try files.relocate(to: layout, trusting: kit)
         try files.standAlone()
         if let address: String = progress.request.address {
             if try files.setting(["peers", "port"]) != nil { _ = try files.move(to: address, now: .system) }
@@ -86,8 +85,21 @@ final class RecoverySteps {
         pipeline.until = progress.request.until.flatMap { Timestamp(rfc3339: $0) }
         report = try pipeline.run()
         // Only the caller may be able to read a directory's backup.
-        if case .directory = source.place { try RecoveryDirectory(path: layout.data).giveToOwner() }
+        if case .directory = source.place {
+            try RecoveryDirectory(path: layout.data).giveToOwner()
+            if try source.files.omittedIdentityFile() != nil { try writeIdentityFile(of: node) }
+        }
         try readAcquaintances()
+    }
+
+    /// Takes it from the store, as the restore from a bucket does.
+    private func writeIdentityFile(of node: NodeConfiguration) throws {
+        let owner: DataOwner = try DataOwner(of: layout.data)
+        defer { owner.end() }
+        let store: StandbyStore = try StandbyStore.open(configuration: node.store)
+        defer { store.close() }
+        let warn: (String) -> Void = { StandardStreams.say("warning: \($0)") }
+        try NodeAdaptation(node, wrapped: nil, opens: { _ in true }, warn: warn).updateIdentityFile(from: store)
     }
 
     func readAcquaintances() throws {
@@ -123,7 +135,10 @@ final class RecoverySteps {
 
     func check() throws {
         var obstacles: [String]
-        do { obstacles = try promotion(in: nil).obstacles() } catch let invalid as ConfigurationFile.Invalid {
+        do {
+            let promotion: NodePromotion = try promotion(in: nil)
+            obstacles = try promotion.obstacles() + uploadObstacles(of: promotion)
+        } catch let invalid as ConfigurationFile.Invalid {
             obstacles = invalid.problems
         }
         if !source.hasEscrow, let authority: Certificate = try RecoveryKit.installed(at: config).nodeAuthority(),
@@ -141,6 +156,20 @@ final class RecoverySteps {
         }
         let title: String = "the recovered node would not serve:"
         throw RecoveryObstacles(title, recovery.warnings + obstacles, advice: isRehearsal ? [] : advice)
+    }
+
+    /// Why the promotion could not make the source the node's offsite backup.
+    private func uploadObstacles(of promotion: NodePromotion) throws -> [String] {
+        guard case .bucket(let backup) = source.place else { return [] }
+        let settings: StoredSettings = try promotion.storedSettings()
+        do {
+            _ = try source.kit.withFiles {
+                try settings.relocating(to: backup.settings, for: promotion.node, now: .system)
+            }
+            return []
+        } catch {
+            return ["it could not upload to \(backup.url): \(error)"]
+        }
     }
 
     /// A line for each peer that would not find the cell at this machine's address.

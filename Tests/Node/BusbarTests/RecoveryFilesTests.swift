@@ -83,7 +83,7 @@ import Testing
         #expect(scene.failure { try kit.recoveryFiles(escrow: other) }.contains("--key-holder"))
         _ = try kit.recoveryFiles(escrow: other, accepted: ["http://127.0.0.1:2"])
         var files = try kit.recoveryFiles(escrow: content)
-        try files.relocate(to: target, trusting: nil)
+        try files.relocate(to: target, trusting: kit)
         _ = try files.overwrite(asCaller: true)
         #expect(try scene.contents().keys.allSatisfy { $0.hasPrefix("new/") })
         #expect(try TextFile.read(target.folder + "/vault.token") == "s.first")
@@ -119,6 +119,58 @@ import Testing
         #expect(try files.namedPaths().allSatisfy { !$0.path.contains("elsewhere") })
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder + "/elsewhere") == ["node.key"])
         #expect(try TextFile.read(folder + "/elsewhere/node.key") == "mine")
+    }
+
+    @Test func anEscrowPlantsNothingBesideTheConfiguration() throws {
+        let kit = try scene.install()
+        var altered = try escrow(for: kit)
+        for name in ["other.yaml", "other.d/new"] { altered.files.append(.init("\(folder)/etc/\(name)", Data([1]))) }
+        for layout in [kit.layout, target] {
+            var files = altered
+            try files.relocate(to: layout, trusting: kit)
+            #expect(files.files.allSatisfy { $0.path.hasPrefix(layout.beside("")) || $0.path.hasPrefix(layout.data) })
+        }
+    }
+
+    @Test func aLargeIdentityFileIsLeftToTheStore() throws {
+        try write(SealingKey.generate(), to: "etc/hub.sealing.key")
+        try write("{}", to: "etc/hub.identities.json")
+        let identities = "identities: {file: hub.identities.json, sealingKeyFile: hub.sealing.key}"
+        try write("data: \(folder)/data\nlisteners: [{port: 0}]\n\(identities)\n", to: "etc/hub.yaml")
+        func files(isStored: Bool) throws -> RecoveryKit {
+            let reading = try EscrowReading(configuration: scene.file, environment: [:], storesIdentities: isStored)
+            return try JSONDecoder().decode(RecoveryKit.self, from: Data(reading.content))
+        }
+        #expect(try files(isStored: true).omittedIdentityFile() == nil)
+        try write("{}" + String(repeating: " ", count: 1 << 20), to: "etc/hub.identities.json")
+        #expect(try files(isStored: false).omittedIdentityFile() == nil)
+        var lacking = try files(isStored: true)
+        #expect(try lacking.omittedIdentityFile() == folder + "/etc/hub.identities.json")
+        try lacking.relocate(to: target, trusting: nil)
+        #expect(try lacking.reading().configuration.identities?.file.hasPrefix(target.data + "/") == true)
+    }
+
+    @Test func anUnfinishedRecoveryDoesNotServe() throws {
+        let subject = Recovery.Subject(
+            cell: "hub",
+            node: "hub-1",
+            issuer: .own,
+            hasCredential: false,
+            isRegistered: false,
+            isCertificateExpired: false
+        )
+        var progress = RecoveryProgress(
+            .init(source: "backup", purpose: .disaster, address: nil, until: nil),
+            recovery: Recovery(.disaster, of: subject, now: .system, random: 1)
+        )
+        try RecoveryProgress.requireFinished(in: folder)
+        while progress.recovery.next != .serve {
+            try progress.write(in: folder)
+            #expect(throws: RecoveryFailure.self) { try RecoveryProgress.requireFinished(in: folder) }
+            try progress.recovery.finish(.done)
+        }
+        try progress.write(in: folder)
+        try RecoveryProgress.requireFinished(in: folder)
     }
 
     @Test func aStandInIsTrustedOnlyByItself() throws {

@@ -6,6 +6,9 @@ import SansIO
 /// Reads the files of the escrow for a `KitKeeper`, and tells it when they or the record of this machine's kit change. Operators,
 /// renewals and rotations all write them, so it looks instead of relying on each. Belongs to the shard.
 final class EscrowFiles {
+    /// Whether the store has a copy of a single node's identity file.
+    var storesIdentities: () -> Bool = { false }
+
     private let file: String
     private let side: any SidePort
     private let clock: any ClockPort
@@ -22,8 +25,14 @@ final class EscrowFiles {
     }
 
     func read(completion: @escaping (Result<[UInt8], any Error>) -> Void) {
-        side.run { [file] in
-            Result { try EscrowReading(configuration: file, environment: ProcessInfo.processInfo.environment) }
+        side.run { [file, isStored = storesIdentities()] in
+            Result {
+                try EscrowReading(
+                    configuration: file,
+                    environment: ProcessInfo.processInfo.environment,
+                    storesIdentities: isStored
+                )
+            }
         } then: { [self] result in
             if case .success(let reading) = result { paths = reading.paths }
             completion(result.map(\.content))

@@ -24,6 +24,7 @@ extension NodeCore {
     package func startKits(file: String?, log: Logger) -> EventLoopFuture<Void> {
         guard let file else { return shard.makeSucceededVoidFuture() }
         let files: EscrowFiles = EscrowFiles(of: file, side: side, clock: router.clock)
+        files.storesIdentities = { [weak self] in self?.identityMirror != nil }
         let ports: KitKeeper.Ports = KitKeeper.Ports(
             store: store,
             keyring: backupKeys,

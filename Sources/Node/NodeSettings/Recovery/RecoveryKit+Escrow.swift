@@ -20,8 +20,12 @@ package struct EscrowReading: Sendable {
     /// The files and directories whose change may change it.
     package let paths: [String]
 
-    /// `environment` is the node's own. It may be unable to read the file from which systemd takes it.
-    package init(configuration given: String, environment: [String: String]) throws {
+    /// A larger identity file stays out of the escrow if the store has a copy.
+    private static let largestIdentityFile: Int = 1 << 20
+
+    /// `environment` is the node's own. It may be unable to read the file from which systemd takes it. `storesIdentities` says that
+    /// a single node keeps a copy of its identity file in the store.
+    package init(configuration given: String, environment: [String: String], storesIdentities: Bool = false) throws {
         let file: String = URL(fileURLWithPath: given).standardizedFileURL.path
         let reading: ConfigurationFile.Reading =
             try ConfigurationFile.sound(ConfigurationFile.text(file), file: file, environment: environment)
@@ -29,7 +33,10 @@ package struct EscrowReading: Sendable {
         let variables: String = RecoveryKit.variablesFile(beside: file)
         // The store of a cell has its identities.
         let omitted: [String] = reading.paths.filter { named in
-            named.isKeyHolderLogin || named.key == "identities.file" && node.cellMembers != nil
+            guard named.key == "identities.file" else { return named.isKeyHolderLogin }
+            var status: stat = stat()
+            let isLarge: Bool = stat(named.path, &status) == 0 && status.st_size > Self.largestIdentityFile
+            return node.cellMembers != nil || storesIdentities && isLarge
         }.map(\.path)
         // Without a time, the content changes only when a file does.
         var kit: RecoveryKit = try RecoveryKit(reading, file: file, now: .zero, leavingOut: Set(omitted + [variables]))
@@ -93,7 +100,7 @@ extension RecoveryKit {
             let source: String? = own.first { $0.key == login.key }?.path
             var content: Data? = files.first { $0.path == source }?.content
             result.files.removeAll { $0.path == login.path }
-            if let path: String = result.place(ofOwn: login.path, in: layout) {
+            if let path: String = try result.place(ofOwn: login.path, in: layout, trusting: self) {
                 // In the data directory, the node's user could have put a link.
                 if !path.hasPrefix(layout.data + "/") {
                     content = FileManager.default.contents(atPath: path) ?? content
@@ -155,6 +162,15 @@ extension RecoveryKit {
             let path: String = known.contains(beside) ? beside : known.first { $0.hasSuffix("/" + text) } ?? beside
             return NamedPath(key: named.key, text: named.text, path: path)
         }
+    }
+
+    /// The identity file of a single node, if neither these files nor its data directory have it.
+    package func omittedIdentityFile() throws -> String? {
+        guard try reading().configuration.cellMembers == nil,
+            let path: String = try namedPaths().first(where: { $0.key == "identities.file" })?.path,
+            !path.hasPrefix(data + "/"), !files.contains(where: { $0.path == path })
+        else { return nil }
+        return path
     }
 
     /// The index of the file that a key of the configuration names, such as `peers.key`.

@@ -6,20 +6,26 @@ import Yams
 extension RecoveryKit {
     /// Moves the files to another configuration file and data directory.
     ///
-    /// Root installs them, and whoever can write a backup may have written its escrow. So a file stays outside of these two only if `kit`
-    /// has its path, and this machine has no other content there. `kit` is nil unless `target` is its own layout.
-    package mutating func relocate(to target: JoinLayout, trusting kit: RecoveryKit?) throws {
+    /// Root installs them, and whoever can write a backup may have written its escrow. So a file goes into the data directory or gets
+    /// the instance's name, unless `trusted` has it too: in its configuration's folder, or at the same path if `target` is its own
+    /// layout and this machine has no other content there.
+    package mutating func relocate(to target: JoinLayout, trusting trusted: RecoveryKit?) throws {
+        let isInPlace: Bool = trusted?.configuration.path == target.configuration && trusted?.data == target.data
+        let kit: RecoveryKit? = isInPlace ? trusted : nil
         let named: [NamedPath] = try namedPaths()
         let secrets: String? = Self.fleetSecrets(of: try reading().configuration)
+        let identities: String? = try omittedIdentityFile()
         var places: [String: String] = [:]
         for (number, path) in (files.map(\.path) + named.map(\.path)).enumerated() where places[path] == nil {
             let uses: [NamedPath] = named.filter { $0.path == path }
             let isWritten: Bool = uses.contains { $0.isOutput || $0.key == "gossip.keyRing" }
             let name: String = "\(number)-\(path.split(separator: "/").last ?? "")"
             let other: String = isWritten ? target.inData(name) : target.beside(name)
-            places[path] = place(ofOwn: path, in: target) ?? (mayStay(path, uses, kit) ? path : other)
+            let own: String? = try place(ofOwn: path, in: target, trusting: trusted)
+            // The node's user writes the identities from the store.
+            places[path] = path == identities ? target.inData(name) : own ?? (mayStay(path, uses, kit) ? path : other)
         }
-        let movedSecrets: String? = secrets.map { place(ofFleetSecrets: $0, &places, in: target) }
+        let movedSecrets: String? = try secrets.map { try place(ofFleetSecrets: $0, &places, in: target, trusted) }
         let audit: String? = try setting(["audit", "file"]).flatMap { try place(ofAuditLog: $0, in: target, kit) }
         let rotations: String? = try kit?.setting(["secrets"])
         try editConfiguration { root in
@@ -50,21 +56,33 @@ extension RecoveryKit {
         return content == nil || !Self.exists(path) || FileManager.default.contents(atPath: path) == content
     }
 
-    /// Nil for a path outside of the data directory and the configuration's folder.
-    func place(ofOwn given: String, in target: JoinLayout) -> String? {
+    /// Nil unless the path is in the data directory, has the instance's name, or is also in the folder of `kit`'s configuration.
+    func place(ofOwn given: String, in target: JoinLayout, trusting kit: RecoveryKit?) throws -> String? {
         let path: String = URL(fileURLWithPath: given).standardized.path
         let own: JoinLayout = layout
         if path == own.data { return target.data }
         if path.hasPrefix(own.data + "/") { return target.data + path.dropFirst(own.data.count) }
         let stem: String = own.beside("")
         if path.hasPrefix(stem) { return target.beside(String(path.dropFirst(stem.count))) }
-        return path.hasPrefix(own.folder + "/") ? target.folder + path.dropFirst(own.folder.count) : nil
+        guard let kit, path.hasPrefix(own.folder + "/") else { return nil }
+        let relative: String = String(path.dropFirst(own.folder.count))
+        let known: String = kit.layout.folder + relative
+        if kit.files.contains(where: { $0.path == known }) { return target.folder + relative }
+        // Secrets may have been added to this directory since.
+        guard let secrets: String = Self.fleetSecrets(of: try kit.reading().configuration) else { return nil }
+        let parent: String = URL(fileURLWithPath: known).deletingLastPathComponent().path
+        let isInside: Bool = secrets.hasPrefix(kit.layout.folder + "/") && [known, parent].contains(secrets)
+        return isInside ? target.folder + relative : nil
     }
 
     /// The directory moves as a whole if one of its files does.
-    private func place(ofFleetSecrets folder: String, _ places: inout [String: String], in target: JoinLayout) -> String
-    {
-        if let inside: String = place(ofOwn: folder, in: target) { return inside }
+    private func place(
+        ofFleetSecrets folder: String,
+        _ places: inout [String: String],
+        in target: JoinLayout,
+        _ kit: RecoveryKit?
+    ) throws -> String {
+        if let inside: String = try place(ofOwn: folder, in: target, trusting: kit) { return inside }
         let paths: [String] = files.map(\.path).filter { $0.hasPrefix(folder + "/") }
         guard paths.contains(where: { places[$0] != $0 }) else { return folder }
         let moved: String = target.beside("fleet-secrets")
@@ -75,7 +93,7 @@ extension RecoveryKit {
     /// Nil for the default, which is in the data directory.
     private func place(ofAuditLog path: String, in target: JoinLayout, _ kit: RecoveryKit?) throws -> String? {
         let folder: String = URL(fileURLWithPath: path).deletingLastPathComponent().path
-        if folder == data { return place(ofOwn: path, in: target) }
+        if folder == data { return try place(ofOwn: path, in: target, trusting: nil) }
         return try kit?.setting(["audit", "file"]) == path && Self.exists(folder) ? path : nil
     }
 

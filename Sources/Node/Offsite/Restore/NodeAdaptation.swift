@@ -40,7 +40,7 @@ package final class NodeAdaptation {
     }
 
     /// A failure is an error, because a single node would start with the former keys.
-    private func updateIdentityFile(from store: StandbyStore) throws {
+    package func updateIdentityFile(from store: StandbyStore) throws {
         guard let file = node.identities?.file, let text = try row(IdentityMirror.row, in: store),
             (try? TextFile.read(file)) != String(decoding: text, as: UTF8.self)
         else { return }
