@@ -128,11 +128,6 @@ final class HeldRenewals {
         finishWaiters()
     }
 
-    /// Whether a node has asked lately. One that runs does so without a pause.
-    func isAsking(_ id: String) -> Bool {
-        heard[id].map { clock.uptime.milliseconds - $0.time <= 2 * RenewalRequest.longestWait.milliseconds } ?? false
-    }
-
     /// Whether a node uses its latest certificates, and has the present roots and lists.
     func hasEverything(_ record: Enrollee) -> Bool { usesLatest(record) && heard[record.id]?.version == issuer.version }
 
