@@ -17,8 +17,6 @@ final class HeldRenewals {
         let peer: String
         let api: String?
         let version: String?
-        /// Milliseconds of uptime.
-        let time: Int64
     }
 
     private struct Waiter {
@@ -50,7 +48,7 @@ final class HeldRenewals {
         let time: Int64 = clock.uptime.milliseconds
         // The listeners may have a certificate from elsewhere, which is never renewed.
         let api: String? = proof.api?.key == record.api?.key ? proof.api?.fingerprint : nil
-        heard[id] = Heard(peer: proof.peer.fingerprint, api: api, version: body.version, time: time)
+        heard[id] = Heard(peer: proof.peer.fingerprint, api: api, version: body.version)
         release(id)?.reply.send(HTTPResponse(status: 204))
         held[id] = Held(
             proof: proof,
