@@ -93,9 +93,34 @@ package struct OwnCredentials: Sendable {
     func install(_ received: NodeCredentialSet, issuers: IssuerAddresses?, now: Timestamp) throws -> Bool {
         if let issuers, files.issuers() != issuers { try files.keep(issuers) }
         let before: [Certificate?] = leaves
+        var next: NodeCredentialSet = received
+        next.peers.revocationLists = try keepingRevocations(in: received.peers.revocationLists)
         // The issuing cell is the source of the roots, so they change there, one member after the other.
-        try files.install(received, keepingRoots: authority != nil, now: now)
+        try files.install(next, keepingRoots: authority != nil, now: now)
         return leaves != before
+    }
+
+    /// An issuer that was restored from a directory signs lists that lack revocations, until its peers have passed the former lists
+    /// back. In a file, such a list would displace the one in force, so that one takes its place.
+    private func keepingRevocations(in text: String) throws -> String {
+        guard !text.isEmpty else { return text }
+        let received: [CRL] = try certificates.lists(in: text, name: "the revocation lists")
+        let present: [CRL] = trust.lists
+        let kept: [CRL] = received.map { new in
+            present.first { $0.id == new.id && $0 != new && takesBack(new, revocationsOf: $0) } ?? new
+        }
+        return kept == received ? text : kept.map(\.pem).joined()
+    }
+
+    /// Only lists that nodes relay count, because only those return to their issuer.
+    private func takesBack(_ new: CRL, revocationsOf old: CRL) -> Bool {
+        let former: [EdgeSerial?] = certificates.serials(of: old).map { EdgeSerial($0) }
+        guard old.number > 0, !former.contains(nil) else { return false }
+        let serials: Set<EdgeSerial> = Set(certificates.serials(of: new).compactMap { EdgeSerial($0) })
+        let missing: Set<EdgeSerial> = Set(former.compactMap { $0 }).subtracting(serials).filter {
+            !$0.isObsolete(at: new.thisUpdate)
+        }
+        return !missing.isEmpty && !missing.isSubset(of: EdgeSerial.superseded(in: serials.union(missing)))
     }
 
     /// Whether the certificates of a response are in use. A node keeps its valid one while the new one is not valid yet.
