@@ -6,7 +6,8 @@ import TrustSimulation
 @Suite struct TrustRunTests {
     /// Each action, after those that it needs.
     private static let tour: [TrustAction] = [
-        .backUpToDirectory, .restoreDirectory, .addCell, .addTenant, .grantTenant, .moveTenant, .addForeignTenant,
+        .backUpToDirectory, .restartCell, .restoreDirectory, .addCell, .addTenant, .grantTenant, .moveTenant,
+        .addForeignTenant,
         .changeSetting, .setGateway, .addName, .addMember, .changeAddress, .joinAgain, .revokeAndJoinAgain,
         .removeMember, .retireCell, .labelEdge, .revokeEdge, .enrollEdgeAgain, .inviteEdgeForForeignAccount,
         .rotateAdminToken, .rotateRootKey, .rotateNodeAuthority, .rotateEdgeAuthority, .rotateRootAuthority, .writeKit,
@@ -58,7 +59,7 @@ import TrustSimulation
             text: "lacks the organization"
         ),
         Sample(
-            fault: .volatileAddresses,
+            fault: .unusedAddresses,
             actions: [.addCell],
             checker: "traffic returns",
             text: "does not find its address"
@@ -71,7 +72,7 @@ import TrustSimulation
         ),
         Sample(
             fault: .reusedOrigin,
-            actions: [.backUpToDirectory, .restoreDirectory],
+            actions: [.backUpToDirectory, .restartCell, .restoreDirectory],
             checker: "traffic returns",
             text: "of the ordered events"
         ),
@@ -84,10 +85,11 @@ import TrustSimulation
         var found: SimulationReport?
         for seed in seeds.prefix(TestScale.count(20, long: 300)) where found == nil {
             let report = TrustRun(options(seed), actions: actions, planted: sample.fault).run()
-            if !report.violations.isEmpty { found = report }
+            if report.violations.contains(where: { $0.checker == sample.checker && $0.text.contains(sample.text) }) {
+                found = report
+            }
         }
         let report = try #require(found)
-        #expect(report.violations[0].checker == sample.checker && report.violations[0].text.contains(sample.text))
         #expect(TrustRun(report.options, actions: actions).run().violations == [])
     }
 

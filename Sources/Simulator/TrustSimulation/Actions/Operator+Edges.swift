@@ -73,6 +73,7 @@ extension Operator {
             }
         }
         if let token { try add(tenant, with: token) }
+        if installation.overlookedAccount.take() != nil { hub.depose() }
     }
 
     func revoke(_ edge: Site) throws {

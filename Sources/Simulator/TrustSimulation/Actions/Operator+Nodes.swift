@@ -286,6 +286,16 @@ extension Operator {
         try change(AddressOrder(member: site.hosts[0].name, host: site.hosts[0].address), in: site)
     }
 
+    /// Restarts the members of a cell a few times, as while a setting is being tried.
+    func restart(_ site: Site) throws {
+        for _ in 0...generator.below(4) {
+            try command("systemctl restart, in \(site.name)", at: site) {
+                for host in site.hosts { host.restart() }
+                _ = try leader(of: site)
+            }
+        }
+    }
+
     func addName(to site: Site) throws {
         let name: String = Self.dnsName(of: "\(site.name)-\(nextNumber())")
         try change(AddressOrder(member: nil, host: nil, adding: [name]), in: site)

@@ -213,7 +213,7 @@ extension Operator {
     /// What a directory lacks is lost. Only revocations and enrollments return, from the peers.
     private func goBack(_ site: Site, to backup: DirectoryBackup) {
         ledger[site.name] = backup.contents
-        for index in ledger.revocations.indices { ledger.revocations[index].isSpread = false }
+        ledger.forgetful = site.name
         guard site.name == Installation.issuingCell else { return }
         ledger.names[site.name] = backup.names
         ledger.gateways = [:]

@@ -59,7 +59,13 @@ extension Operator {
         directories[site.name] = nil
         for secret in secrets where secret.certificate != nil {
             let key: String = ModelPEM.key.bodies(in: secret.key)[0]
-            ledger.revocations.append(Ledger.Revocation(key: key, owner: "a former \(secret.kind.rawValue)"))
+            ledger.revocations.append(
+                Ledger.Revocation(
+                    key: key,
+                    owner: "a former \(secret.kind.rawValue)",
+                    certificates: certificates.issued.count
+                )
+            )
         }
     }
 

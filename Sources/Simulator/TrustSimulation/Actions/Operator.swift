@@ -169,7 +169,15 @@ final class Operator {
     func noteRevoked(_ files: NodeFiles?, incarnation: Incarnation? = nil) throws {
         guard let files else { return }
         let key: String = try certificates.id(ofKey: files.peerKey)
-        ledger.revocations.append(Ledger.Revocation(key: key, owner: files.identity.node, incarnation: incarnation))
+        ledger.revocations.append(
+            Ledger.Revocation(
+                key: key,
+                owner: files.identity.node,
+                certificates: certificates.issued.count,
+                hasAuthority: files.isIssuing,
+                incarnation: incarnation
+            )
+        )
     }
 
     private func checkSafety() throws {
@@ -200,6 +208,7 @@ final class Operator {
         mishaps.heal()
         try expect { checker.settled() ?? revocations.check(isSettling: true) }
         for index in ledger.revocations.indices { ledger.revocations[index].isSpread = true }
+        ledger.forgetful = nil
         if installation.hasRouters {
             try ordered.check()
             try expect(checker.settled)

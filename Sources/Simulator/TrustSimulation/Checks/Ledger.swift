@@ -44,6 +44,10 @@ final class Ledger {
     struct Revocation {
         let key: String
         let owner: String
+        /// How many certificates the world had then.
+        let certificates: Int
+        /// Whether the node has the keys of the CAs.
+        var hasAuthority: Bool = false
         /// For a node of a site that was replaced: the incarnation that it states.
         var incarnation: Incarnation?
         /// Whether all have known it once. From then on, it must hold at every moment.
@@ -58,6 +62,8 @@ final class Ledger {
     /// The secrets that each cell has replaced.
     var formerSecrets: [String: [Secret]] = [:]
     var revocations: [Revocation] = []
+    /// The site that has just gone back to a directory backup, and learns later revocations from its peers.
+    var forgetful: String?
 
     subscript(cell: String) -> Contents {
         get { cells[cell] ?? Contents() }

@@ -8,6 +8,8 @@ final class RevocationChecker {
         let chain: [Certificate]
         /// The index of its revocation.
         let revocation: Int
+        /// Whether it was issued after that.
+        let isLater: Bool
     }
 
     /// What a leader has been shown without accepting any of it.
@@ -42,7 +44,13 @@ final class RevocationChecker {
             for index in (place < seenCertificates ? seenRevocations : 0)..<ledger.revocations.count {
                 let key: String = ledger.revocations[index].key
                 guard key == leaf.keyID || key == issuer else { continue }
-                suspects.append(Suspect(chain: [leaf] + issued.filter { $0.keyID == issuer }, revocation: index))
+                suspects.append(
+                    Suspect(
+                        chain: [leaf] + issued.filter { $0.keyID == issuer },
+                        revocation: index,
+                        isLater: place >= ledger.revocations[index].certificates
+                    )
+                )
             }
         }
         seenCertificates = issued.count
@@ -60,7 +68,7 @@ final class RevocationChecker {
             var isComplete: Bool = true
             for suspect in suspects[passed...] where suspect.chain[0].notAfter > installation.world.now {
                 let revocation: Ledger.Revocation = ledger.revocations[suspect.revocation]
-                guard isSettling || revocation.isSpread else {
+                guard isSettling || revocation.isSpread && ledger.forgetful != site.name else {
                     isComplete = false
                     continue
                 }
@@ -77,6 +85,8 @@ final class RevocationChecker {
     }
 
     private func accepts(_ suspect: Suspect, _ revocation: Ledger.Revocation, _ judge: MemberProcess) -> Bool {
+        // A replaced site of the issuing cell has the node CA. Only the other cells refuse what it issues, by its incarnation.
+        if suspect.isLater, revocation.incarnation != nil, revocation.hasAuthority, judge.issuer != nil { return false }
         // A wrong clock must not pass for a revocation.
         let time: Timestamp = max(installation.world.now, suspect.chain[0].notBefore)
         do { try judge.trust.verify(suspect.chain, now: time) } catch { return false }

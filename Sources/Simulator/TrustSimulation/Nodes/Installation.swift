@@ -3,13 +3,14 @@ import EventModel
 import MemoryPorts
 import SansIO
 import Simulation
+import StorePorts
 
 /// A mistake that the harness makes at a port, as the product once did. Tests prove with them that the checkers work.
 package enum PlantedFault: CaseIterable, Sendable {
     /// An edge that is invited again gets no organization.
     case forgottenOrganization
-    /// The address book is not stored, so a cell that restarts knows only its seeds.
-    case volatileAddresses
+    /// Gossip gets no address from the address book, so it has only its seeds.
+    case unusedAddresses
     /// When an edge is invited, the issuer knows only the accounts to which it has a route.
     case overlookedGrants
     /// A store that is restored from a directory keeps its origin.
@@ -31,6 +32,7 @@ final class Installation: @unchecked Sendable {
     var planted: PlantedFault?
     /// The account whose grant the issuer does not read; see ``PlantedFault/overlookedGrants``.
     var overlookedAccount: AccountID?
+    var overlookedGrant: ConfigurationEntry?
     /// Gets the operator's steps and the log lines of the nodes.
     var narrate: ((String) -> Void)?
 

@@ -264,15 +264,17 @@ final class Leadership: @unchecked Sendable {
         plane.relay.synchronize(with: address, over: links) { [self] _ in isSynchronizing = false }
     }
 
+    /// See ``PlantedFault/overlookedGrants``. The next leader gets the row back.
     private func plantFaults() throws {
-        var lost: [ConfigurationEntry] = []
-        if installation.planted == .volatileAddresses {
-            lost = try store.configuration(prefix: SuccessionRows.prefix + "at/")
+        guard process.issuer != nil else { return }
+        if let row = installation.overlookedGrant.take() {
+            try store.overwrite([ConfigurationChange(key: row.key, value: row.value)])
         }
-        if let account = installation.overlookedAccount, process.issuer != nil {
-            lost = try store.configuration(prefix: "grant/account/\(account)")
-        }
-        if !lost.isEmpty { try store.overwrite(lost.map { ConfigurationChange(key: $0.key, value: nil) }) }
+        guard let account = installation.overlookedAccount,
+            let row = try store.configuration(prefix: "grant/account/\(account)").first
+        else { return }
+        installation.overlookedGrant = row
+        try store.overwrite([ConfigurationChange(key: row.key, value: nil)])
     }
 }
 

@@ -158,7 +158,7 @@ final class ModelCluster: NeighbourPort, ClusterViewPort, RouteDirectory {
     }
 
     func meet(_ node: PeerNode) {
-        guard !isEdge, link(to: node.identity.cell) == nil else { return }
+        guard !isEdge, link(to: node.identity.cell) == nil, installation.planted != .unusedAddresses else { return }
         invitations.append(node.endpoint)
         installation.changes += 1
     }

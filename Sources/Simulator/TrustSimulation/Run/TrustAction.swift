@@ -9,7 +9,7 @@ package enum TrustAction: String, CaseIterable, Sendable {
     case addTenant, grantTenant, addForeignTenant, moveTenant, changeSetting
     case rotateAdminToken, rotateRootKey, rotateNodeAuthority, rotateEdgeAuthority, rotateRootAuthority
     case writeKit, replaceKit, enableBackup, backUpToDirectory
-    case restoreDirectory, rehearse, recover, recoverUntil, recoverFromDirectory, switchSites, switchBack
+    case restartCell, restoreDirectory, rehearse, recover, recoverUntil, recoverFromDirectory, switchSites, switchBack
 }
 
 extension Operator {
@@ -28,6 +28,7 @@ extension Operator {
             }
         case .revokeAndJoinAgain: return on(others) { [self] in try joinAgain(in: $0, isRevoked: true) }
         case .changeAddress: return on(cells, changeAddress)
+        case .restartCell: return on(cells, restart)
         case .addName: return on(cells, addName)
         case .retireCell: return on(others.filter { !RouterNode.cells.contains($0.name) }, retire)
         case .setGateway: return on(others, setGateway)

@@ -30,7 +30,7 @@ package final class TrustRun {
         installation = Installation(seed: options.seed)
         user = Operator(installation, faults: options.faults)
         generator = installation.world.generator(for: "run")
-        idleness = [0.3, 0.5, 0.7, 0.9][generator.below(4)]
+        idleness = [0.3, 0.6, 0.9, 1, 1, 1][generator.below(6)]
         installation.planted = planted
         installation.narrate = narrate
         installation.hasRouters = Self.hasRouters(seed: options.seed)
