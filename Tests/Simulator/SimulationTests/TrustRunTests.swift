@@ -7,12 +7,11 @@ import TrustSimulation
     /// Each action, after those that it needs.
     private static let tour: [TrustAction] = [
         .backUpToDirectory, .restartCell, .restoreDirectory, .addCell, .addTenant, .grantTenant, .moveTenant,
-        .addForeignTenant,
-        .changeSetting, .setGateway, .addName, .addMember, .changeAddress, .joinAgain, .revokeAndJoinAgain,
-        .removeMember, .retireCell, .labelEdge, .revokeEdge, .enrollEdgeAgain, .inviteEdgeForForeignAccount,
-        .rotateAdminToken, .rotateRootKey, .rotateNodeAuthority, .rotateEdgeAuthority, .rotateRootAuthority, .writeKit,
-        .backUpToDirectory, .recoverFromDirectory, .enableBackup, .recoverUntil, .replaceKit, .rehearse, .recover,
-        .switchSites, .switchBack, .addEdge,
+        .addForeignTenant, .changeSetting, .setGateway, .addName, .addMember, .changeAddress, .joinAgain,
+        .revokeAndJoinAgain, .removeMember, .retireCell, .labelEdge, .revokeEdge, .enrollEdgeAgain,
+        .inviteEdgeForForeignAccount, .rotateAdminToken, .rotateRootKey, .rotateNodeAuthority, .rotateEdgeAuthority,
+        .rotateRootAuthority, .writeKit, .backUpToDirectory, .recoverFromDirectory, .enableBackup, .recoverUntil,
+        .replaceKit, .rehearse, .recover, .switchSites, .switchBack, .addEdge,
     ]
 
     private func options(_ seed: UInt64, days: Int = 730) -> SimulationOptions {
@@ -26,8 +25,9 @@ import TrustSimulation
         #expect(TrustRun(options(2, days: 365)).run().unseed != report.unseed)
     }
 
+    /// The leaps of this seed are shorter than a bucket's retention, so there is always an earlier time to go back to.
     @Test func everyActionSucceedsAmidFaults() {
-        let report = TrustRun(options(3)).run(script: Self.tour)
+        let report = TrustRun(options(14)).run(script: Self.tour)
         #expect(report.violations == [])
         #expect(TrustAction.allCases.filter { report.figures[$0.rawValue] == nil } == [])
         #expect(report.faults.count >= 5)
@@ -40,6 +40,42 @@ import TrustSimulation
         #expect(report.violations == [])
         #expect(report.figures["restoreDirectory"] == 1 && report.figures["recover"] == 1)
         #expect(report.figures["ordered events"] == 4 * report.settlings)
+    }
+
+    /// A sequence that once found a fault of a driver. A seed's meaning changes with the drivers, so the trace must show the situation.
+    struct KeptSequence: Sendable, CustomTestStringConvertible {
+        let testDescription: String
+        let seed: UInt64
+        let script: [TrustAction]
+        let sign: String
+    }
+
+    static let kept: [KeptSequence] = [
+        KeptSequence(
+            testDescription: "a member of an issuing cell of two joins again",
+            seed: 5,
+            script: [.addMember, .joinAgain],
+            sign: "in a cell of two"
+        ),
+        KeptSequence(
+            testDescription: "a restored issuer does not know a cell's later name",
+            seed: 3,
+            script: [.backUpToDirectory, .addName, .recoverFromDirectory],
+            sign: "set-address east"
+        ),
+        KeptSequence(
+            testDescription: "a restored issuer signs a list that lacks a revocation",
+            seed: 1,
+            script: [.backUpToDirectory, .revokeAndJoinAgain, .recoverFromDirectory],
+            sign: "another machine is enrolled"
+        ),
+    ]
+
+    @Test(arguments: kept) func aKeptSequenceIsClean(_ sequence: KeptSequence) {
+        var hasSign = false
+        let run = TrustRun(options(sequence.seed)) { hasSign = hasSign || $0.contains(sequence.sign) }
+        #expect(run.run(script: sequence.script).violations == [])
+        #expect(hasSign)
     }
 
     struct Sample: Sendable, CustomTestStringConvertible {
