@@ -26,10 +26,10 @@ _creation = threading.Lock()
 
 
 @functools.lru_cache(256)
-def _client(machine, service, key, url=API, config=harness._once):
+def _client(machine, service, key, url=API, config=harness._once, verify=None):
     with _creation:
         return boto3.client(
-            service, harness.REGION, endpoint_url=url, config=config,
+            service, harness.REGION, endpoint_url=url, config=config, verify=verify,
             **dict(zip(("aws_access_key_id", "aws_secret_access_key", "aws_session_token"), key)),
         )
 

@@ -61,3 +61,11 @@ def test_a_cell_of_the_last_release_is_reached_or_named(workspace):
 def test_a_cell_is_upgraded_from_the_last_release_under_load(workspace):
     for former in earlier_releases():
         workspace.script("cell_upgrade.py", former, nodes=members("*"))
+
+
+@pytest.mark.long
+@pytest.mark.former_release
+@pytest.mark.needs("mounts", "networks", "minio")
+@pytest.mark.deadline(1_800)
+def test_an_installation_of_the_last_release_is_upgraded_and_recovered(workspace):
+    workspace.script("installation_upgrade.py")
