@@ -267,12 +267,19 @@ class Run:
             is_built = options.skip_build or "BUSBAR_BINARY" in os.environ or self.step("build", "debug", "--product", "busbar")
             if not (is_built and self.step("install_python_tools", "python") and self.step("install_mosquitto")):
                 return
-        self.build_former_releases()
-        words = [f"{TOOLS}/python/bin/python3", "-B", "-u", f"{SCENARIOS}/soak/soak.py", f"--minutes={options.soak}"]
-        words += [f"--{name}={value}" for name, value in (("seed", options.seed), ("actions", options.actions)) if value is not None]
-        with self.phase("soak test"):
-            if self.succeeded("soak test", subprocess.call(words, env=self.environment)):
-                self.report.results.append(Result("soak test", "passed"))
+        if options.actions != "recovery":
+            self.build_former_releases()
+            self.soak("soak test", f"--minutes={options.soak}", *([f"--actions={options.actions}"] if options.actions else []))
+        if options.actions in (None, "recovery") and self.step("install_minio"):
+            minutes: int = options.soak if options.actions else max(options.soak // 3, 1)
+            self.soak("soak test of recoveries", f"--minutes={minutes}", "--actions=recovery", "--bucket=minio")
+
+    def soak(self, name: str, *arguments: str) -> None:
+        words: list[str] = [f"{TOOLS}/python/bin/python3", "-B", "-u", f"{SCENARIOS}/soak/soak.py", *arguments]
+        words += [] if self.options.seed is None else [f"--seed={self.options.seed}"]
+        with self.phase(name):
+            if self.succeeded(name, subprocess.call(words, env=self.environment)):
+                self.report.results.append(Result(name, "passed"))
 
     def install_tools_of_swift_tests(self) -> None:
         self.step("install_packages", "git")

@@ -20,10 +20,10 @@ from soak_world import Client
 SECONDS_TO_LEVEL_OFF = 600
 
 
-def try_key(machine, key):
+def try_key(machine, key, **options):
     try:
         # An open connection for each revoked key would look like a leak of the node.
-        with contextlib.closing(Client(machine, "sts", key)) as sts:
+        with contextlib.closing(Client(machine, "sts", key, **options)) as sts:
             sts.get_caller_identity()
     except ClientError as failure:
         return "refused" if failure.response["Error"]["Code"] == "InvalidClientTokenId" else str(failure)

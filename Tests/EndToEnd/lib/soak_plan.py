@@ -24,6 +24,18 @@ KINDS = {
 }
 # These actions stop machines themselves, or expect an exact response. Faults during them hit only the edge `mill`.
 DELICATE = {"restore", "disaster", "differ", "add-twice", "recreate", "slip", "replace", "restart", "certificate", "webhook-secret", "tenant-key", "bad", "full-queue", "offline"}
+# The action `recovery` has an installation of its own. A round has each change and each recovery once.
+CHANGES = {
+    "setting": ("hub", "east"),
+    "tenant": ("hub", "east"),
+    "label": ("shop",),
+    "revoke": ("edge", "tenant"),
+    "join-again": ("hub", "east", "shop"),
+    "rotate": ("root-key", "admin-token", "node-ca", "edge-ca", "root-ca"),
+    "replace-kit": ("hub", "east"),
+    "replace-machine": ("hub",),
+}
+RECOVERIES = {"bucket": ("hub", "east", "shop"), "directory": ("hub",), "until": ("hub",), "planned": ("hub",)}
 VICTIMS = ("leader", "leader", "standby", "east", "door", *EDGES)
 
 
@@ -79,3 +91,14 @@ def steps(seed, kinds):
     while cards:
         for card in dice.sample(cards, len(cards)):
             yield _step(dice, *card)
+
+
+def recovery_steps(seed):
+    """Endless steps, each a list of changes that ends with a recovery. All are written as `KIND:VARIANT`."""
+    dice = random.Random(seed)
+    changes, recoveries = ([f"{kind}:{variant}" for kind, variants in deck.items() for variant in variants] for deck in (CHANGES, RECOVERIES))
+    while True:
+        dice.shuffle(changes)
+        dice.shuffle(recoveries)
+        for number, recovery in enumerate(recoveries):
+            yield [*changes[number::len(recoveries)], recovery]

@@ -23,9 +23,11 @@ def parse():
     parser.add_argument("--actions", type=lambda text: text.split(","), default=list(soak_plan.KINDS))
     parser.add_argument("--bucket", nargs="+", default=["fake"], metavar="KIND", help="fake, minio [PROGRAM] or seaweedfs [PROGRAM]")
     options = parser.parse_args()
-    known = [*soak_plan.KINDS, *(f"{kind}:{variant}" for kind, variants in soak_plan.KINDS.items() for variant in variants)]
+    known = ["recovery", *soak_plan.KINDS, *(f"{kind}:{variant}" for kind, variants in soak_plan.KINDS.items() for variant in variants)]
     if unknown := set(options.actions) - set(known):
         parser.error(f"unknown action {', '.join(sorted(unknown))}; choose from: {', '.join(known)}")
+    if "recovery" in options.actions and len(options.actions) > 1:
+        parser.error("the action recovery has an installation of its own, so it goes with no other")
     if "upgrade" in options.actions and not os.environ.get("BUSBAR_FORMER_BINARY"):
         parser.error("the action upgrade needs the program of the last release in BUSBAR_FORMER_BINARY")
     return options
@@ -41,7 +43,7 @@ def main():
     # Requests to a machine that a fault has cut off must give up soon. The waits of the soak test have their own patience.
     os.environ["BUSBAR_TIMING"] = "1"
     # The other modules read these variables when they are imported.
-    is_clean = importlib.import_module("soak_run").run(options)
+    is_clean = importlib.import_module("soak_recovery" if options.actions == ["recovery"] else "soak_run").run(options)
     if is_clean:
         shutil.rmtree(work)
     return 0 if is_clean else 1

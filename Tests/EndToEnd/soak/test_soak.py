@@ -22,3 +22,10 @@ def test_a_few_actions_with_faults_lose_nothing(workspace):
 @pytest.mark.parametrize("store", ["minio", "seaweedfs"])
 def test_a_destroyed_cell_comes_back_elsewhere(workspace, store):
     workspace.script("soak.py", "--steps=2", "--seed=1", "--actions=disaster:cell,disaster:followed", "--bucket", store, need(store))
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_800)
+def test_a_recovery_works_if_its_rehearsal_has_passed(workspace):
+    workspace.script("soak.py", "--steps=2", "--seed=733", "--actions=recovery", "--bucket", "minio", need("minio"))
