@@ -38,7 +38,8 @@ extension KitCommand {
 
     struct List: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List the kits that open the cell's backups, and show when a rehearsal last passed."
+            abstract: "List the kits that open the cell's backups, and show when a rehearsal last passed.",
+            discussion: CommandScope.cell.help()
         )
 
         @OptionGroup var node: AdminOptions
@@ -60,7 +61,8 @@ extension KitCommand {
 
     struct Rehearsed: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Record that a rehearsal has passed on another machine, so that `busbar doctor` shows it."
+            abstract: "Record that a rehearsal has passed on another machine, so that `busbar doctor` shows it.",
+            discussion: CommandScope.cell.help()
         )
 
         @Argument(help: "When it has passed, such as 2026-12-22T10:04:00Z; by default now.")
