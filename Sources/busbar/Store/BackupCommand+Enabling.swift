@@ -96,13 +96,16 @@ extension BackupCommand {
             return input
         }
 
-        /// Returns when the backup is current, or has failed for a while. A first checkpoint may take hours.
+        /// Returns when the backup has all changes up to this call, or has failed for a while. A first checkpoint may take hours.
         private static func awaitBackup(to url: String, _ client: AdminClient) async throws -> OffsiteView {
+            let start: ContinuousClock.Instant = .now
             var deadline: ContinuousClock.Instant = .now + patience
             var nextReport: ContinuousClock.Instant = .now + .seconds(2)
             while true {
+                let waited: Duration = .now - start
                 let view: OffsiteView? = try client.ifAvailable(\.offsite).flatMap { $0.url == url ? $0 : nil }
-                if let view, view.state == .current { return view }
+                // A backup that was off for a moment counts as current too. The node's clock may differ from this one.
+                if let view, view.state == .current, .milliseconds(view.lagMilliseconds) <= waited { return view }
                 if let view, view.problems.isEmpty || view.upload != nil && view.state != .failing {
                     deadline = .now + patience
                 }
@@ -117,9 +120,8 @@ extension BackupCommand {
                     let progress: String? = view.upload.map {
                         "\($0.doneBytes / 1_000_000) of \($0.totalBytes / 1_000_000) MB"
                     }
-                    StandardStreams.say(
-                        "Waiting for the backup: \(view.problems.first ?? progress ?? view.state.rawValue)"
-                    )
+                    let state: String = view.state == .current ? "the latest changes" : view.state.rawValue
+                    StandardStreams.say("Waiting for the backup: \(view.problems.first ?? progress ?? state)")
                 }
                 try await Task.sleep(for: .milliseconds(250))
             }

@@ -26,12 +26,11 @@ extension KitCommand {
         -> [String]
     {
         let deadline: ContinuousClock.Instant = .now + limit
-        var shown: [String] = []
+        var shown: Set<String> = []
         while true {
             let left: [String] = try client.ifAvailable(\.kits)?.pending.map(\.text) ?? ["waiting for a leader"]
             if left.isEmpty || .now >= deadline { return left }
-            for line in left where !shown.contains(line) { report(line) }
-            shown = left
+            for line in left where shown.insert(line).inserted { report(line) }
             Thread.sleep(forTimeInterval: 0.1)
         }
     }

@@ -72,8 +72,12 @@ final class OffsiteBackup {
     init(_ source: OpenBucket, config: String, kit: RecoveryKit?) throws {
         let node: NodeConfiguration = try Self.node(in: config)
         let ring: RootKeyRing = RootKeyRing(try EncryptionSettings.load(from: config), proxy: node.proxy)
-        let opened: OpenedRepository = try Repository.open(source.bucket, kit: kit?.secret?.key(for: .system)) {
-            try ring.unwrap($0).key
+        let opened: OpenedRepository
+        do {
+            opened = try Repository.open(source.bucket, kit: kit?.secret?.key(for: .system)) { try ring.unwrap($0).key }
+        } catch let failure as RepositoryFailure {
+            guard let kit else { throw failure }
+            throw RepositoryFailure("with the kit of \(kit.cell): \(failure)")
         }
         wrapped = try opened.wrappedKey ?? ring.wrap(opened.key)
         key = opened.key

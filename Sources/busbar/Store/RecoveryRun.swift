@@ -33,6 +33,7 @@ final class RecoveryRun {
     func run() async throws {
         let lock: FileHandle = try layout.lockFolder(against: "another `busbar recover` or `busbar init` is running")
         defer { withExtendedLifetime(lock) {} }
+        try cancelFormerSwitch()
         if try !resume() { try begin() }
         do {
             while let step: Recovery.Step = recovery.next, step != .serve {
@@ -53,6 +54,20 @@ final class RecoveryRun {
         if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
         try steps.progress.write(in: layout.data)
         try serve()
+        print(try await completeAddressChange() ?? nextSteps)
+    }
+
+    /// A run that was killed has left the original stopped, and that hears no other request while it waits.
+    private func cancelFormerSwitch() throws {
+        // Without --planned, what the original accepted from now on would be lost.
+        guard recovery.purpose == .plannedSwitch, case .bucket(let backup) = steps.source.place,
+            let stored: RecoveryProgress = try RecoveryProgress(in: layout.data),
+            stored.request.source == steps.source.name, stored.request.purpose == .plannedSwitch,
+            [.stopOriginal, .promote].contains(stored.recovery.next), try !isCommitted(stored)
+        else { return }
+        let original: Incarnation = try backup.repository.highestIncarnation()
+        try SwitchRequest(backup.repository, id: stored.recovery.incarnationID, of: original).cancel(now: .system)
+        print("Cancelled the interrupted switch, so that the original serves until this run is ready.")
     }
 
     /// Whether the store has been changed for its promotion, so that only that can go on.
@@ -132,6 +147,12 @@ final class RecoveryRun {
             let end: String = steps.progress.request.until ?? "the end of the backup"
             lines.append("What \(cell) has accepted after \(end) is lost.")
         }
+        if case .directory = steps.source.place {
+            let advice: String = " If the cell's bucket has later changes, recover from its URL, which keeps them."
+            lines.append(
+                "Revocations and rotations after the backup are undone." + (command.withoutBucket ? "" : advice)
+            )
+        }
         if recovery.hasLostNodes { lines.append("All other nodes of \(cell) are revoked.") }
         try Confirmation.ask(consequences: lines + local, question: "Recover \(cell) here?", yes: command.yes)
     }
@@ -155,7 +176,9 @@ final class RecoveryRun {
         case .enroll: return try await steps.enroll()
         case .check: try steps.check()
         case .stopOriginal: try stopOriginal()
-        case .promote: try await promote()
+        case .promote:
+            try await promote()
+            try steps.beginAddressChange()
         case .standIn, .serve: preconditionFailure("\(step) is no step of this loop")
         }
         return .done
@@ -205,10 +228,9 @@ final class RecoveryRun {
     private func serve() throws {
         let start: [String] = ["systemctl", "enable", "--now", unit]
         guard command.start else {
-            print(
+            return print(
                 "Start the node with `\(start.joined(separator: " "))`, or `busbar serve --config \(layout.configuration)`."
             )
-            return print(nextSteps)
         }
         _ = StandardStreams.flush()
         guard ChildCommand.succeeds(start) else {
@@ -226,7 +248,26 @@ final class RecoveryRun {
         for line in try KitCommand.awaitPending(at: client, within: Self.followUpLimit) {
             StandardStreams.say("note: the node is still \(line)")
         }
-        print(nextSteps)
+    }
+
+    /// Gets the certificate for this machine's address, if that is pending. Returns what is left to the operator.
+    private func completeAddressChange() async throws -> String? {
+        guard let pending: PendingAddress = try PendingAddress.read(in: layout.data),
+            pending.host == command.address?.canonicalHost
+        else { return nil }
+        let arguments: [String] = [pending.host, "--config", layout.configuration]
+        if command.start {
+            do {
+                let limit: [String] = ["--timeout", "\(Self.followUpLimit.components.seconds)"]
+                try await SetAddressCommand.parse(arguments + limit).run()
+                return nil
+            } catch {
+                StandardStreams.say("warning: the node has no certificate for its address yet: \(error)")
+            }
+        }
+        return "TLS clients refuse this node at \(pending.host), because its certificate is that of the lost machine. "
+            + "When the node and the issuing cell serve, run `busbar cell set-address \(arguments.joined(separator: " "))`. "
+            + "Then send clients here, and add members with `busbar cell invite`."
     }
 
     private var nextSteps: String {

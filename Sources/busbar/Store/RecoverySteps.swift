@@ -124,6 +124,24 @@ final class RecoverySteps {
 
     func issue() throws { try changeFiles { try $0.issue(as: progress.recovery.freshName, now: .system) } }
 
+    /// Leaves the lost machine's address to `busbar cell set-address`, if the node has kept a certificate that names it.
+    func beginAddressChange() throws {
+        guard progress.recovery.subject.issuer == .nodeAuthority, !progress.recovery.isRenamed,
+            let host: String = progress.request.address?.canonicalHost,
+            let ipAddress: String = CellFounding.ipAddress(of: host)?.canonicalHost,
+            try RecoveryKit.installed(at: config).hasListenerCertificate
+        else { return }
+        var files: RecoveryKit = source.files
+        let former: [String] = try files.setHost(host).former.map(\.canonicalHost)
+        guard !former.contains(host) else { return }
+        // Names stay, because clients may follow them to this machine.
+        let lost: [String] = former.filter { $0.isAddress && $0 != ipAddress }.sorted()
+        var pending: PendingAddress = PendingAddress(host: host, ipAddress: ipAddress, former: lost, others: [])
+        // The node has never run with another configuration, so it needs no restart.
+        pending.isLoaded = true
+        try pending.write(in: layout.data)
+    }
+
     func promotion(in backup: OffsiteBackup?) throws -> NodePromotion {
         let environment: [String: String] = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: config)
         let node: NodeConfiguration = try LoadedConfiguration(config, environment: environment).configuration

@@ -5,7 +5,8 @@ import RootKeys
 /// What commands say about the root key of a backup or a closed store.
 enum RootKeyCheck {
     static func reminder(_ rootKey: String) -> String {
-        "The backup is encrypted. It is useless without the root key \(rootKey), which it does not contain."
+        "The backup is encrypted. It is useless without the root key, which the node takes from \(rootKey). "
+            + "Keep a recovery kit apart from it: `busbar recover` gets the key with that."
     }
 
     /// Unwraps a store key with the root keys of a configuration, whose other sections may have errors.

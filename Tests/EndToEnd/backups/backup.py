@@ -69,7 +69,7 @@ for writer in writers:
 part("a backup under load")
 before = await_more(500)
 line, reminder = busbar(0, "backup", BACKUP, "--admin", shop.admin_url).splitlines()
-check(line.startswith(BACKUP + ": ") and "useless without the root key" in reminder, line, reminder)
+check(line.startswith(BACKUP + ": ") and "useless without the root key" in reminder and "recovery kit" in reminder, line, reminder)
 await_more(100)
 check("is not empty" in busbar(1, "backup", BACKUP, "--admin", shop.admin_url))
 check("is in the data directory" in busbar(1, "backup", shop.directory + "/data/b", "--admin", shop.admin_url))

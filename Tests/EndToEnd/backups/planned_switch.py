@@ -2,8 +2,10 @@
 
 import contextlib
 import itertools
+import os
 import re
 import shutil
+import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -38,7 +40,7 @@ def is_acknowledged(sqs):
     return False
 
 
-def switch(host, at_record):
+def switch(host, at_record, recover=RECOVER):
     """Runs the command while a client writes to a host. `at_record` runs when the standby stores its record, and returns a fault."""
     sqs, is_asked, decided, fault = queues(host), threading.Event(), threading.Event(), None
 
@@ -50,7 +52,7 @@ def switch(host, at_record):
         return fault
 
     bucket.faults = hold
-    command = pool.submit(standby.attempt, RECOVER)
+    command = pool.submit(standby.attempt, recover)
     try:
         while not is_asked.wait(0.2):
             check(not command.done(), command.done() and command.result())
@@ -117,10 +119,23 @@ status, printed = switch(second, lose_the_leader)
 check(status == 1 and "withdrawn" in printed and not standby.is_running, printed)
 await_service(second)
 
-part("the next attempt gets all that the cell has acknowledged")
+part("an attempt is killed after the cell has stopped")
 await_upload(second)
-status, printed = switch(second, lambda: None)
-equal(status, 0, printed)
+
+
+def kill_at_ready(operation, name):
+    if operation == "GET" and re.fullmatch(r"incarnations/\w+-\w+-\w+-0*4-\w+", name):
+        bucket.faults = lambda _operation, _name: None
+        os.kill(int((WORK / "recover.pid").read_text()), signal.SIGKILL)
+
+
+bucket.faults = kill_at_ready
+status, out, err = standby.attempt(f"sh -c 'echo $$ > {WORK}/recover.pid; exec {RECOVER}'")
+check(status != 0 and "Waiting for the original" in out, out, err)
+
+part("the next attempt cancels that one, and gets all that the cell has acknowledged")
+status, printed = switch(second, lambda: None, RECOVER.replace(" --set-aside", ""))
+check(status == 0 and "Cancelled the interrupted switch" in printed, printed)
 equal(acknowledged - set(harness.drain(queues(standby), "kept", at_least=len(acknowledged))), set(), "lost in the switch")
 for host in (first, second, third):
     eventually(host, "busbar doctor", "superseded")

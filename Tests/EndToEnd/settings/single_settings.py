@@ -1,6 +1,7 @@
 """An edge whose centre is away takes settings and its offsite backup from commands, and its file never changes."""
 
 import pathlib
+import time
 
 import buckets
 import cluster
@@ -49,6 +50,11 @@ part("the backup is turned off only on purpose")
 ask(node, "backup", "disable", status=64, says="--yes")
 ask(node, "backup", "disable", "--yes", says="is off")
 equal(tools.offsite(node), {})
+
+part("turned on again, it is current only with what has happened meanwhile")
+began = time.monotonic()
+ask(node, "backup", "enable", bucket.url, *tools.credentials(bucket), says=f"{bucket.url}: current")
+check(tools.offsite(node)["lagMilliseconds"] / 1000 <= time.monotonic() - began)
 node.stop()
 check("POST /backup/enable" in audit.read_text() and "POST /config/set" in audit.read_text())
 equal(tools.has_text(node.directory, buckets.SECRET), [])

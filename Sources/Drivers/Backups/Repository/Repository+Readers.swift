@@ -196,7 +196,8 @@ extension Repository {
 
     private static func lockedOut(since generation: UInt64) -> RepositoryFailure {
         RepositoryFailure(
-            "the recovery kit was replaced, and only the new one or a later one opens this backup: give it with --kit. "
+            "the backup does not open. The kit or root key may be that of another cell or edge, so check it and the URL. "
+                + "Otherwise the recovery kit was replaced, and only the new one or a later one opens this backup: give it with --kit. "
                 + "If those are lost, move \(EnvelopeName.folder)\(Hexadecimal.text(generation))-* out of the bucket "
                 + "to restore a time before the replacement"
         )

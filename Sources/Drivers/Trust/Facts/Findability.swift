@@ -29,6 +29,7 @@ package enum Findability {
         guard !tried.contains(where: { reaching.contains($0.canonicalHost) }) else { return [] }
         let names: [String] = tried.filter { !$0.isAddress }
         let known: String = tried.isEmpty ? "only its configured addresses" : "only \(tried.joined(separator: ", "))"
+        let ofEdges: String = "this edge tries \(known), unless its uplink.seeds has this address"
         // The promoted cell dials those in its address book. Nobody can dial an edge.
         let unknown: [CellIdentity] = cells.filter { $0 != own && rows.book.members(of: $0).isEmpty }.sorted()
         return unknown.map {
@@ -37,6 +38,6 @@ package enum Findability {
                 reason: "the backup has no address of this cell, which tries \(known)",
                 names: names
             )
-        } + edges.sorted().map { LostPeer(name: $0, reason: "this edge tries \(known)", names: names) }
+        } + edges.sorted().map { LostPeer(name: $0, reason: ofEdges, names: names) }
     }
 }
