@@ -1,5 +1,6 @@
 import Backups
 import EventModel
+import Membership
 import Replication
 import SansIO
 import Simulation
@@ -135,6 +136,19 @@ struct StateChecker {
         }
         guard let upload = leader.upload, !upload.isCurrent else { return nil }
         return Breach(.effect, "the backup of \(name) is not current: \(upload.failures.joined(separator: "; "))")
+    }
+
+    /// Whether the peers of a cell have heard where it may be after a promotion.
+    func announcement(of site: Site) -> Breach? {
+        guard let standby = site.serving?.plane.facts.successions.set.own?.standby, !standby.isEmpty else { return nil }
+        for peer in installation.present
+        where peer !== site && (peer.role == .node || site.name == Installation.issuingCell) {
+            guard peer.serving?.plane.facts.successions.set.others[site.identity.description]?.standby != standby else {
+                continue
+            }
+            return Breach(.effect, "\(peer.name) does not know the standby addresses of \(site.name)")
+        }
+        return nil
     }
 
     /// The first thing that is not as it must be once the faults have ended.
