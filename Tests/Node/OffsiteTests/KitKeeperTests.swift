@@ -18,6 +18,7 @@ import Testing
     private var isIssuerAway = false
     private var isRotationStuck = false
     private var active: [String] = []
+    private var revoked: [String] = []
     private var withdrawn: [String] = []
     private var revocations: [Timestamp] = []
     /// The escrow at each rotation of the root key.
@@ -33,7 +34,7 @@ import Testing
         duties.registerCredentials = { [unowned self] present, former, done in
             guard !isIssuerAway else { return done(.failure(away)) }
             (active, withdrawn) = (present, former)
-            done(.success(present.map { "certificate of \($0)" }))
+            done(.success(present.map { self.revoked.contains($0) ? "" : "certificate of \($0)" }))
         }
         duties.revokeOthers = { [unowned self] time, done in
             if !isIssuerAway { revocations.append(time) }
@@ -92,6 +93,17 @@ import Testing
         #expect(credential == "certificate of \(second.recipient.credential)")
         #expect(keyring.keys.recipients.count == 2 && keeper.pending.isEmpty)
         #expect(outcome { keeper.refreshEscrow(completion: $0) } == "done" && sealed == escrow, "nothing has changed")
+    }
+
+    @Test func aRevokedCredentialIsNotOfferedToAnIssuerThatHasForgottenIt() throws {
+        let (old, new) = (try makeKit(), try makeKit())
+        revoked = [old.recipient.credential]
+        try lead(kit: old)
+        revoked = []
+        let keeper = try lead(kit: old)
+        #expect(outcome { keeper.register(new.recipient, isFromFile: false, completion: $0) } == "done")
+        #expect(active == [new.recipient.credential] && keeper.pending.isEmpty)
+        #expect(keeper.table.kits.map(\.credential) == ["", "certificate of \(new.recipient.credential)"])
     }
 
     @Test func noAlteredEscrowOpens() throws {

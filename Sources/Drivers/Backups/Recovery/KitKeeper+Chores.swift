@@ -60,7 +60,8 @@ extension KitKeeper {
 
     func registerCredentials(_ done: @escaping Completion) {
         guard !table.kits.isEmpty else { return done(nil) }
-        let asked: [KitRecipient] = table.kits.map(\.recipient)
+        // An issuer that was restored may have forgotten which keys it has revoked.
+        let asked: [KitRecipient] = table.kits.filter { $0.credential != "" }.map(\.recipient)
         duties.registerCredentials(asked.map(\.credential), table.withdrawn) { [self] result in
             let certificates: [String]
             do { certificates = try result.get() } catch { return done(error) }

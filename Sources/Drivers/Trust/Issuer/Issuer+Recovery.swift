@@ -31,12 +31,21 @@ extension Issuer {
 
     /// Ends all credentials of a holder here. The caller lists the entries, and then stores the change.
     func withdrawCredentials(of cell: String, _ policy: IssuancePolicy) -> Withdrawal {
-        Withdrawal(
+        let id: String = Registry.holderID(policy.signer.kind, cell)
+        // A holder without a row gets none, because a cell with a member of release 0.3.0 could not store it.
+        let remainder: RecoveryHolder? = registry.credentials[id].map { known in
+            let keys: [String] = (known.revoked ?? []) + known.credentials.map(\.key)
+            return RecoveryHolder(
+                withdrawn: known.withdrawn,
+                revoked: Array(keys.suffix(2 * CredentialSet.maximumCount))
+            )
+        }
+        return Withdrawal(
             entries: AuthorityRevocations.entry(
                 for: credentialURI(of: cell, policy.signer),
                 cutoff: credentialStart(of: cell, policy)
             ),
-            change: registry.set(nil, as: Registry.holderID(policy.signer.kind, cell))
+            change: registry.set(remainder, as: id)
         )
     }
 
@@ -53,7 +62,8 @@ extension Issuer {
         }
     }
 
-    /// Makes a set the only credentials of an enrolled caller's cell, and completes with their certificates.
+    /// Makes a set the only credentials of an enrolled caller's cell, and completes with their certificates. That of a revoked
+    /// key is empty.
     func register(
         _ set: CredentialSet,
         by caller: NodeIdentity,
@@ -112,7 +122,7 @@ extension Issuer {
         let signer: Signer = policy.signer
         let start: Timestamp = credentialStart(of: cell, policy)
         var holder: RecoveryHolder = known
-        holder.credentials = try requests.map { request in
+        holder.credentials = try requests.filter { known.revoked?.contains($0.keyID) != true }.map { request in
             if let latest = known.credentials.first(where: { $0.key == request.keyID }),
                 latest.authority == signer.fingerprint,
                 isInForce(latest, of: cell, policy),
@@ -131,8 +141,10 @@ extension Issuer {
         }
         let id: String = Registry.holderID(signer.kind, cell)
         let former: RecoveryHolder? = registry.credentials[id]
+        let issued: [String] = requests.map { request in holder.credentials.first { $0.key == request.keyID }?.pem ?? ""
+        }
         write([registry.set(holder == RecoveryHolder() ? nil : holder, as: id)]) { [self, holder] error in
-            guard let error else { return completion(.success(holder.credentials.map(\.pem))) }
+            guard let error else { return completion(.success(issued)) }
             // The store refuses the row while a member runs an earlier release.
             if registry.credentials[id] == holder { _ = registry.set(former, as: id) }
             completion(.failure(error))
@@ -205,7 +217,7 @@ extension Issuer {
                 candidates.append(IssuedCertificate(shown, authority: ""))
             }
         }
-        guard known?.withdrawn.contains(holder.keyID) != true,
+        guard known?.withdrawn.contains(holder.keyID) != true, known?.revoked?.contains(holder.keyID) != true,
             let credential = candidates.first(where: { $0.key == holder.keyID && isInForce($0, of: cell, policy) })
         else {
             throw JoinFailure(

@@ -14,6 +14,8 @@ package struct RecoveryHolder: JSONRecord, Equatable, Sendable {
     package var credentials: [IssuedCertificate] = []
     /// The latest keys that the holder has withdrawn.
     var withdrawn: [String] = []
+    /// The latest keys that were revoked with the holder. They get no certificate when it has enrolled again.
+    var revoked: [String]?
     /// The key of the machine that has last recovered an edge. It replaces the edge's key when it is first used.
     var successor: String?
 }

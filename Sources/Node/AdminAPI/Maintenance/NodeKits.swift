@@ -58,7 +58,8 @@ package final class NodeKits {
             KitsView.Kit(
                 id: $0.recipient.id,
                 written: CivilTime(Timestamp(milliseconds: $0.recipient.written)).iso8601,
-                hasCredential: $0.credential?.isEmpty == false
+                hasCredential: $0.credential?.isEmpty == false,
+                revoked: $0.credential == "" ? true : nil
             )
         }
         return KitsView(cell: cell, kits: kits, pending: pending, rehearsal: rehearsed.map { CivilTime($0).iso8601 })
@@ -76,8 +77,9 @@ package final class NodeKits {
             warn("kit", "\(work.task) fails: \(work.problem ?? "")", remedy)
         }
         for kit in keeper.table.kits where kit.credential == "" {
-            let problem: String = "the issuing cell has revoked the credential of the kit \(kit.recipient.id)"
-            warn("kit", problem, "Run `busbar kit replace FILE`.")
+            let problem: String =
+                "the kit \(kit.recipient.id) can no longer enroll a machine: the issuing cell has revoked its credential"
+            warn("kit", problem, "Write a new kit with `busbar kit replace FILE`.")
         }
         if keeper.table.kits.count >= KitTable.maximumKits {
             let problem: String = "it has \(keeper.table.kits.count) recovery kits, so a further one would become stale"

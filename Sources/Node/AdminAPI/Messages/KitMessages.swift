@@ -29,6 +29,8 @@ package struct KitsView: AdminView {
         package var id, written: String
         /// Whether an issuing cell has registered its recovery credential.
         package var hasCredential: Bool
+        /// True if the issuing cell has revoked that, so that the kit enrolls no machine; otherwise nil.
+        package var revoked: Bool?
     }
 
     package struct Pending: JSONFields {
