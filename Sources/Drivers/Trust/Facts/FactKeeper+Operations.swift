@@ -145,7 +145,9 @@ extension FactKeeper {
         var progress: RetirementProgress = RetirementProgress(isRetired: isRetired(cell))
         do {
             guard cell != revocations.context.cell else {
-                throw JoinFailure("a cell cannot retire itself; run this in the issuing cell")
+                // The authority's refusal knows which cell is the issuing one.
+                _ = try authority.consequences(ofRetiring: name)
+                throw JoinFailure("a cell cannot retire itself")
             }
             if !progress.isRetired {
                 progress.consequences = try authority.consequences(ofRetiring: name)

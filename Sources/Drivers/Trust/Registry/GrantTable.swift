@@ -49,6 +49,9 @@ package struct GrantTable: Sendable {
         (unsavedAccounts, changedCells) = ([], [])
     }
 
+    /// The cells that have or had a grant.
+    var grantees: Set<String> { Set(accounts.keys).union(permits.keys) }
+
     /// What the certificates of a cell cover.
     package func scope(of cell: String) -> AccountScope {
         let covered = accounts[cell, default: []].filter { grants[$0]?.released == nil }
