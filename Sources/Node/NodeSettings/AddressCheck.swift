@@ -35,6 +35,16 @@ package enum AddressCheck {
         }
     }
 
+    /// Whether an IP address is certainly none of this machine.
+    package static func lacks(_ ipAddress: String) -> Bool {
+        do {
+            try ServerBootstrap(group: group).bind(host: ipAddress, port: 0).wait().close().wait()
+            return false
+        } catch {
+            return (error as? IOError)?.errnoCode == EADDRNOTAVAIL
+        }
+    }
+
     private static var group: MultiThreadedEventLoopGroup { .singleton }
 
     private static func problem(_ node: FileNode?, _ place: String, bind: (String) throws -> any Channel) -> String? {

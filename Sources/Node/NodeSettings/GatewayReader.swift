@@ -3,6 +3,9 @@ import Gateway
 
 /// Reads the section `gateway`.
 enum GatewayReader {
+    /// Part of the warning about a node whose certificate lacks the gateway's name.
+    static let lacksGrant: String = "is refused by other cells without a grant"
+
     /// Nil unless the gateway is enabled.
     static func read(_ reader: ConfigurationReader?, memory: MemoryPlan) -> GatewaySettings? {
         guard let reader else { return nil }
@@ -32,7 +35,7 @@ enum GatewayReader {
         // The grant can end while the node is stopped, and the node must still start.
         guard cluster.peers.registrar == nil else {
             let advice: String = "run `busbar cell gateway \(configuration.cell)` in the issuing cell"
-            return reader.warn("is refused by other cells without a grant: \(advice)", key: "gateway")
+            return reader.warn("\(lacksGrant): \(advice)", key: "gateway")
         }
         let name = GatewayProtocol.certificateName(trustDomain: cluster.trustDomain)
         reader.note("needs the DNS name \(name) in the certificate of peers", key: "gateway")

@@ -56,6 +56,8 @@ check("without a grant" in (report := gateway.attempt("busbar doctor")[1]), repo
 until("the gateway's cell serves", lambda: gateway.attempt("busbar config set gateway.enabled false")[0] == 0, 30)
 
 part("an existing cell becomes a gateway")
+status, _, err = gateway.attempt(enable)
+check(status != 0 and "busbar cell gateway gateway" in err, err)
 hub.run(grant.replace("east", "gateway"))
 gateway.run(enable)
 until("the gateway relays again", is_relayed, 60)

@@ -1,5 +1,6 @@
 import EventModel
 import Gateway
+import Membership
 import MemoryPorts
 import SansIO
 import StorePorts
@@ -184,6 +185,56 @@ private let (a, b) = ("111122223333", "444455556666")
         try scene.lead(restored: true)
         try scene.joinEdge(scene.inviteEdge("shop", [a]))
         expect("credential is revoked") { try recover(port.makeKey()) }
+    }
+
+    @Test func aRevokedCredentialIsNotIssuedAgainWhenTheEdgeReturns() throws {
+        let scene = try IssuerScene()
+        let former = try scene.joinEdge(scene.inviteEdge("shop", [a]))
+        try scene.joinEdge(scene.inviteEdge("till", [b]))
+        let (kit, next) = (try port.makeKey(), try port.makeKey())
+        _ = try scene.register([kit], as: former.leaf.identity)
+        for name in ["shop", "shop", "till"] { try scene.revokeEdge(name) }
+        #expect(scene.issuer?.registry.credentials.keys.sorted() == ["edge/shop"])
+        scene.wait(10)
+        try scene.lead()
+        let again = try scene.joinEdge(scene.inviteEdge("shop", nil))
+        #expect(try scene.register([kit, next], as: again.leaf.identity).map(\.isEmpty) == [true, false])
+        let order = RecoveryOrder(role: .edge, cell: "shop", node: "shop", hosts: [])
+        func recover(_ key: String) throws -> NodeCredentialSet {
+            let peerKey = try port.makeKey()
+            return try scene.result {
+                scene.joiner.recover(
+                    order,
+                    key: key,
+                    peerKey: peerKey,
+                    apiKey: nil,
+                    at: scene.registrar.addresses,
+                    registrar: scene.registrar.cell,
+                    completion: $0
+                )
+            }
+        }
+        expect("credential is revoked") { try recover(kit) }
+        _ = try recover(next)
+    }
+
+    @Test func aRetirementThatOnlyTheListHasIsFinished() throws {
+        let scene = try IssuerScene()
+        scene.grants["east"] = [a]
+        try scene.join("east", "east-1")
+        let issuer = try #require(scene.issuer)
+        let _: [String] = try scene.result { issuer.setGateway("east", isGranted: true, completion: $0) }
+        #expect(issuer.registry.names(of: "east").count == 2)
+        let east = CellIdentity(authority: IssuerScene.domain, cell: "east")
+        issuer.refresh(.node, revoking: [CellRetirement.entry(for: east, now: issuer.now)])
+        scene.wait(10)
+        scene.grants = [:]
+        try scene.lead()
+        #expect(scene.issuer?.registry.names(of: "east") == [] && scene.issuer?.registry.nodes(of: "east") == [])
+    }
+
+    @Test func onlyAnAddressOfAnotherMachineIsLacking() {
+        #expect(["127.0.0.1", "192.0.2.1"].map(AddressCheck.lacks) == [false, true])
     }
 
     @Test func aRetiredCellKeepsNothingAndItsNameIsNotGivenAgain() throws {

@@ -2,8 +2,29 @@ import Consensus
 import EventModel
 import Replication
 import SansIO
+import StorePorts
+
+extension MemberProblem {
+    /// What the operator does about it.
+    var remedy: String {
+        guard text == CellStatus.ungrantedGateway else { return cause.remedy }
+        return "Run `busbar cell gateway CELL` in the issuing cell, or install such a certificate from your own CA. "
+            + "Otherwise run `busbar config set gateway.enabled false`."
+    }
+}
+
+extension CellView {
+    /// The members that are known to run version 0.3.0 or an earlier one.
+    package var outdatedMembers: [String] {
+        members.filter { $0.format ?? .max < Int(StoreMark.formatWithKeptLetters) }.map(\.name)
+    }
+}
 
 extension CellStatus {
+    /// The text of a member's problem, which has a remedy of its own.
+    package static let ungrantedGateway: String =
+        "the cell is a gateway, but its certificate lacks the name gateway.role"
+
     package var view: CellView {
         var view = CellView(
             node: node,
@@ -32,7 +53,7 @@ extension CellStatus {
         view.format = status.format.map { Int($0) }
         view.silentSeconds = status.silence.map { Int($0.components.seconds) }
         view.trouble = isActive ? trouble(of: status) : nil
-        view.unfit = status.problems?.map { .init(cause: $0.cause.rawValue, problem: $0.text, remedy: $0.cause.remedy) }
+        view.unfit = status.problems?.map { .init(cause: $0.cause.rawValue, problem: $0.text, remedy: $0.remedy) }
         view.clockAheadMilliseconds = status.clockLead.map { Int($0.milliseconds) }
         return view
     }

@@ -88,7 +88,7 @@ package struct CellChecks {
             cause.rawValue,
             node,
             "it is unfit to lead: \(problem.text)",
-            remedy: cause.remedy
+            remedy: problem.remedy
         )
     }
 }

@@ -205,7 +205,7 @@ final class MemberState {
             problems[.settings] = "it leads with an earlier value of \(setting)"
         }
         if resolved.node.gateway != nil, !local.hasGatewayCertificate {
-            problems[.settings] = "the cell is a gateway, but its certificate lacks the name gateway.role"
+            problems[.settings] = CellStatus.ungrantedGateway
         }
         for cause in [UnfitCause.sealingKey, .certificateCoverage, .settings] { report(cause, problems[cause]) }
     }

@@ -90,6 +90,13 @@ package struct SettingsEditor: Sendable {
         let after: Findings = try examine(next)
         let added: [String] = after.problems.filter { !before.problems.contains($0) }
         guard added.isEmpty else { throw SettingsRefusal(added.prefix(20).joined(separator: "; ")) }
+        // A node starts without the grant, but no member would be fit to lead.
+        let lacksGrant: (String) -> Bool = { $0.contains(GatewayReader.lacksGrant) }
+        if after.warnings.contains(where: lacksGrant), !before.warnings.contains(where: lacksGrant) {
+            throw SettingsRefusal(
+                "the certificate of \(own.node) lacks the name of a gateway; first run `busbar cell gateway \(own.cell)` in the issuing cell"
+            )
+        }
         let warnings: [String] = after.warnings.filter { !before.warnings.contains($0) }
         return SettingsDraft(state: next, names: [name.entry], warnings: warnings)
     }
