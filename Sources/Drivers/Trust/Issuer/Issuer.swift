@@ -30,6 +30,8 @@ package final class Issuer {
     var withdrawals: [String: RateBudget] = [:]
     /// The URIs that this leader has revoked and not enrolled since. Repeating the command does not lengthen the list.
     private var revokedNames: Set<String> = []
+    /// The cells whose retirement the maintenance is finishing.
+    private var retiring: Set<String> = []
 
     /// The most records that one step of the maintenance writes.
     private static let batchSize: Int = 100
@@ -368,6 +370,26 @@ package final class Issuer {
             updates.sort { $0.id < $1.id }
             write(updates.prefix(kind == .edge ? Self.batchSize : updates.count).map { apply($0, now: policy.now) })
             refresh(kind, revoking: entries)
+            if kind == .node { finishRetirements() }
+        }
+    }
+
+    /// After a restore or a failover, the list may retire a cell of which the registry still has something.
+    private func finishRetirements() {
+        let retired: CellRetirement.Index = relay.set.retirements(in: trustDomain)
+        let cells: Set<String> = registry.grants.grantees.union(registry.gateways).union(
+            registry.nodes.values.map(\.cell)
+        )
+        for cell in cells.subtracting(retiring).sorted()
+        where cell != own.cell && retired.contains(CellIdentity(authority: trustDomain, cell: cell)) {
+            let hasGrants: Bool =
+                !registry.grants.scope(of: cell).accounts.isEmpty || registry.grants.permits[cell]?.isEmpty == false
+            guard hasGrants || registry.gateways.contains(cell) || !registry.nodes(of: cell).isEmpty else { continue }
+            retiring.insert(cell)
+            retire(cell) { [self] error in
+                retiring.remove(cell)
+                if let error { ports.log.warning("a retirement is unfinished", ["cell": cell, "error": "\(error)"]) }
+            }
         }
     }
 
