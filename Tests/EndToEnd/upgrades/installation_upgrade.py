@@ -82,9 +82,6 @@ def lose_and_recover(site):
     printed = machine.run(f"busbar recover s3://backups/{site} --kit {WORK}/{site}-former.kit --address {machine.place.host} --start --yes")
     point = datetime.fromisoformat(re.search(r"recovery point is (\S+)\.", printed)[1]).timestamp()
     world.load.ledger.excuse([TENANTS[site]], point - time.time() + time.monotonic(), stop)
-    if site == "east":
-        # Without a recovery credential, it keeps the certificates of the lost machine.
-        machine.run(f"busbar cell set-address {machine.place.host}")
     world.sites[site] = [machine]
     world.point_name()
     equal(world.client(TENANTS[site], "sqs").receive_message(QueueUrl="kept", WaitTimeSeconds=20)["Messages"][0]["Body"], "before the loss")
