@@ -87,6 +87,9 @@ class Changes:
         token = hub.run("busbar edge invite --name shop" if site == "shop" else f"busbar cell invite {site}/{machine.name} --again").strip()
         machine.run(f"busbar join {token} --start")
         self.world.is_revoked(machine, former)
+        if site == "shop":
+            # The revocation has ended the credential of its kit.
+            self.replace_kit(site)
 
     def rotate(self, subject):
         """The rotation of an intermediate CA goes on during the next steps."""
