@@ -52,6 +52,9 @@ extension KitCommand {
             if view.kits.isEmpty { print("\(view.cell) knows no kit. `busbar kit write FILE` writes one that lasts.") }
             for kit in view.kits {
                 print("\(kit.id)  written at \(kit.written)\(kit.hasCredential ? ", with a recovery credential" : "")")
+                if kit.revoked == true {
+                    print("  It is revoked, and can no longer enroll. Write a new kit: `busbar kit replace FILE`.")
+                }
             }
             for work in view.pending { print("Still \(work.text)") }
             print("A rehearsal of the recovery last passed: \(view.rehearsal ?? "never")")
