@@ -116,16 +116,9 @@ extension Operator {
         figures[lost.isEmpty ? "recoveries that peers find" : "recoveries with a repointed name", default: 0] += 1
     }
 
-    /// A new peer hears of the standby addresses within seconds. A rehearsal cannot know whether it has.
-    private func prepareToLose(_ site: Site) throws {
-        try settle()
-        guard checker.announcement(of: site) != nil else { return }
-        try expect { checker.announcement(of: site) ?? checker.settled() }
-    }
-
     /// Rehearses, loses a site, and recovers it on another machine. The lost site may come back.
     func recover(_ site: Site, from origin: Origin) throws {
-        try prepareToLose(site)
+        try settle()
         let plan: Plan = plan(for: site, from: origin)
         let host: Host = spares[site.name].flatMap { generator.chance(0.5) ? $0 : nil } ?? installation.addHost()
         let peers: Acquaintances = try rehearse(plan)
@@ -151,7 +144,7 @@ extension Operator {
 
     /// Hands a site over to its spare machine, which is the former one after a switch.
     func switchSites(_ site: Site) throws {
-        try prepareToLose(site)
+        try settle()
         guard let host = spares[site.name] else { preconditionFailure("a site with a bucket has a spare") }
         let recovered: Site = try run(.plannedSwitch, plan(for: site, from: .bucket), on: host)
         let former: Host = site.hosts[0]

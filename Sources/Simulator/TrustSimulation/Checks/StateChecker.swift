@@ -139,7 +139,7 @@ struct StateChecker {
     }
 
     /// Whether the peers of a cell have heard where it may be after a promotion.
-    func announcement(of site: Site) -> Breach? {
+    private func announcement(of site: Site) -> Breach? {
         guard let standby = site.serving?.plane.facts.successions.set.own?.standby, !standby.isEmpty else { return nil }
         for peer in installation.present
         where peer !== site && (peer.role == .node || site.name == Installation.issuingCell) {
@@ -160,6 +160,7 @@ struct StateChecker {
         for leader in leaders {
             if let breach = members(of: leader.site) ?? contents(of: leader, ledger[leader.site.name]) { return breach }
         }
+        for site in sites { if let breach = announcement(of: site) { return breach } }
         return exclusiveCoverage(among: sites)
     }
 }
