@@ -49,7 +49,8 @@ part("a kit of a stopped standby reaches the leader")
 standby.kill()
 check("when it runs" in standby.run(f"busbar kit write {WORK}/east.kit"))
 standby.run("systemctl start busbar@east")
-eventually(east, "busbar cell hand-over east-1; busbar kit list", "with a recovery credential")
+eventually(east, "busbar cell hand-over east-1", "east-1 is already the leader")
+eventually(east, "busbar kit list", "with a recovery credential")
 
 part("what comes after the kits")
 tenants = {A: hub.run(f"busbar tenant add {A}"), B: east.run(f"busbar tenant add {B}")}
