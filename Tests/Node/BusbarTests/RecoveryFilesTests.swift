@@ -134,15 +134,16 @@ import Testing
 
     @Test func aLargeIdentityFileIsLeftToTheStore() throws {
         try write(SealingKey.generate(), to: "etc/hub.sealing.key")
-        try write("{}", to: "etc/hub.identities.json")
+        let empty = #"{"version":1,"accounts":[]}"#
+        try write(empty, to: "etc/hub.identities.json")
         let identities = "identities: {file: hub.identities.json, sealingKeyFile: hub.sealing.key}"
-        try write("data: \(folder)/data\nlisteners: [{port: 0}]\n\(identities)\n", to: "etc/hub.yaml")
+        try write("data: \(folder)/data\nlisteners: [{port: 0}]\nadmin: {port: 0}\n\(identities)\n", to: "etc/hub.yaml")
         func files(isStored: Bool) throws -> RecoveryKit {
             let reading = try EscrowReading(configuration: scene.file, environment: [:], storesIdentities: isStored)
             return try JSONDecoder().decode(RecoveryKit.self, from: Data(reading.content))
         }
         #expect(try files(isStored: true).omittedIdentityFile() == nil)
-        try write("{}" + String(repeating: " ", count: 1 << 20), to: "etc/hub.identities.json")
+        try write(empty + String(repeating: " ", count: 1 << 20), to: "etc/hub.identities.json")
         #expect(try files(isStored: false).omittedIdentityFile() == nil)
         var lacking = try files(isStored: true)
         #expect(try lacking.omittedIdentityFile() == folder + "/etc/hub.identities.json")
