@@ -31,7 +31,7 @@ struct RepositoryPruningTests {
     @Test func aResumedSwitchStaysWithdrawn() throws {
         let pending = PlannedSwitch(incarnation: .first, id: 7)
         #expect(try pending.withdraw(in: rig.repository, now: rig.time(1)) == nil)
-        try rig.prune(before: 1_000_000)
+        for name in try rig.repository.expiredSwitches(before: rig.time(1_000_000)) { rig.bucket.objects[name] = nil }
         #expect(try PromotionListing(rig.repository.bucket).messages.map(\.step) == [.resumed])
         #expect(throws: SwitchFailure.withdrawn) { try rig.repository.confirm(Incarnation(epoch: 1, id: 7)) }
     }
