@@ -253,7 +253,9 @@ final class Leadership: @unchecked Sendable {
         let trust: String = Signer.trust(in: process.trust)
         issuer.noteReport(of: process.identity, certificate: certificate, trust: trust)
         let hasNews: Bool = issuer.hasCredentials(for: process.identity, certificate: certificate, trust: trust)
-        process.control.renewal.reported(to: address, hasCredentials: hasNews, over: links)
+        // The renewal outlasts a leadership, so its request must too. The uplink of a real edge lasts as long as its process.
+        let lasting: CertifiedLinks = CertifiedLinks(installation.network, clock: process.clock, trust: process.trust)
+        process.control.renewal.reported(to: address, hasCredentials: hasNews, over: lasting)
         _ = plane.facts.heard(
             registrar.plane.facts.successions.digest,
             from: registrar.site.identity,
