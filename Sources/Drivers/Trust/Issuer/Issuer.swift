@@ -299,6 +299,7 @@ package final class Issuer {
                 signers[kind] = result
                 return completion(Self.unusable(kind, error))
             }
+            let former: String? = relay.digest
             relay.update { [now] in
                 try loaded.sign(&$0, adding: serials, filed: trust.ownLists, now: now)
             } completion: { [self] error in
@@ -308,6 +309,8 @@ package final class Issuer {
                     publish(loaded)
                 } else {
                     signers[kind] = .success(loaded)
+                    // A node that joins starts with the published lists, and must not accept an edge that was just revoked.
+                    if settings.issuesNodes, !serials.isEmpty, relay.digest != former { refresh(.node) }
                 }
                 completion(error)
             }
