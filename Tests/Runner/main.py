@@ -267,6 +267,7 @@ class Run:
             is_built = options.skip_build or "BUSBAR_BINARY" in os.environ or self.step("build", "debug", "--product", "busbar")
             if not (is_built and self.step("install_python_tools", "python") and self.step("install_mosquitto")):
                 return
+        assert options.soak is not None
         if options.actions != "recovery":
             self.build_former_releases()
             self.soak("soak test", f"--minutes={options.soak}", *([f"--actions={options.actions}"] if options.actions else []))

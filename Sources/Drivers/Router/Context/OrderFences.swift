@@ -34,7 +34,7 @@ extension RouterContext {
 
     /// What it means that a receiver responds `resend` to an entry of an ordered target.
     ///
-    /// - Parameter isFirst: whether the entry has its event, and names no predecessor.
+    /// `isFirst` says whether the entry has its event, and names no predecessor.
     func failure(ofResent entry: ForwardEntry, isFirst: Bool, to target: RuleTarget) -> DeliveryFailure {
         guard isFirst, entry.epoch != 0, entry.epoch == target.epoch else { return .outOfOrder }
         let now: Timestamp = clock.now
