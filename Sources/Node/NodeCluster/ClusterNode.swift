@@ -154,7 +154,6 @@ package final class ClusterNode {
         clockCheck?.onRecovery = { [weak self] in
             // Verdicts on the certificates of other nodes are kept until a reload.
             self?.certificatesReloaded()
-            self?.links.reconnectSoon()
         }
         // A node that takes part in gossip announces itself.
         guard configuration.gossip == nil else { return }
@@ -243,6 +242,10 @@ package final class ClusterNode {
     package func certificatesReloaded() {
         gossip?.certificatesReloaded()
         claim?.certificatesReloaded()
+        // The former certificates may be the reason why an edge has no uplink.
+        guard let keeper else { return }
+        links.reconnectSoon()
+        keeper.resetBackoff()
     }
 
     /// Replaces the cells that are known without gossip. Events that wait for an account with another route are retried.

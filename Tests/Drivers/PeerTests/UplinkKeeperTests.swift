@@ -131,6 +131,20 @@ import Testing
         #expect(keeper.open.map(\.endpoint.host) == ["two"])
     }
 
+    @Test func aResetEndsTheBackoffAfterManyFailures() {
+        let links = Links(shard)
+        let keeper = keeper(links, ["one"])
+        keeper.start()
+        for _ in 0..<20 {
+            shard.advance(by: .seconds(600))
+            let attempts = links.channels.count
+            keeper.resetBackoff()
+            shard.advance(by: .milliseconds(1_100))
+            #expect(links.channels.count > attempts)
+        }
+        #expect(keeper.open.isEmpty)
+    }
+
     /// Advances the time while all channels are alive.
     private func pass(_ seconds: Int, _ links: Links) {
         for _ in 0..<(seconds / 10) {

@@ -211,6 +211,15 @@ public final class UplinkKeeper {
         }
     }
 
+    /// Ends the backoff of the addresses without an uplink, because the cause of their failures may be gone.
+    package func resetBackoff() {
+        guard !isStopped else { return }
+        for uplink in uplinks where uplink.session == nil && uplink.trouble != nil {
+            uplink.failures = 0
+            if !uplink.isDialling { retry(uplink) }
+        }
+    }
+
     /// Announces again what this cell hosts.
     public func announce() {
         let greeting = greeting()

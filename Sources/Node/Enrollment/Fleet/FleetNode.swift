@@ -249,7 +249,6 @@ extension CertificateRenewal {
         onInstalled = {
             for event in files.takeEvents().peers { event.write(to: cluster.log) }
             cluster.certificatesReloaded()
-            cluster.links.reconnectSoon()
         }
     }
 }
