@@ -8,20 +8,54 @@ struct BusbarCommand: AsyncParsableCommand {
         commandName: "busbar",
         abstract: "A distributed, cross-account event router that speaks AWS EventBridge's API.",
         version: Release.version,
-        subcommands: [
-            InitCommand.self, ServeCommand.self, DevCommand.self, EnvCommand.self,
-            ConfigCommand.self, PatternCommand.self, PolicyCommand.self,
-            CellCommand.self, ClusterCommand.self, MapCommand.self, ExplainCommand.self, AccountCommand.self,
-            PrincipalCommand.self,
-            KeyCommand.self, IAMCommand.self,
-            VersionCommand.self, SimulateCommand.self, BenchCommand.self, BackupCommand.self, RestoreCommand.self,
-            RecoverCommand.self, PromoteCommand.self, ExportCommand.self, StoreCommand.self, EncryptionCommand.self,
-            RotateCommand.self,
-            DrainCommand.self, DoctorCommand.self, KitCommand.self, JoinCommand.self, EdgeCommand.self,
-            FleetCommand.self,
-            TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self, DestinationCommand.self,
-            ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
-            MetricsCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Local development",
+                subcommands: [DevCommand.self, EnvCommand.self, PatternCommand.self, ScheduleCommand.self]
+            ),
+            CommandGroup(
+                name: "Installation",
+                subcommands: [
+                    InitCommand.self, JoinCommand.self, ServeCommand.self, ConfigCommand.self, CellCommand.self,
+                    ClusterCommand.self, DrainCommand.self, VersionCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Tenant and access",
+                subcommands: [
+                    TenantCommand.self, AccountCommand.self, PrincipalCommand.self, KeyCommand.self, IAMCommand.self,
+                    PolicyCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Event",
+                subcommands: [
+                    SourceCommand.self, DestinationCommand.self, FunctionCommand.self, ArchiveCommand.self,
+                    ReplayCommand.self, DeadLetterCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Edge",
+                subcommands: [EdgeCommand.self, FleetCommand.self]
+            ),
+            CommandGroup(
+                name: "Diagnostic",
+                subcommands: [
+                    DoctorCommand.self, ExplainCommand.self, TailCommand.self, TopCommand.self, MapCommand.self,
+                    MetricsCommand.self, SimulateCommand.self, BenchCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Security",
+                subcommands: [RotateCommand.self, EncryptionCommand.self]
+            ),
+            CommandGroup(
+                name: "Backup and recovery",
+                subcommands: [
+                    BackupCommand.self, KitCommand.self, RecoverCommand.self, RestoreCommand.self, PromoteCommand.self,
+                    ExportCommand.self, StoreCommand.self,
+                ]
+            ),
         ]
     )
 
