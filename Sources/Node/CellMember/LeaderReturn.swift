@@ -18,6 +18,8 @@ final class LeaderReturn {
     private let core: NodeCore
     private let control: CellNodeControl
     private var policy: ReturnPolicy
+    /// In a group, it changes with the members.
+    private var preferred: String?
     /// Why the preferred member does not lead; nil if it does, or if there is none.
     private(set) var obstacle: String?
 
@@ -26,24 +28,22 @@ final class LeaderReturn {
         let record = entry.flatMap { ReturnPolicy.Record(json: $0.value) } ?? ReturnPolicy.Record()
         policy = ReturnPolicy(setup.member.members, record: record)
         control.leaderReturn = self
-        guard let preferred = setup.member.members.preferredLeader else { return }
-        if preferred != setup.configuration.node {
-            tick()
-        } else if record.isHeld {
-            policy.record.isHeld = false
-            save {}
-        }
+        if hasPreference { tick() }
+    }
+
+    private var hasPreference: Bool {
+        setup.member.members.preferredLeader != nil || setup.member.members.leaderSlot != nil
     }
 
     /// Notes that an operator chooses the next leader.
     func hold(completion: @escaping () -> Void) {
-        guard setup.member.members.preferredLeader != nil else { return completion() }
+        guard hasPreference else { return completion() }
         policy.record.isHeld = true
         save(completion: completion)
     }
 
     var findings: [Finding] {
-        guard let obstacle, let preferred = setup.member.members.preferredLeader else { return [] }
+        guard let obstacle, let preferred else { return [] }
         let problem = "\(setup.configuration.node) leads instead of \(preferred): \(obstacle)"
         let remedy = "Run `busbar cell hand-over \(preferred)` when that member is ready."
         return [Finding(.warning, "leader", setup.configuration.cell, problem, remedy: remedy)]
@@ -58,7 +58,17 @@ final class LeaderReturn {
 
     private func tick() {
         _ = core.router.clock.schedule(after: .milliseconds(500), for: .node) { [weak self] in self?.tick() }
-        switch policy.check(control.status, activity: activity, now: core.router.now) {
+        let status: CellStatus = control.status
+        let former: String? = preferred
+        preferred = setup.member.members.preferredLeader(among: status.members.map(\.member))
+        guard preferred != setup.configuration.node else {
+            obstacle = nil
+            // A hold that was noted during this term is for the next one.
+            guard preferred != former, policy.record.isHeld else { return }
+            policy.record.isHeld = false
+            return save {}
+        }
+        switch policy.check(status, activity: activity, now: core.router.now) {
         case .wait(let reason): obstacle = reason
         case .handOver(let name):
             save { [self] in

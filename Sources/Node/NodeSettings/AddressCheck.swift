@@ -21,10 +21,11 @@ package enum AddressCheck {
         return problems
     }
 
-    /// One line for each listener that cannot listen, because another process does.
+    /// One line for each listener that cannot listen, because another process does. A shared one may join others of its group.
     package static func takenPorts(of listeners: [NodeConfiguration.Listener]) -> [String] {
         listeners.compactMap { listener -> String? in
             let bootstrap = ServerBootstrap(group: group).serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+                .serverChannelOption(.socketOption(.init(rawValue: SO_REUSEPORT)), value: listener.isShared ? 1 : 0)
             do {
                 let channel = try bootstrap.bind(host: listener.host, port: listener.port).wait()
                 try? channel.close().wait()

@@ -32,13 +32,19 @@ package enum CellReader {
         }
         let megabytes = section.integer("logMegabytes", in: 64...1_000_000)
         if let megabytes { configuration.cellMembers?.logBytes = megabytes << 20 }
-        readPreference(section, isComplete: !configuration.remembersMembers, into: &configuration.cellMembers)
+        readPreference(
+            section,
+            isComplete: !configuration.remembersMembers,
+            isInGroup: reader.has("group"),
+            into: &configuration.cellMembers
+        )
         section.finish()
     }
 
     private static func readPreference(
         _ section: ConfigurationReader,
         isComplete: Bool,
+        isInGroup: Bool,
         into settings: inout CellSettings?
     ) {
         let name = section.string("preferredLeader")
@@ -49,7 +55,7 @@ package enum CellReader {
         }
         guard let seconds = section.integer("returnSeconds", in: 1...3_600) else { return }
         settings?.returnDelay = .seconds(seconds)
-        if name == nil { section.miss("preferredLeader", "is missing: returnSeconds needs it") }
+        if name == nil, !isInGroup { section.miss("preferredLeader", "is missing: returnSeconds needs it") }
     }
 
     private static func members(_ section: ConfigurationReader, _ configuration: NodeConfiguration) -> CellSettings? {

@@ -157,6 +157,7 @@ package enum ConfigurationFile {
         }
         configuration.monitoring = reader.nested("monitoring").flatMap { ListenerReader.listener($0) }
         configuration.webhooks = WebhookSettings(reader.nested("webhooks"))
+        GroupSettings.read(reader, into: &configuration)
         configuration.console = reader.nested("console").map { ConsoleSettings($0) }
         configuration.accounts = reader.list("accounts").compactMap { AccountReader.account($0, environment) }
         configuration.identities = reader.nested("identities").flatMap { AccountReader.identities($0) }

@@ -7,6 +7,7 @@ struct ListenerCheck {
 
     init(_ configuration: NodeConfiguration) {
         var all = configuration.listeners.map { (key: "listeners", listener: $0) }
+        if configuration.group != nil, !all.isEmpty { all[all.count - 1].key = "group" }
         if let admin = configuration.admin { all.append((key: "admin", listener: admin)) }
         if let monitoring = configuration.monitoring { all.append((key: "monitoring", listener: monitoring)) }
         if let webhooks = configuration.webhooks.listener { all.append((key: "webhooks", listener: webhooks)) }

@@ -24,6 +24,8 @@ package struct NodeConfiguration: Sendable {
         /// 0 lets the system choose.
         package var port: Int
         package var tls: TLSConfiguration?
+        /// Whether the other cells of the group accept connections on this port too.
+        package var isShared: Bool = false
 
         package init(host: String, port: Int, tls: TLSConfiguration? = nil) {
             self.host = host
@@ -105,6 +107,8 @@ package struct NodeConfiguration: Sendable {
     package var cellMembers: CellSettings?
     /// Whether `cell.members` only has the members at this node's first start, and the node records later changes itself.
     package var remembersMembers: Bool = false
+    /// Nil unless the cell shares its machines with the others of a group.
+    package var group: GroupSettings?
     package var node = "node-1"
     package var dataDirectory = "/var/lib/busbar"
     /// Where rotated secrets are kept; nil for the default.

@@ -174,6 +174,7 @@ public final class HTTPServer: Sendable {
             .serverChannelOption(.maxMessagesPerRead, value: UInt(acceptsPerRound))
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelOption(.socketOption(.init(rawValue: SO_REUSEPORT)), value: configuration.sharesPort ? 1 : 0)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     // A failed accept leaves the socket readable, so the loop would try again without end. SwiftNIO's

@@ -35,7 +35,7 @@ final class CellFitness {
 
     var others: [CellMember] { replica?.members.filter { $0.id != setup.own.id } ?? [] }
 
-    private var isPreferred: Bool { setup.members.preferredLeader == setup.own.name }
+    private var isPreferred: Bool { setup.members.preferredLeader(among: replica?.members ?? []) == setup.own.name }
 
     private var otherVoters: [UInt64] { others.filter(\.votes).map(\.id) }
 

@@ -32,7 +32,7 @@ package struct ReturnPolicy {
 
     /// Called regularly on a leader that is not the preferred one. `activity` is work that a handover would interrupt.
     package mutating func check(_ status: CellStatus, activity: String?, now: Timestamp) -> Decision {
-        let name = settings.preferredLeader ?? ""
+        let name = settings.preferredLeader(among: status.members.map(\.member)) ?? ""
         if let reason = obstacle(to: name, status) ?? activity {
             calmSince = nil
             return .wait(reason: reason)

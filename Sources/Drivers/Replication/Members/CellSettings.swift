@@ -1,3 +1,4 @@
+import Consensus
 import SansIO
 
 /// The members of a cell of several nodes, from the configuration.
@@ -22,8 +23,19 @@ package struct CellSettings: Sendable, Equatable {
     package var logBytes = 1 << 30
     /// The member that leads whenever it can; see ``ReturnPolicy``.
     package var preferredLeader: String?
+    /// Without a ``preferredLeader``: the place of the cell among those that share its machines, from 0.
+    package var leaderSlot: Int?
     /// How long all members must be healthy before the leadership returns to it.
     package var returnDelay: Duration = .seconds(60)
 
     package init(members: [Member]) { self.members = members }
+
+    /// The name of the member that should lead. Cells on the same machines put them in the same order, and so choose different ones.
+    package func preferredLeader(among present: [CellMember]) -> String? {
+        guard preferredLeader == nil, let leaderSlot else { return preferredLeader }
+        let voters: [CellMember] = present.filter(\.votes).sorted {
+            $0.endpoint.host == $1.endpoint.host ? $0.name < $1.name : $0.endpoint.host < $1.endpoint.host
+        }
+        return voters.isEmpty ? nil : voters[leaderSlot % voters.count].name
+    }
 }

@@ -19,7 +19,8 @@ extension Issuer {
             nodes: registry.nodes.values.filter { $0.revoked == nil }.sorted { $0.id < $1.id }.map {
                 TokenTable.Node(cell: $0.cell, node: $0.node, hosts: $0.hosts)
             },
-            now: now
+            now: now,
+            group: GroupNames.further(than: own.cell).filter(registry.gateways.contains)
         )
     }
 

@@ -31,6 +31,8 @@ package struct TokenTable: Sendable {
         var roots: [Certificate]
         var nodes: [Node]
         var now: Timestamp
+        /// The other cells of its group, which run on its machines.
+        var group: [String] = []
     }
 
     /// A token that a node may use.
@@ -149,7 +151,7 @@ package struct TokenTable: Sendable {
     }
 
     /// Refuses hosts that only other cells have or are about to get. Clients trust the root, so a certificate for one would let a
-    /// cell pose as another.
+    /// cell pose as another. The cells of the issuing cell's group share their hosts.
     func checkOwner(of hosts: [String], is cell: String, _ issuer: Context) throws {
         let open = invitations.ids(of: .node) { $1.isRevoked != true && $1.expires > issuer.now.milliseconds }
             .compactMap {
@@ -158,7 +160,8 @@ package struct TokenTable: Sendable {
         let own = issuer.nodes.filter { $0.cell == cell }.flatMap(\.hosts)
         let wanted = Set(hosts.map(\.canonicalHost)).subtracting(own.map(\.canonicalHost))
         let holders = issuer.nodes.map { ($0.cell, $0.hosts) } + open.map { (Self.cell(of: $0), $0.hosts ?? []) }
-        for (other, held) in holders where other != cell {
+        let sharing: [String] = issuer.group.contains(cell) ? issuer.group + [issuer.identity.cell] : [cell]
+        for (other, held) in holders where !sharing.contains(other) {
             guard let host = held.map(\.canonicalHost).first(where: wanted.contains) else { continue }
             throw JoinFailure(
                 "\(host) belongs to cell \(other); give the node a host name of its own with `busbar cell invite --address`"

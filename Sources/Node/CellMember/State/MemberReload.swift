@@ -23,7 +23,7 @@ struct MemberReload: Sendable {
     /// With another value of one of these, the process might not find its data or fail to listen.
     private static let fixed: [String] = [
         "cell", "node", "data", "trustDomain", "listeners", "monitoring", "webhooks", "admin.host", "admin.port",
-        "peers.host", "peers.port", "enrollment.host", "enrollment.port",
+        "peers.host", "peers.port", "enrollment.host", "enrollment.port", "group.port",
     ]
 
     init(_ loaded: LoadedConfiguration, running: NodeConfiguration, _ own: LocalReload, peers: CertificateStore) {

@@ -25,7 +25,8 @@ package struct IOLoops: Sendable {
     /// Starts the threads; nil if the shard serves the connections itself.
     init?(_ configuration: NodeConfiguration) throws {
         let environment = ProcessInfo.processInfo.environment
-        let count = try Self.count(configuration.ioThreads, environment, cores: UsableCores.count())
+        let cells: Int = configuration.group?.cells.count ?? 1
+        let count = try Self.count(configuration.ioThreads, environment, cores: UsableCores.count(), cells: cells)
         guard count > 0 else { return nil }
         group = MultiThreadedEventLoopGroup(numberOfThreads: count)
         preparer = CallPreparer(AssembledNode.outlines, digest: OpenSSLDigest())
@@ -44,14 +45,21 @@ package struct IOLoops: Sendable {
     }
 
     /// By default, half of the cores are left to the shard and the store. One shard cannot keep more than eight loops busy.
-    static func count(_ configured: Int?, _ environment: [String: String], cores: Int) throws(StartFailure) -> Int {
-        if let configured { return configured }
-        guard let text = environment[variable], !text.isEmpty else { return cores <= 2 ? 0 : min(cores / 2, 8) }
+    ///
+    /// The `cells` of a group divide the cores, or the number that the operator has chosen.
+    static func count(_ configured: Int?, _ environment: [String: String], cores: Int, cells: Int = 1)
+        throws(StartFailure) -> Int
+    {
+        func share(of threads: Int) -> Int { max(threads / cells, min(threads, 1)) }
+        if let configured { return share(of: configured) }
+        guard let text = environment[variable], !text.isEmpty else {
+            return cores / cells <= 2 ? 0 : min(cores / cells / 2, 8)
+        }
         let range = NodeConfiguration.ioThreadRange
         guard let count = Int(text), range.contains(count) else {
             throw StartFailure(description: "\(variable) must be a number from 0 to \(range.upperBound)")
         }
-        return count
+        return share(of: count)
     }
 
     /// Gives the threads the same time slices as the shard, because calls wait for both.

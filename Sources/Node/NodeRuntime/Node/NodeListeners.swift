@@ -133,6 +133,8 @@ package struct NodeListeners: Sendable {
         for purpose: String = "",
         handler: @escaping @Sendable (any EventLoop) -> any HTTPRequestHandler
     ) async throws -> HTTPServer {
+        var limits: HTTPServerConfiguration = limits
+        limits.sharesPort = listener.isShared
         do {
             if let loops {
                 return try await HTTPServer.start(
