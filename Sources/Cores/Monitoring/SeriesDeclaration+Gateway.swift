@@ -18,5 +18,6 @@ extension SeriesDeclaration {
         .init("busbar_gateway_key_list_fetches_total", .counter, "Fetches of legacy key lists."),
         .init("busbar_gateway_requests_received_total", .counter, "Requests received from gateways."),
         .init("busbar_gateway_rejections_total", .counter, "Relay attempts by unauthorized nodes."),
+        .init("busbar_cell_relayed_total", .counter, "API requests that a standby relayed to its leader."),
     ]
 }

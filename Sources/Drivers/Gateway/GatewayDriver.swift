@@ -18,10 +18,17 @@ package final class GatewayDriver {
 
     /// Encodes large uploads.
     package var side: any SidePort = InlineWork()
+    package var settings: GatewaySettings {
+        didSet { memory.capacity = settings.memoryBytes }
+    }
+    /// Set on a standby, whose front runs requests by passing them to its leader. The driver then gives the front what it cannot relay.
+    package var hasLeader: (() -> Bool)?
+    /// A header field to add to a response, given the request's target and the status.
+    package var extraField: ((_ target: String, _ status: Int) -> HTTPField?)?
 
     let keys: KeyDiscovery
     var counts: GatewayStatistics = GatewayStatistics()
-    private let settings: GatewaySettings
+    private let directory: any GatewayDirectory
     private let clock: any ClockPort
     private let links: CellLinks
     private var routes: RouteMemory
@@ -36,6 +43,8 @@ package final class GatewayDriver {
     private static let retriesPerTurn: Int = 1_024
     /// A client that has closed its side of the connection may still read, so it gets the time to open a channel.
     private static let hurriedMilliseconds: Int64 = 500
+    /// How long a standby waits for a channel to open before it passes a request to its leader.
+    private static let openingMilliseconds: Int64 = 500
     /// An invocation of a function may take 15 minutes.
     private static let responseTimeoutSeconds: Int = 960
     /// With these fields, one cell could steer the clients of the gateway's address.
@@ -54,6 +63,7 @@ package final class GatewayDriver {
         settings: GatewaySettings = GatewaySettings()
     ) {
         (self.settings, self.clock) = (settings, clock)
+        self.directory = directory
         links = CellLinks(dialer: dialer, trustDomain: trustDomain, clock: clock)
         keys = KeyDiscovery(directory: directory, links: links, clock: clock)
         routes = RouteMemory(directory)
@@ -82,6 +92,9 @@ package final class GatewayDriver {
         links.close()
         for pending in held where !pending.isFinished && pending.ticket == nil { fail(pending, .unreachable) }
     }
+
+    /// Has the hosting cells respond now to requests that only wait for something.
+    package func endWaits() { links.endWaits() }
 
     /// The accounts that a request may belong to.
     package func candidates(for owner: RequestOwner) -> [AccountID] {
@@ -188,6 +201,9 @@ package final class GatewayDriver {
         if types.isEmpty || !types.allSatisfy({ Self.inertTypes.contains($0.value) }) {
             result.response.headers.append(HTTPField("content-security-policy", "sandbox; default-src 'none'"))
         }
+        if let field: HTTPField = extraField?(pending.request.target, result.response.status) {
+            result.response.headers.append(field)
+        }
         if let connection = pending.reply.carrier {
             if result.isKnownClient, pending.payer != .account(account) { front?.assign(connection, to: account) }
             if result.endsConnection { connection.endSoon() }
@@ -206,7 +222,21 @@ package final class GatewayDriver {
         return true
     }
 
+    /// Whether a standby leaves a request to its leader, which may know a newer route, or reach a cell that the standby cannot.
+    private func isForLeader(_ pending: PendingRequest, after failure: GatewayFailure) -> Bool {
+        guard let hasLeader else { return false }
+        guard failure.isTransient else { return true }
+        guard hasLeader() else { return false }
+        guard case .account(let account) = pending.owner, let route: GatewayRoute = directory.route(to: account) else {
+            return true
+        }
+        return !links.isOpening(route.cell) || now - pending.arrivedAt >= Self.openingMilliseconds
+    }
+
+    /// Takes a request that certainly did not run.
     private func hold(_ pending: PendingRequest, because failure: GatewayFailure) {
+        assert(pending.ticket == nil, "no cell has the request")
+        if isForLeader(pending, after: failure), let front { return front.run(local: finish(pending), pending.reply) }
         let now = now
         var patience = settings.holdTime
         if !failure.isTransient, now >= warmAt {

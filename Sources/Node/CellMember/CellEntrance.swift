@@ -1,6 +1,7 @@
 import AdminAPI
 import Consensus
 import EmbeddedStore
+import Gateway
 import Logging
 import NIOCore
 import NodeCluster
@@ -19,6 +20,7 @@ final class CellEntrance {
     let api: CellFront
     let admin: CellFront
     let peers: CellPeerHandler
+    let gateway: StandbyGateway
     let control: CellNodeControl
     let fetching: CellFetching
     let operations: MemberOperations
@@ -53,6 +55,7 @@ final class CellEntrance {
         state = try CellStateEndpoints(setup, relay: relay)
         api = CellFront(.api, relay: relay)
         admin = CellFront(.admin, relay: relay)
+        gateway = try setup.makeGateway(front: api, relay: relay, links: links)
         control = CellNodeControl(setup, driver, checkpoints)
         let fetchLinks = try setup.makeLinks(on: setup.shard, .cell)
         let transfer = CheckpointTransfer(setup, links: fetchLinks, clock: clock)
@@ -88,6 +91,7 @@ final class CellEntrance {
             page.add(setup.integrity.status)
             page.add(self?.state.lastReport)
             setup.keys.addMetrics(to: &page)
+            if let self { page.addStandby(relayedCalls: relay.relayedCalls, gateway: gateway.statistics) }
             guard let certificates = self?.certificates, !certificates.isEmpty else { return }
             page.add(certificates.map(\.status), now: .system)
         }
@@ -119,6 +123,7 @@ final class CellEntrance {
     /// Passes requests to another member, or holds them while none is active.
     func follow(_ active: CellMember?) {
         relay.active = active.flatMap { setup.identities.address(of: $0.name, at: $0.endpoint) }
+        gateway.routes.leader = relay.active
         if active != nil { secrets.catchUp() }
     }
 
@@ -126,6 +131,8 @@ final class CellEntrance {
     func serve(_ core: NodeCore) {
         self.core = core
         peers.node = core.cluster?.peerHandler()
+        peers.routes = core.gateway?.routes
+        gateway.routes.forget()
         core.admin.cellStatus = { [control] in control.status }
         state.connect(core.admin)
         core.admin.encryption?.askMembers = rootKeys.ask
@@ -140,6 +147,7 @@ final class CellEntrance {
         core = nil
         operations.withdraw()
         peers.node = nil
+        peers.routes = nil
         api.own = nil
         admin.own = nil
     }
@@ -155,7 +163,10 @@ final class CellEntrance {
         }
     }
 
-    func endLongPolls() { relay.endLongPolls() }
+    func endLongPolls() {
+        relay.endLongPolls()
+        gateway.endLongPolls()
+    }
 
     /// Lets the held requests go on, to the new active member.
     func release() {

@@ -17,6 +17,8 @@ final class CellFront: HTTPRequestHandler {
     /// Answers what each member answers itself, such as `/livez`; false for anything else. Calls of the API do not come here.
     /// A hand-over does not wait for these answers, so that it can be asked for here.
     var pages: ((HTTPRequest, any HTTPReply) -> Bool)?
+    /// Relays a request to another cell while this member does not serve; false if the request is for the leader.
+    var shortcut: ((HTTPRequest, any HTTPReply) -> Bool)?
     /// The handler of the node; nil unless the member is active.
     var own: (any HTTPRequestHandler)? {
         didSet {
@@ -66,9 +68,17 @@ final class CellFront: HTTPRequestHandler {
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         if let pages, mayBePage(request), pages(request, reply) { return }
-        guard isServing else { return relay.pass(request, from: listener, reply) }
+        guard isServing else {
+            if shortcut?(request, reply) != true { relay.pass(request, from: listener, reply) }
+            return
+        }
         if relay.hasWaiting { relay.goOn() }
         answer(request, reply)
+    }
+
+    /// The ``workerHints`` for a response. Only an authorized worker gets status 200.
+    func hints(for target: String, status: Int) -> HTTPField? {
+        target != "/" && target.hasPrefix("/busbar/functions/") && status == 200 ? workerHints : nil
     }
 
     /// Most calls of the API have the path `/`, which makes this cheap.
@@ -202,10 +212,7 @@ private final class FrontReply: HTTPReply {
         guard !isAnswered else { return }
         isAnswered = true
         forgetEnd()
-        // Only an authorized worker gets this status.
-        guard target != "/", target.hasPrefix("/busbar/functions/"), response.status == 200,
-            let hints = front.workerHints
-        else {
+        guard let hints = front.hints(for: target, status: response.status) else {
             return front.answer(self, response)
         }
         var response = response

@@ -21,6 +21,8 @@ final class CellPeerHandler: HTTPStreamHandler {
     var state: CellStateEndpoints?
     /// Tells other nodes who the members are.
     var rosters: (any HTTPRequestHandler)?
+    /// Tells standbys where accounts are; nil unless this member leads a gateway's cell.
+    var routes: RoutePublisher?
     var secrets: SecretKeeper?
     var kit: MemberKit?
     var supersession: MemberSupersession?
@@ -89,6 +91,9 @@ final class CellPeerHandler: HTTPStreamHandler {
         }
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)
+        case RoutePublisher.path:
+            guard let routes else { return reply.send(HTTPResponse(status: node == nil ? 503 : 404)) }
+            routes.handle(request, reply)
         case StateRequest.listsPath: state?.acceptLists(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
         case SupersededProcess.path: supersession?.take(request.body, reply)

@@ -14,6 +14,8 @@ final class CellRelay {
     var onFailure: ((PeerLinkError) -> Void)?
     /// What has happened so far.
     private(set) var counters = Counters()
+    /// The requests of the API listeners that the leader has answered.
+    private(set) var relayedCalls: UInt64 = 0
 
     /// Encodes large uploads.
     var side: any SidePort = InlineWork()
@@ -195,6 +197,7 @@ extension CellRelay {
             guard let answer = RelayedResponse(decoding: reply.body) else { return refuse(passage, .outcomeUnknown) }
             senders.note(answer, to: passage.request, on: passage.reply.carrier)
             counters.answered += 1
+            if passage.listener == .api { relayedCalls += 1 }
             end(passage)
             passage.reply.send(answer.response)
         case .success(let reply) where reply.status == 413: refuse(passage, .tooLarge)

@@ -28,6 +28,7 @@ extension CellSetup {
         let state = try MemberState(reload, member: member, log: log) { cause, problem in
             cellLoop.execute { driver.value.report(cause, problem: problem) }
         }
+        state.onGateway = { settings in shard.execute { entrance.value.gateway.use(settings) } }
         let service = CellStateService(state) { body in
             try await shard.flatSubmit { entrance.value.state.sendToLeader(body) }.get()
         } broadcast: { lists in

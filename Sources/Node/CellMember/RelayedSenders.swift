@@ -1,3 +1,4 @@
+import AWSWire
 import Accounting
 import EventModel
 import SansIO
@@ -8,10 +9,11 @@ final class RelayedSenders {
     /// What a standby knows of a client's connection.
     private final class Claim: AccountClaim {
         let account: AccountID
-        let credentials: String
+        /// Nil if another cell has verified the signature.
+        let credentials: String?
         var accountNumber: UInt64 { account.number }
 
-        init(_ account: AccountID, _ credentials: String) {
+        init(_ account: AccountID, _ credentials: String?) {
             self.account = account
             self.credentials = credentials
         }
@@ -28,6 +30,11 @@ final class RelayedSenders {
 
     /// See ``HTTPSenderDirectory``.
     func sender(of fields: [HTTPField], claim: AnyObject?) -> HTTPSender {
+        if let known: AccountID = (claim as? Claim)?.account,
+            ClaimedKey.id(in: fields).flatMap(AccessKeyID.account(of:)) == known
+        {
+            return .known(account: known.number)
+        }
         guard let credentials = Self.credentials(in: fields), let account = accounts[credentials] else {
             return .unknown
         }
@@ -46,6 +53,9 @@ final class RelayedSenders {
         accounts[credentials] = account
         connection.claim = Claim(account, credentials)
     }
+
+    /// Makes a connection count for an account whose hosting cell has verified a signature on it.
+    func assign(_ connection: any HTTPConnection, to account: AccountID) { connection.claim = Claim(account, nil) }
 
     /// The part of `Authorization` that is the same in all requests with a key: `AWS4-HMAC-SHA256 Credential=ID`.
     private static func credentials(in fields: [HTTPField]) -> String? {

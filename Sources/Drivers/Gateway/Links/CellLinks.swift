@@ -65,6 +65,15 @@ final class CellLinks {
         throw link.failure ?? .unreachable
     }
 
+    /// Whether a cell is being dialled, and has not failed since its last session.
+    func isOpening(_ cell: CellIdentity) -> Bool { links[cell].map { $0.dial != nil && $0.failures == 0 } ?? false }
+
+    func endWaits() {
+        for (_, link) in links.sorted(by: { $0.key < $1.key }) {
+            for session in link.sessions { session.endWaits() }
+        }
+    }
+
     /// Called once a second.
     func tick() {
         for (cell, link) in links.sorted(by: { $0.key < $1.key }) {

@@ -68,6 +68,10 @@ final class GatewaySession {
 
     func close() { multiplexer.close() }
 
+    func endWaits() {
+        for number in calls.keys.sorted() { Ticket(session: self, number: number).endWait() }
+    }
+
     /// Makes a call, and completes on a later turn. `admit` decides whether the result may grow to a number of bytes.
     @discardableResult
     func call(

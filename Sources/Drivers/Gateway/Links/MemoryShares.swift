@@ -16,7 +16,7 @@ enum Payer: Hashable {
 ///                 └─ unverified requests ── an address ── a claimed account
 struct MemoryShares {
     private(set) var usedBytes: Int = 0
-    private let capacity: Int
+    var capacity: Int
     private var unverifiedBytes: Int = 0
     private var byAddress: [String: Int] = [:]
     private var byPayer: [Payer: Int] = [:]

@@ -5,7 +5,16 @@ extension MetricsPage {
     mutating func add(_ gateway: NodeGateway) {
         single("busbar_gateway_requests_received_total", gateway.host.statistics.requests)
         single("busbar_gateway_rejections_total", gateway.host.statistics.rejections)
-        guard let statistics = gateway.entrance?.driver.statistics else { return }
+        if let statistics: GatewayStatistics = gateway.entrance?.driver.statistics { add(statistics) }
+    }
+
+    /// What a standby has relayed to its leader and, if it is a gateway, to other cells.
+    package mutating func addStandby(relayedCalls: UInt64, gateway: GatewayStatistics?) {
+        single("busbar_cell_relayed_total", relayedCalls)
+        if let gateway { add(gateway) }
+    }
+
+    private mutating func add(_ statistics: GatewayStatistics) {
         single("busbar_gateway_relayed_total", statistics.relayed)
         family("busbar_gateway_failures_total")
         for failure in GatewayFailure.allCases {

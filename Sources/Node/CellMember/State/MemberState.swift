@@ -1,5 +1,6 @@
 import AdminAPI
 import Consensus
+import Gateway
 import Logging
 import NodeRuntime
 import NodeSettings
@@ -27,6 +28,8 @@ final class MemberState {
     /// What the leader's own files have changed, while the store does not accept it. It is in force on this member only.
     var uncommitted: CellState?
     var files: StateFiles
+    /// Hears the settings with which this member may relay to other cells; nil if it may not.
+    var onGateway: @Sendable (GatewaySettings?) -> Void = { _ in }
     let board: CellBoard
     let id: UInt64
     let log: Logger
@@ -207,6 +210,7 @@ final class MemberState {
         if resolved.node.gateway != nil, !local.hasGatewayCertificate {
             problems[.settings] = CellStatus.ungrantedGateway
         }
+        onGateway(local.hasGatewayCertificate ? resolved.node.gateway : nil)
         for cause in [UnfitCause.sealingKey, .certificateCoverage, .settings] { report(cause, problems[cause]) }
     }
 

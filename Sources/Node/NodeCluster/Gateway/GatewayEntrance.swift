@@ -5,7 +5,6 @@ import Gateway
 import NodeSettings
 import SansIO
 import SigV4
-import Webhooks
 
 /// The handler of a gateway's API listeners. Requests of this cell's accounts go to its own API, and all others to the driver.
 package final class GatewayEntrance: HTTPSenderDirectory {
@@ -15,7 +14,7 @@ package final class GatewayEntrance: HTTPSenderDirectory {
 
     init(_ driver: GatewayDriver, api: CellAPI, seed: UInt64) {
         (self.driver, self.api) = (driver, api)
-        errors = GatewayErrors(front: api.front, seed: seed)
+        errors = GatewayErrors(seed: seed)
         driver.front = self
     }
 
@@ -23,9 +22,9 @@ package final class GatewayEntrance: HTTPSenderDirectory {
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         // A request is relayed only once, so stale routes cannot form a loop.
-        guard request.fault == nil, !(reply.carrier is GatewayClient), let owner = owner(of: request) else {
-            return front.handle(request, reply)
-        }
+        guard request.fault == nil, !(reply.carrier is GatewayClient),
+            let owner: RequestOwner = RequestOwner(of: request, accountOfKey: { account(ofKey: $0) })
+        else { return front.handle(request, reply) }
         if case .account(let account) = owner, hosting(of: account) == .serving { return front.handle(request, reply) }
         guard case .legacyKey = owner, request.largeUploadBytes > 0 else {
             return driver.relay(request, of: owner, reply)
@@ -37,23 +36,11 @@ package final class GatewayEntrance: HTTPSenderDirectory {
     /// An account of another cell counts only once it has signed on the connection. Anyone can invent ids for new accounts.
     package func sender(of fields: [HTTPField], claim: AnyObject?) -> HTTPSender {
         if let known = (claim as? ConnectionClaim)?.usage.account, let id = ClaimedKey.id(in: fields),
-            driver.candidates(for: owner(ofKey: id)).contains(known)
+            driver.candidates(for: RequestOwner(keyID: id, account: account(ofKey: id))).contains(known)
         {
             return .known(account: known.number)
         }
         return front.sender(of: fields, claim: claim)
-    }
-
-    private func owner(of request: HTTPRequest) -> RequestOwner? {
-        if SourcePath.covers(request.target) { return SourcePath(request.target).map { .account($0.account) } }
-        if request.header("x-amz-target") == nil, let account = UnsignedCall.account(of: request) {
-            return .account(account)
-        }
-        return ClaimedKey.id(of: request).map(owner(ofKey:))
-    }
-
-    private func owner(ofKey id: String) -> RequestOwner {
-        (account(ofKey: id) ?? AccessKeyID.account(of: id)).map(RequestOwner.account) ?? .legacyKey(id)
     }
 }
 
@@ -71,7 +58,10 @@ extension GatewayEntrance: GatewayFront {
     package func run(local request: HTTPRequest, _ reply: any HTTPReply) { front.handle(request, reply) }
 
     package func refuse(_ request: HTTPRequest, _ reply: any HTTPReply, because failure: GatewayFailure) {
-        errors.refuse(request, reply, because: failure)
+        guard let response: HTTPResponse = errors.response(to: request, because: failure, front: front) else {
+            return front.handle(request, reply)
+        }
+        reply.send(response)
     }
 
     package func account(of connection: any HTTPConnection) -> AccountID? {

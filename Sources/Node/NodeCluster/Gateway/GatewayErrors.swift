@@ -6,32 +6,30 @@ import SansIO
 import SigV4
 
 /// Responds to the requests that a gateway cannot relay. The client is not authenticated, so the messages name no cell.
-final class GatewayErrors {
-    private let front: APIFront
+package final class GatewayErrors {
     private let refusals: APIRefusals = APIRefusals(AssembledNode.outlines)
     private var generator: SeededGenerator
 
-    init(front: APIFront, seed: UInt64) {
-        self.front = front
-        generator = SeededGenerator(seed: seed)
+    package init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
+
+    /// Nil if this cell's own API gives the right error, and records it in the audit log. A standby has no `front`.
+    package func response(to request: HTTPRequest, because failure: GatewayFailure, front: APIFront?) -> HTTPResponse? {
+        guard let error: AWSError = error(failure, request, front) else { return nil }
+        return refusals.response(error, to: request, requestID: EventID.make(using: &generator))
     }
 
-    func refuse(_ request: HTTPRequest, _ reply: any HTTPReply, because failure: GatewayFailure) {
-        guard let error = error(failure, request) else { return front.handle(request, reply) }
-        reply.send(refusals.response(error, to: request, requestID: EventID.make(using: &generator)))
-    }
-
-    /// Nil if this cell's own API gives the right error, and records it in the audit log.
-    private func error(_ failure: GatewayFailure, _ request: HTTPRequest) -> AWSError? {
+    private func error(_ failure: GatewayFailure, _ request: HTTPRequest, _ front: APIFront?) -> AWSError? {
         switch failure {
         case .unknown: nil
-        case .wrongSecret: front.error(.wrongSignature, for: request)
+        case .wrongSecret: front?.error(.wrongSignature, for: request)
         case .lookupUnsupported:
-            AWSError(
-                front.error(.unknownAccessKey, for: request).kind,
-                "The access key is invalid, or its cell runs a release that does not support gateways. "
-                    + "In that case, call the cell directly until it is upgraded."
-            )
+            front.map {
+                AWSError(
+                    $0.error(.unknownAccessKey, for: request).kind,
+                    "The access key is invalid, or its cell runs a release that does not support gateways. "
+                        + "In that case, call the cell directly until it is upgraded."
+                )
+            }
         case .unsupported:
             AWSError(
                 AWSErrorKind("NotImplemented", status: 501, fault: .receiver),

@@ -1,8 +1,6 @@
 import AWSWire
 import Cluster
 import Gateway
-import Logging
-import Membership
 import NIOCore
 import NodeSettings
 import NodeSupport
@@ -17,6 +15,8 @@ package final class NodeGateway {
     package let host: GatewayHost
     /// Nil unless this node is a gateway.
     package private(set) var entrance: GatewayEntrance?
+    /// The routes for this cell's standbys; nil unless this node is a gateway.
+    package private(set) var routes: RoutePublisher?
     private var links: PeerLinks?
 
     package init?(_ configuration: NodeConfiguration, cluster: ClusterNode?, front: APIFront, eventLoop: any EventLoop)
@@ -42,29 +42,28 @@ package final class NodeGateway {
             applicationProtocols: .http2
         )
         var random = SystemRandomNumberGenerator()
-        let (trustDomain, clock) = (cluster.configuration.trustDomain, cluster.router.clock)
         let links = PeerLinks(eventLoop: eventLoop, tls: tls, settings: .gateway, seed: random.next())
-        let own = CellIdentity(of: cluster.identity)
-        let follower = CellFollower(own: own, trustDomain: trustDomain, links: links, clock: clock, seed: random.next())
-        let dialer = PeerDialer(links: links, follower: follower) { account, completion in
+        let directory: ClusterDirectory = ClusterDirectory(cluster)
+        let driver: GatewayDriver = GatewayDriver(
+            directory: directory,
+            links: links,
+            own: cluster.identity,
+            trustDomain: cluster.configuration.trustDomain,
+            clock: cluster.router.clock,
+            log: cluster.log
+        ) { account, completion in
             cluster.tunnels.openChannel(path: GatewayProtocol.channelPath, to: account) {
                 completion($0.mapError(DialFailure.init))
             }
         }
-        let driver = GatewayDriver(
-            directory: ClusterDirectory(cluster),
-            dialer: dialer,
-            trustDomain: trustDomain,
-            clock: clock,
-            settings: settings
-        )
+        driver.settings = settings
         driver.side = host.side
-        driver.onDialFailure = { [log = cluster.log] cell, error in
-            log.warning(
-                "the gateway cannot relay to a cell",
-                metadata: ["cell": "\(cell)", "reason": "\(error.detail)"]
-            )
-        }
+        routes = RoutePublisher(
+            directory: directory,
+            clock: cluster.router.clock,
+            accounts: { cluster.knownAccounts },
+            isLocal: { [api] in api.hosting(of: $0) != .absent }
+        )
         self.links = links
         entrance = GatewayEntrance(driver, api: api, seed: random.next())
     }
@@ -87,16 +86,5 @@ extension DialFailure {
         case .untrusted: self.init(.rejected, end.reason)
         case .noRoute, .disabled, .unreachable, .quota: self.init(.unreachable, end.reason)
         }
-    }
-}
-
-extension PeerLinkSettings {
-    /// A gateway has its own connections, so that calls do not queue behind forwarded events. It paces its own attempts.
-    fileprivate static var gateway: PeerLinkSettings {
-        var settings = PeerLinkSettings()
-        settings.reconnectCap = settings.reconnectBase
-        settings.maximumPeers = 16_384
-        settings.channelTimeout = .seconds(5)
-        return settings
     }
 }
