@@ -65,16 +65,16 @@ class Host:
         with self.place:
             return subprocess.Popen(command, cwd=self.home, env=variables, stdin=subprocess.DEVNULL, start_new_session=cluster.HAS_OWN_SESSION, **options)
 
-    def attempt(self, text):
+    def attempt(self, text, seconds=90):
         """Runs commands, and returns their status and both outputs."""
         with (self.root / "out").open("w") as out, (self.root / "err").open("w") as err:
             process = self.start(text, stdout=out, stderr=err)
-        until(f"`{text}` ends\n(see {self.log})", lambda: self._serve_systemctl() or process.poll() is not None, 90)
+        until(f"`{text}` ends\n(see {self.log})", lambda: self._serve_systemctl() or process.poll() is not None, seconds)
         return process.returncode, (self.root / "out").read_text(), (self.root / "err").read_text()
 
-    def run(self, text):
+    def run(self, text, seconds=90):
         """Runs commands that must succeed, and returns their output."""
-        status, out, err = self.attempt(text)
+        status, out, err = self.attempt(text, seconds)
         check(status == 0, text, out, err, self.log.read_text()[-4000:] if self.log.exists() else "")
         return out
 

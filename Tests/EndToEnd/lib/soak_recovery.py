@@ -108,7 +108,8 @@ class Changes:
     def rotate_root(self):
         hub, former = self.world.at("hub"), self.kits["hub"]
         self.kits["hub"] = WORK / f"hub-{self.world.number()}.kit"
-        hub.run(f"busbar rotate root-ca --kit {former} --new-kit {self.kits['hub']} --yes")
+        # The first stage lasts 90 s after all have followed.
+        hub.run(f"busbar rotate root-ca --kit {former} --new-kit {self.kits['hub']} --yes", seconds=300)
         (WORK / "roots.new").write_text(ROOTS.read_text() + hub.run("busbar rotate show roots"))
         (WORK / "roots.new").rename(ROOTS)
         hub.run("busbar rotate root-ca --clients-ready --no-wait")

@@ -28,4 +28,4 @@ def test_a_destroyed_cell_comes_back_elsewhere(workspace, store):
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_800)
 def test_a_recovery_works_if_its_rehearsal_has_passed(workspace):
-    workspace.script("soak.py", "--steps=2", "--seed=733", "--actions=recovery", "--bucket", "minio", need("minio"))
+    workspace.script("soak.py", "--steps=6", "--seed=1", "--actions=recovery", "--bucket", "minio", need("minio"))
