@@ -107,7 +107,8 @@ extension Issuer {
             accounts,
             organization: claim.organization,
             for: cell,
-            isOrdered: isOrdered,
+            // The cells of a group act as one, whichever of them a tenant is added to.
+            isOrdered: isOrdered || group.contains(caller),
             force: force,
             now: now
         )
@@ -121,6 +122,9 @@ extension Issuer {
         }
         return accounts
     }
+
+    /// The other cells that run on the machines of this one.
+    var group: [String] { GroupNames.further(than: own.cell).filter(registry.gateways.contains) }
 
     private func isEnrolled(_ cell: String) -> Bool { !registry.nodes(of: cell).isEmpty }
 

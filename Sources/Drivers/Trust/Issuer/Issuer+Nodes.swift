@@ -20,7 +20,7 @@ extension Issuer {
                 TokenTable.Node(cell: $0.cell, node: $0.node, hosts: $0.hosts)
             },
             now: now,
-            group: GroupNames.further(than: own.cell).filter(registry.gateways.contains)
+            group: group
         )
     }
 
