@@ -27,6 +27,7 @@ static long rate;                                      /* events a second; 0 for
 static long backlog;                                   /* 1: consumers and the measurement start after the last put */
 static long tls;                                       /* 1: TLS, without verifying the server */
 static long warmup;                                    /* how many of the events precede the first pause; the figures include them */
+static long address = 1, addresses = 1;                /* calls go round-robin to this many hosts, from 127.0.0.ADDRESS on */
 
 enum { VARIANTS = 4096, DEVICES = 1000, DIGITS = 9, STALL_SECONDS = 60 };
 static const char marker[] = "event#";
@@ -63,6 +64,7 @@ void append_format(struct buffer *buffer, const char *format, ...) {
 }
 
 void transmit(struct connection *connection, const struct buffer *buffer) {
+    connection->socket = connection->sockets[(connection->number + connection->calls++) % addresses];
     ssize_t count = tls ? SSL_write(connection->tls, buffer->bytes, buffer->length)
                         : send(connection->socket, buffer->bytes, buffer->length, MSG_NOSIGNAL);
     if (count != (ssize_t)buffer->length) fail("send", strerror(errno));
@@ -119,7 +121,8 @@ static void read_options(char **arguments) {
     const struct { const char *name; long *value; } options[] = {
         {"port=", &port}, {"batch=", &batch}, {"queues=", &queues}, {"producers=", &producers}, {"consumers=", &consumers},
         {"outstanding=", &outstanding}, {"events=", &events}, {"milliseconds=", &milliseconds}, {"rate=", &rate},
-        {"backlog=", &backlog}, {"retryable=", &retryable}, {"tls=", &tls}, {"warmup=", &warmup}, {NULL, NULL},
+        {"backlog=", &backlog}, {"retryable=", &retryable}, {"tls=", &tls}, {"warmup=", &warmup},
+        {"address=", &address}, {"addresses=", &addresses}, {NULL, NULL},
     };
     protocol = !*arguments ? NULL : !strcmp(*arguments, "aws") ? &aws_protocol : !strcmp(*arguments, "nats") ? &nats_protocol : NULL;
     if (!protocol) fail("usage", "load aws|nats NAME=NUMBER...");
@@ -130,6 +133,7 @@ static void read_options(char **arguments) {
         *options[index].value = atol(strchr(*arguments, '=') + 1);
     }
     if (queues < 1 || queues > 8 || consumers < queues) fail("usage", "1 to 8 queues, and a consumer for each");
+    if (addresses < 1 || addresses > (tls || protocol != &aws_protocol ? 1 : MAXIMUM_ADDRESSES)) fail("usage", "1 address, or up to 16 for aws without TLS");
     if (warmup > events) fail("usage", "the events include those of the warm-up");
     if (batch < 1 || batch > 10 || events < batch) fail("usage", "at least one batch of 1 to 10 events");
 }
@@ -145,13 +149,15 @@ static void start_tls(struct connection *connection) {
 }
 
 static void open_connection(struct connection *connection, int number, int poller) {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     connection->number = number;
     connection->queue = number < producers ? -1 : (number - producers) % queues;
-    connection->socket = socket(AF_INET, SOCK_STREAM, 0);
-    if (connect(connection->socket, (struct sockaddr *)&address, sizeof address)) fail("connect", strerror(errno));
-    setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    epoll_ctl(poller, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
+    for (int index = 0; index < addresses; index++) {
+        struct sockaddr_in host = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK - 1 + address + index)};
+        connection->socket = connection->sockets[index] = socket(AF_INET, SOCK_STREAM, 0);
+        if (connect(connection->socket, (struct sockaddr *)&host, sizeof host)) fail("connect", strerror(errno));
+        setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+        epoll_ctl(poller, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
+    }
     if (tls) start_tls(connection);
     protocol->open(connection);
 }

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { BUFFER_BYTES = 64 << 10 };
+enum { BUFFER_BYTES = 64 << 10, MAXIMUM_ADDRESSES = 16 };
 
 /* Bytes that are followed by a NUL. */
 struct buffer {
@@ -14,6 +14,7 @@ struct buffer {
 /* A producer or a consumer. It has one batch in flight at a time. */
 struct connection {
     int socket, number;
+    int sockets[MAXIMUM_ADDRESSES], calls; /* `socket` is the one that has the latest call */
     struct ssl_st *tls;
     int queue;   /* that a consumer reads; -1 for a producer */
     int pending; /* events whose put or delete is unconfirmed */
