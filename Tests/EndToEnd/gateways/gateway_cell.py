@@ -9,7 +9,7 @@ import gateway_scene as scene  # First, because it prepares what the others read
 import cell_members
 import harness
 from gateway_scene import TENANT
-from harness import A, part
+from harness import A, part, until
 
 cell = cell_members.Cell()
 scene.issue(f"east/east={TENANT}+gateway", *(f"west/{m.name}={A}+gateway" for m in cell.members))
@@ -24,6 +24,8 @@ for member in cell.members:
 cell.start()
 scene.await_route(east, scene.legacy_key(A))
 scene.await_route(cell.await_active(), key)
+for member in cell.members:
+    scene.await_one_hop(member, [east, *cell.members], key)
 
 
 def survive(fault):
@@ -49,4 +51,12 @@ if harness.LONG:
     silent = survive("silence")
     silent.kill()
     silent.start()
-survive("kill")
+survivors = cell.others(survive("kill"))
+
+part("a standby relays while its cell has no leader")
+leader = cell.await_active(survivors)
+[standby] = [member for member in survivors if member is not leader]
+scene.await_one_hop(standby, [east, *survivors], key)
+leader.kill()
+until("the standby has no leader", lambda: standby.metrics()["busbar_cell_has_active"] == 0, 60)
+scene.await_one_hop(standby, [east, standby], key)

@@ -2,6 +2,7 @@
 
 
 import pytest
+from prerequisites import earlier_releases
 
 WEST = ["west/west-1=111122223333"]
 
@@ -14,6 +15,19 @@ def test_every_kind_of_request_reaches_its_cell(workspace):
 @pytest.mark.deadline(720)
 def test_standbys_are_gateways_and_hosting_cells_fail_over(workspace):
     workspace.script("gateway_cell.py", nodes=WEST)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(960)
+def test_a_call_at_a_standby_takes_one_hop(workspace):
+    workspace.script("standby_gateway.py", nodes=WEST)
+
+
+@pytest.mark.long
+@pytest.mark.former_release
+@pytest.mark.deadline(960)
+def test_a_gateway_has_members_of_the_last_release(workspace):
+    workspace.script("standby_gateway_releases.py", earlier_releases()[0], nodes=WEST)
 
 
 def test_a_call_whose_response_is_lost_takes_effect_once(workspace):

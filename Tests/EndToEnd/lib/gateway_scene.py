@@ -83,3 +83,21 @@ def await_route(node, key):
 def traffic(node, key):
     """A producer and a consumer with the default retries."""
     return Traffic(client(node, "events", key, None), client(node, "sqs", key, None))
+
+
+def count_hops(nodes, action):
+    """The extra hops of the calls that an action makes, by the name of the node that relayed them."""
+
+    def read(node):
+        metrics = node.metrics()
+        return metrics.get("busbar_gateway_relayed_total", 0) + metrics.get("busbar_cell_relayed_total", 0)
+
+    before = {node: read(node) for node in nodes}
+    action()
+    return {node.name: hops for node in nodes if (hops := read(node) - before[node])}
+
+
+def await_one_hop(member, nodes, key):
+    """A standby gets new routes within a second."""
+    events = client(member, "events", key, None)
+    harness.until(f"a call at {member.name} takes one hop", lambda: count_hops(nodes, events.list_rules) == {member.name: 1}, 30)
