@@ -35,6 +35,14 @@ package struct NameRevocation: Sendable {
         return Self.mark + digest + (0..<Self.timeBytes).reversed().map { UInt8(truncatingIfNeeded: end >> (8 * $0)) }
     }
 
+    /// The name of an entry that covers all nodes in the cell of a node, apart from those that are ``exempt(_:)``.
+    package static func cell(of node: String) -> String {
+        String(node[..<(node.utf8.lastIndex(of: UInt8(ascii: "/")) ?? node.endIndex)]) + "#former"
+    }
+
+    /// The name of an entry that exempts a node from those of its ``cell(of:)`` up to the same cutoff.
+    package static func exempt(_ node: String) -> String { node + "#kept" }
+
     private static func digest(_ uri: String) -> [UInt8] { Array(Digest.sha256(Array(uri.utf8)).prefix(digestBytes)) }
 
     /// The entries of this kind among serial numbers.
@@ -48,9 +56,19 @@ package struct NameRevocation: Sendable {
 
         package var count: Int { cutoffs.count }
 
-        /// The latest cutoff for a URI.
+        /// The latest cutoff for a URI, which may be that of its cell.
         package func cutoff(for uri: String) -> Timestamp? {
-            cutoffs.isEmpty ? nil : cutoffs[NameRevocation.digest(uri)]
+            guard !cutoffs.isEmpty else { return nil }
+            return [cutoffs[NameRevocation.digest(uri)], cellCutoff(for: uri)].compactMap { $0 }.max()
+        }
+
+        /// The cutoff that a node has from the latest recovery of its cell.
+        package func cellCutoff(for uri: String) -> Timestamp? {
+            guard !uri.utf8.contains(UInt8(ascii: "#")),
+                let cutoff: Timestamp = cutoffs[NameRevocation.digest(NameRevocation.cell(of: uri))]
+            else { return nil }
+            let exemption: Timestamp? = cutoffs[NameRevocation.digest(NameRevocation.exempt(uri))]
+            return exemption.map { $0 >= cutoff } == true ? nil : cutoff
         }
     }
 }

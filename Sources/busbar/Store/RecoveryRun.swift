@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import Backups
+import EmbeddedStore
 import EventModel
 import Foundation
 import NodeSettings
@@ -47,14 +48,18 @@ final class RecoveryRun {
             throw RecoveryFailure("\(error). Run the command again, with --set-aside")
         }
         stop = nil
-        if case .directory = steps.source.place, recovery.subject.issuer == .own {
-            StandardStreams.say("note: run `busbar cell revoke NODE --force` for members that joined after the backup")
-        }
+        for line in recovery.leftToOperator(since: try backupTime()) { StandardStreams.say("note: \(line)") }
         for line in recovery.warnings + steps.lostPeers { StandardStreams.say("warning: \(line)") }
         if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
         try steps.progress.write(in: layout.data)
         try serve()
         print(try await completeAddressChange() ?? nextSteps)
+    }
+
+    /// When the state is from that has supplied keys and revocations.
+    private func backupTime() throws -> String {
+        if case .directory(let path) = steps.source.place { return try Backup(at: path).manifest.time }
+        return steps.report.map { CivilTime($0.accessTime).iso8601 } ?? "the end of the backup"
     }
 
     /// A run that was killed has left the original stopped, and that hears no other request while it waits.

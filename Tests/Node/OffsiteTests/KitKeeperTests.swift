@@ -31,7 +31,7 @@ import Testing
         var duties = KitKeeper.Duties { [unowned self] done in
             done(files.map { .success(Array($0.utf8)) } ?? .failure(RecoveryFailure("a typo")))
         }
-        duties.registerCredentials = { [unowned self] present, former, done in
+        duties.registerCredentials = { [unowned self] present, former, _, done in
             guard !isIssuerAway else { return done(.failure(away)) }
             (active, withdrawn) = (present, former)
             done(.success(present.map { self.revoked.contains($0) ? "" : "certificate of \($0)" }))

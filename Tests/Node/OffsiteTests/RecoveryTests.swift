@@ -23,6 +23,14 @@ import Testing
         return Recovery(purpose, of: subject, now: Timestamp(milliseconds: 5_000), random: 0x1234_ABCDEF)
     }
 
+    @Test func aDisasterLeavesTheOperatorWhatNobodyRemembers() {
+        let issuing = Self.make(.disaster, .own).leftToOperator(since: "noon").joined()
+        #expect(["after noon", "kit replace", "edge revoke", "rotate node-ca"].allSatisfy { issuing.contains($0) })
+        let other = Self.make(.disaster, .nodeAuthority).leftToOperator(since: "noon").joined()
+        #expect(other.contains("kit replace") && !other.contains("node-ca"))
+        #expect(Self.make(.plannedSwitch, .own).leftToOperator(since: "noon") == [])
+    }
+
     /// Returns the steps that it has finished.
     @discardableResult
     private func run(_ recovery: inout Recovery, before end: Recovery.Step? = nil, enrollment: Recovery.Outcome = .done)

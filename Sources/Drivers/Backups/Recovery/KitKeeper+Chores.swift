@@ -62,7 +62,8 @@ extension KitKeeper {
         guard !table.kits.isEmpty else { return done(nil) }
         // An issuer that was restored may have forgotten which keys it has revoked.
         let asked: [KitRecipient] = table.kits.filter { $0.credential != "" }.map(\.recipient)
-        duties.registerCredentials(asked.map(\.credential), table.withdrawn) { [self] result in
+        let held: [String] = table.kits.compactMap(\.credential).filter { !$0.isEmpty }
+        duties.registerCredentials(asked.map(\.credential), table.withdrawn, held) { [self] result in
             let certificates: [String]
             do { certificates = try result.get() } catch { return done(error) }
             guard certificates.isEmpty || certificates.count == asked.count else {

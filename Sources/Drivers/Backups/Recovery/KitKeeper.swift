@@ -10,12 +10,13 @@ package final class KitKeeper {
     package struct Duties {
         /// Reads the present files.
         package var readEscrow: (@escaping (Result<[UInt8], any Error>) -> Void) -> Void
-        /// Gives the issuer the public halves that are active and those that are withdrawn, and gets a certificate for each active
-        /// one. It gets none unless another cell issues the node's certificates, and knows recovery credentials.
-        package var registerCredentials: ([String], [String], @escaping (Result<[String], any Error>) -> Void) -> Void =
-            {
-                $2(.success([]))
-            }
+        /// Gives the issuer the public halves that are active, those that are withdrawn, and the present certificates, and gets a
+        /// certificate for each active one. It gets none unless another cell issues the node's certificates, and knows recovery credentials.
+        package var registerCredentials:
+            ([String], [String], [String], @escaping (Result<[String], any Error>) -> Void) -> Void =
+                {
+                    $3(.success([]))
+                }
         /// Revokes the nodes of this cell that are no members, and were enrolled before a time.
         package var revokeOthers: (Timestamp, @escaping Completion) -> Void = { $1(nil) }
         /// Completes when the store is wrapped with a root key that was made for an ID, or if the node holds no root key itself.

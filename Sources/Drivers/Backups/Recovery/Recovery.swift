@@ -117,6 +117,20 @@ package struct Recovery: JSONRecord, Equatable, Sendable {
         purpose != .rehearsal && (subject.issuer == .own || subject.issuer == .nodeAuthority)
     }
 
+    /// What no backup or peer can do for the operator. `time` is that of the latest state in the backup.
+    package func leftToOperator(since time: String) -> [String] {
+        guard purpose == .disaster else { return [] }
+        let own: String = "`busbar kit replace`, `busbar rotate` and deletions of keys"
+        guard subject.issuer == .own else { return ["repeat \(own) from after \(time)"] }
+        return [
+            "repeat \(own) from after \(time). Also repeat `busbar edge revoke`, `busbar cell revoke` and `busbar cell retire`: "
+                + "they come back by themselves only from a cell or edge that has heard of them",
+            "the lost machines have the keys of the CAs, with which anybody can get past a revocation. If one may be in other "
+                + "hands, run `busbar rotate node-ca` and `busbar rotate edge-ca`, and rotate the other secrets "
+                + "(docs/operations/disaster-recovery.md)",
+        ]
+    }
+
     /// Nil when it is complete.
     package var next: Step? { steps.dropFirst(max(position, 0)).first }
 

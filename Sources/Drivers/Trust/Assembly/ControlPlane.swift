@@ -261,16 +261,21 @@ package final class ControlPlane {
     }
 
     /// Makes the keys of some kits the only recovery credentials of this cell or edge, and completes with a certificate for each.
-    /// Both lists have signing requests. The status is 404 if the issuer runs release 0.3.0.
+    /// `active` and `revoked` have signing requests, and `held` the present certificates. The status is 404 if the issuer runs release 0.3.0.
     ///
     /// The issuing cell, and a cell with an outside CA, need no credentials and get none.
     package func setRecoveryCredentials(
         active: [String],
         revoked: [String],
+        held: [String],
         completion: @escaping (Result<[String], TrustRefusal>) -> Void
     ) {
         guard settings.registrar != nil, settings.issuer?.issuesNodes != true else { return completion(.success([])) }
-        let set: CredentialSet = CredentialSet(active: active, revoked: revoked.suffix(CredentialSet.maximumCount))
+        let set: CredentialSet = CredentialSet(
+            active: active,
+            revoked: revoked.suffix(CredentialSet.maximumCount),
+            held: held
+        )
         link.call(CredentialSet.path, set) { (result: Result<CredentialSet.Response, TrustRefusal>) in
             completion(result.map(\.certificates))
         }

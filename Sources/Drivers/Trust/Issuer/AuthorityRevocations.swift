@@ -48,6 +48,8 @@ struct AuthorityRevocations {
 
     /// Whether the holder itself was revoked after it got a certificate.
     func bars(_ certificate: IssuedCertificate, of node: NodeIdentity) -> Bool {
-        lists(key: certificate.key) || cutoff(of: mark(node)).map { certificate.start <= $0.milliseconds } == true
+        let cutoffs: [Timestamp?] = [cutoff(of: mark(node))] + lists.map { $0.names.cellCutoff(for: node.uri) }
+        return lists(key: certificate.key)
+            || cutoffs.contains { $0.map { certificate.start <= $0.milliseconds } == true }
     }
 }

@@ -5,7 +5,8 @@ import StorePorts
 /// Recovery credentials: keys in the kits of a cell or an edge, with which a fresh machine enrolls in its place.
 ///
 /// Each has a certificate for a URI that names no node, so it outlasts a restore of the issuer. An entry for that URI in the CA's list
-/// revokes all of a holder's so far, so that outlasts a restore too, and no holder can list the key of another.
+/// revokes all of a holder's so far, so that outlasts a restore too, and no holder can list the key of another. When the holder
+/// itself is revoked, further entries keep those keys from being certified again.
 extension Issuer {
     struct Withdrawal {
         let entries: [EdgeSerial]
@@ -16,16 +17,28 @@ extension Issuer {
     private static let credentialLifetime: Duration = .seconds(365 * 86_400)
     private static let credentialRefresh: Duration = .seconds(30 * 86_400)
 
-    private func credentialURI(of cell: String, _ signer: Signer) -> String {
+    func credentialURI(of cell: String, _ signer: Signer) -> String {
         "spiffe://\(signer.host)/cell/\(cell)/recovery"
+    }
+
+    /// The name of the entry that revokes one key with its holder, or without `key` all that were certified until then.
+    func credentialMark(of cell: String, key: String = "revoked", _ signer: Signer) -> String {
+        "\(credentialURI(of: cell, signer))#\(key)"
+    }
+
+    private func isRevoked(credential key: String, of cell: String, _ policy: IssuancePolicy) -> Bool {
+        registry.credentials[Registry.holderID(policy.signer.kind, cell)]?.revoked?.contains(key) == true
+            || policy.revocations.cutoff(of: credentialMark(of: cell, key: key, policy.signer)) != nil
     }
 
     /// The start of the next certificate of a holder.
     private func credentialStart(of cell: String, _ policy: IssuancePolicy) -> Timestamp {
         let cutoff: Timestamp? = policy.revocations.cutoff(of: credentialURI(of: cell, policy.signer))
-        let known: [IssuedCertificate] =
-            registry.credentials[Registry.holderID(policy.signer.kind, cell)]?.credentials ?? []
-        return (known.map { Timestamp(milliseconds: $0.start) } + [cutoff.map { $0 + .seconds(1) } ?? .zero])
+        let holder: RecoveryHolder =
+            registry.credentials[Registry.holderID(policy.signer.kind, cell)] ?? RecoveryHolder()
+        // With the uses, no cutoff seems to precede an enrollment that it follows.
+        let known: [Int64] = holder.credentials.map(\.start) + (holder.uses ?? []).map(\.time)
+        return (known.map { Timestamp(milliseconds: $0) } + [cutoff.map { $0 + .seconds(1) } ?? .zero])
             .reduce(policy.signer.start(at: policy.now), max)
     }
 
@@ -37,14 +50,17 @@ extension Issuer {
             let keys: [String] = (known.revoked ?? []) + known.credentials.map(\.key)
             return RecoveryHolder(
                 withdrawn: known.withdrawn,
-                revoked: Array(keys.suffix(2 * CredentialSet.maximumCount))
+                revoked: Array(keys.suffix(2 * CredentialSet.maximumCount)),
+                uses: known.uses
             )
         }
+        let keys: [String] = (remainder?.revoked ?? []).map { credentialMark(of: cell, key: $0, policy.signer) }
+        let names: [String] =
+            [credentialURI(of: cell, policy.signer), credentialMark(of: cell, policy.signer)]
+            + keys.filter { policy.revocations.cutoff(of: $0) == nil }
+        let cutoff: Timestamp = credentialStart(of: cell, policy)
         return Withdrawal(
-            entries: AuthorityRevocations.entry(
-                for: credentialURI(of: cell, policy.signer),
-                cutoff: credentialStart(of: cell, policy)
-            ),
+            entries: names.flatMap { AuthorityRevocations.entry(for: $0, cutoff: cutoff) },
             change: registry.set(remainder, as: id)
         )
     }
@@ -70,7 +86,7 @@ extension Issuer {
         _ role: AuthorityKind,
         completion: @escaping (Result<[String], any Error>) -> Void
     ) throws {
-        guard max(set.active.count, set.revoked.count) <= CredentialSet.maximumCount else {
+        guard max(set.active.count, set.revoked.count, set.held?.count ?? 0) <= CredentialSet.maximumCount else {
             throw JoinFailure("a cell or an edge has at most \(CredentialSet.maximumCount) recovery credentials")
         }
         let policy: IssuancePolicy = try policy(role)
@@ -83,6 +99,7 @@ extension Issuer {
                 "a kit of \(caller.cell) was replaced, and cannot be registered again; run `busbar kit replace`"
             )
         }
+        try noteRevokedKeys(of: caller.cell, held: set.held ?? [], in: &holder, policy)
         let dropped: [String] = holder.credentials.map(\.key).filter { key in !active.contains { $0.keyID == key } }
         let withdrawn: [String] = revoked.filter { !holder.withdrawn.contains($0) }
         guard !dropped.isEmpty || !withdrawn.isEmpty else {
@@ -112,6 +129,25 @@ extension Issuer {
         }
     }
 
+    /// Adds the revoked keys that a restore has taken from the row. The holder can harm only itself with what it shows.
+    private func noteRevokedKeys(
+        of cell: String,
+        held: [String],
+        in holder: inout RecoveryHolder,
+        _ policy: IssuancePolicy
+    ) throws {
+        guard let cutoff: Timestamp = policy.revocations.cutoff(of: credentialMark(of: cell, policy.signer)) else {
+            return
+        }
+        let shown: [IssuedCertificate] = try held.map {
+            IssuedCertificate(try ports.certificates.certificates(in: $0, name: "a credential")[0], authority: "")
+        }
+        for credential in holder.credentials + shown
+        where credential.start <= cutoff.milliseconds && holder.revoked?.contains(credential.key) != true {
+            holder.revoked = Array(((holder.revoked ?? []) + [credential.key]).suffix(2 * CredentialSet.maximumCount))
+        }
+    }
+
     private func certify(
         _ requests: [CertificateRequest],
         of cell: String,
@@ -122,7 +158,10 @@ extension Issuer {
         let signer: Signer = policy.signer
         let start: Timestamp = credentialStart(of: cell, policy)
         var holder: RecoveryHolder = known
-        holder.credentials = try requests.filter { known.revoked?.contains($0.keyID) != true }.map { request in
+        let usable: [CertificateRequest] = requests.filter {
+            known.revoked?.contains($0.keyID) != true && !isRevoked(credential: $0.keyID, of: cell, policy)
+        }
+        holder.credentials = try usable.map { request in
             if let latest = known.credentials.first(where: { $0.key == request.keyID }),
                 latest.authority == signer.fingerprint,
                 isInForce(latest, of: cell, policy),
@@ -199,7 +238,13 @@ extension Issuer {
             // So that it can be revoked with the other lost nodes.
             save(policy.implied(by: former, lost)) { _ in }
         }
-        enroll(application, spending: { [] }) { result in completion(result.map(policy.signer.credentials)) }
+        let id: String = Registry.holderID(.node, order.cell)
+        let noteUse: () -> [ConfigurationChange] = { [self, key = application.peer.keyID] in
+            var holder: RecoveryHolder = registry.credentials[id] ?? RecoveryHolder()
+            holder.noteUse(of: credential, by: key, policy)
+            return [registry.set(holder, as: id)]
+        }
+        enroll(application, spending: noteUse) { result in completion(result.map(policy.signer.credentials)) }
     }
 
     /// Returns the credential whose key has signed a request.
@@ -217,8 +262,10 @@ extension Issuer {
                 candidates.append(IssuedCertificate(shown, authority: ""))
             }
         }
-        guard known?.withdrawn.contains(holder.keyID) != true, known?.revoked?.contains(holder.keyID) != true,
-            let credential = candidates.first(where: { $0.key == holder.keyID && isInForce($0, of: cell, policy) })
+        guard known?.withdrawn.contains(holder.keyID) != true, !isRevoked(credential: holder.keyID, of: cell, policy),
+            let credential = candidates.filter({ $0.key == holder.keyID && isInForce($0, of: cell, policy) }).max(by: {
+                $0.start < $1.start
+            })
         else {
             throw JoinFailure(
                 "the kit's credential is revoked, has expired, or was never registered for \(cell); use its latest kit"
@@ -275,6 +322,7 @@ extension Issuer {
         let id: String = Registry.holderID(.edge, given.id)
         var holder: RecoveryHolder = registry.credentials[id] ?? RecoveryHolder(credentials: [credential])
         holder.successor = record.peer.key
+        holder.noteUse(of: credential, by: record.peer.key, policy)
         write(changes + [registry.set(holder, as: id)]) { [self] error in
             if let error { return completion(.failure(error)) }
             count(.enrolled, .edge)

@@ -7,6 +7,7 @@ extension Issuer {
     func recognize(_ proof: RenewalProof) throws -> Enrollee {
         let policy: IssuancePolicy = try policy(proof.role)
         try registry.checkCapacity(proof.role, for: proof.id)
+        try checkIsNotOfLostSite(proof, policy)
         do {
             return try policy.recognize(proof, known: registry[proof.role, proof.id]) { adopt($0, for: proof.cell) }
         } catch let revoked as RevokedEnrollee where proof.role == .edge {

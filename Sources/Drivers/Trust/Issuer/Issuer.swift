@@ -300,8 +300,9 @@ package final class Issuer {
                 return completion(Self.unusable(kind, error))
             }
             let former: String? = relay.digest
+            let cells: Set<String> = Set(registry.nodes.values.map { NameRevocation.cell(of: $0.uri) })
             relay.update { [now] in
-                try loaded.sign(&$0, adding: serials, filed: trust.ownLists, now: now)
+                try loaded.sign(&$0, adding: serials, filed: trust.ownLists, cells: cells, now: now)
             } completion: { [self] error in
                 if let error, !relay.set.lists.contains(where: { $0.issuerKey == loaded.key.certificate.keyID }) {
                     signers[kind] = .failure(error)
@@ -349,7 +350,7 @@ package final class Issuer {
             }
             let policy: IssuancePolicy = policy(signer)
             var updates: [Enrollee] = []
-            var entries: [EdgeSerial] = []
+            var entries: [EdgeSerial] = entriesAgainstRevokedKits(policy)
             var granted: [String: [String]] = [:]
             for known in (kind == .edge ? registry.edges : registry.nodes).values {
                 var record: Enrollee = known
@@ -423,9 +424,15 @@ package final class Issuer {
 }
 
 extension Signer {
-    /// Brings the CA's list up to date. `filed` are the lists in the node's own files.
-    fileprivate func sign(_ set: inout RevocationSet, adding serials: [EdgeSerial], filed: [CRL], now: Timestamp) throws
-    {
+    /// Brings the CA's list up to date. `filed` are the lists in the node's own files, and `cells` the names of the entries
+    /// for whole cells.
+    fileprivate func sign(
+        _ set: inout RevocationSet,
+        adding serials: [EdgeSerial],
+        filed: [CRL],
+        cells: Set<String>,
+        now: Timestamp
+    ) throws {
         // After a restore, a file may have revocations that the store lacks.
         for list in filed where list.thisUpdate <= now && certificates.isSigned(list, by: key.certificate) {
             // An operator may have signed a list of another form with this CA, which is enforced but not relayed.
@@ -438,7 +445,11 @@ extension Signer {
         if !set.lists.contains(where: { $0.issuerKey == key.certificate.keyID }) {
             // A restore may bring back a record that only the list of a former CA revokes.
             let keys: [String] = former.map(\.certificate.keyID)
-            entries += set.lists.filter { keys.contains($0.issuerKey) }.flatMap(\.serials)
+            // A cell that was recovered while the clock was ahead could otherwise enroll nobody under this CA either.
+            let present: [EdgeSerial] = cells.flatMap { AuthorityRevocations.entry(for: $0, cutoff: now) }
+            entries += set.lists.filter { keys.contains($0.issuerKey) }.flatMap(\.serials).filter { entry in
+                !present.contains { $0.end < entry.end && $0.key == entry.key }
+            }
         }
         try set.sign(adding: entries, by: key, now: now)
     }

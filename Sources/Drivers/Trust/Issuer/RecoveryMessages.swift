@@ -75,6 +75,8 @@ struct CredentialSet: JSONRecord, Sendable {
     var active: [String]
     /// The latest ones that it has withdrawn. An issuer that was restored may not know that they ever existed.
     var revoked: [String]
+    /// The certificates that it has for the active ones. They show such an issuer which keys were revoked with their holder.
+    var held: [String]?
 
     static let path: String = "/peer/v1/recovery-credentials"
     static let maximumCount: Int = 16

@@ -21,6 +21,7 @@ package struct Signer: Sendable {
     /// Whether the node's own certificate has moved to a newer root than the one that has signed the CA.
     package private(set) var isUnderFormerRoot: Bool = false
 
+    static let longestBackdating: Duration = .seconds(3_600)
     private static let maximumHosts: Int = 32
 
     /// Trusts the caller that the CA fits its kind.
@@ -126,7 +127,7 @@ package struct Signer: Sendable {
     }
 
     /// For nodes and clients whose clocks are behind.
-    var backdating: Duration { .seconds(min(3_600, lifetime.components.seconds / 20)) }
+    var backdating: Duration { min(Self.longestBackdating, .seconds(lifetime.components.seconds / 20)) }
 
     /// When a certificate that is issued now begins, in whole seconds like the times of certificates.
     func start(at now: Timestamp) -> Timestamp { Timestamp(milliseconds: now.seconds * 1_000) + (.zero - backdating) }

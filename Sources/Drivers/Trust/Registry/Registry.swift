@@ -10,6 +10,17 @@ package enum AccountHolder: Equatable, Sendable {
 
 /// The recovery credentials of one cell or edge.
 package struct RecoveryHolder: JSONRecord, Equatable, Sendable {
+    /// An enrollment with a credential. Times are milliseconds since 1970.
+    struct Use: Codable, Equatable, Sendable {
+        /// The key of the credential, and the start of its certificate.
+        let credential: String
+        let certified: Int64
+        /// The key of the machine.
+        let key: String
+        /// The start of a certificate of that moment, which can be compared with cutoffs.
+        let time: Int64
+    }
+
     /// One for each kit.
     package var credentials: [IssuedCertificate] = []
     /// The latest keys that the holder has withdrawn.
@@ -18,6 +29,8 @@ package struct RecoveryHolder: JSONRecord, Equatable, Sendable {
     var revoked: [String]?
     /// The key of the machine that has last recovered an edge. It replaces the edge's key when it is first used.
     var successor: String?
+    /// The latest enrollments. A restored issuer may learn only afterwards that their credential was revoked.
+    var uses: [Use]?
 }
 
 /// Who exists: the nodes and edges that a cell has enrolled, and what each may speak for.

@@ -66,11 +66,13 @@ extension IssuerScene {
         try register(keys, revoked: revoked, as: self[node].peer.identity)
     }
 
-    func register(_ keys: [String], revoked: [String] = [], as caller: CertificateIdentity) throws -> [String] {
+    func register(_ keys: [String], revoked: [String] = [], held: [String] = [], as caller: CertificateIdentity) throws
+        -> [String]
+    {
         let halves = try [keys, revoked].map { try $0.map { try port.request(forKey: $0).pem } }
         let response: CredentialSet.Response = try call(
             CredentialSet.path,
-            CredentialSet(active: halves[0], revoked: halves[1]),
+            CredentialSet(active: halves[0], revoked: halves[1], held: held),
             as: caller
         )
         return response.certificates
