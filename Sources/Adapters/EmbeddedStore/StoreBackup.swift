@@ -23,6 +23,18 @@ final class StoreBackup: Sendable {
         var origin: BackupManifest.Origin
         /// Further files of the data directory, relative to it.
         var others: [String]
+        var sealing: BackupSeal.Maker = { _ in nil }
+    }
+
+    /// Where the files go, and those that are there.
+    private struct Output {
+        var writer: FileCopier
+        var folder: String
+        var files: [BackupManifest.File] = []
+
+        mutating func copy(_ path: String, from source: String) throws(StoreError) {
+            files.append(try writer.copy(path, from: source, to: folder))
+        }
     }
 
     private struct Shared {
@@ -77,31 +89,51 @@ final class StoreBackup: Sendable {
 
     private func write(to place: BackupPlace) throws(StoreError) -> BackupManifest {
         let moment = try takeMoment()
-        var copied = try copyJournal(moment.journal, to: place)
-        try moment.verify(journal: place.partial + "/journal", rocks: staging.rocks, copier, integrity)
+        var output: Output = try copyJournal(of: moment, to: place)
+        if output.writer.sealing == nil { try moment.verify(journal: output.folder + "/journal", copier, integrity) }
+        try moment.verify(rocks: staging.rocks, copier, integrity)
         try moment.writeNumbers(to: staging.path, copier.files)
         for name in try DirectoryEntry.names(in: staging.rocks).sorted() {
-            copied.append(try copier.copy("rocksdb/\(name)", from: staging.path, to: place.partial))
+            try output.copy("rocksdb/\(name)", from: staging.path)
             // The link may be the last one, and would keep the space of removed rows until the end of a long backup.
             unlink("\(staging.rocks)/\(name)")
         }
-        for name in ["sequence", "changes"] {
-            copied.append(try copier.copy(name, from: staging.path, to: place.partial))
+        for name in ["sequence", "changes"] { try output.copy(name, from: staging.path) }
+        for path in ["format"] + request.others { try output.copy(path, from: data) }
+        var manifest = BackupManifest(origin: request.origin, time: moment.time, log: moment.log, files: output.files)
+        if let seal: BackupSeal = output.writer.sealing {
+            try manifest.write(to: staging.path, copier.files)
+            try output.copy(BackupManifest.name, from: staging.path)
+            try SmallFile.write(seal.envelopes, to: "\(place.partial)/\(BackupSeal.envelopeFile)")
+            // With the sums of the stored bytes, a copy can be verified on a machine without keys.
+            manifest.files = []
+            for path in [BackupSeal.envelopeFile] + output.files.map({ "\(BackupSeal.folder)/\($0.path)" }) {
+                manifest.files.append(try copier.examine(path, in: place.partial))
+            }
+            manifest.isSealed = true
         }
-        for path in ["format"] + request.others { copied.append(try copier.copy(path, from: data, to: place.partial)) }
-        let manifest = BackupManifest(origin: request.origin, time: moment.time, log: moment.log, files: copied)
         try manifest.write(to: place.partial, copier.files)
-        try copier.synchroniseNames(of: copied, in: place.partial)
+        try copier.synchroniseNames(of: manifest.files, in: place.partial)
         return manifest
     }
 
-    private func copyJournal(
-        _ segments: JournalCopy,
-        to place: BackupPlace
-    ) throws(StoreError) -> [BackupManifest.File] {
+    /// No plaintext of a sealed backup ever reaches its directory, which others may copy or take snapshots of.
+    private func copyJournal(of moment: StoreMoment, to place: BackupPlace) throws(StoreError) -> Output {
         defer { journal.endCopy() }
-        try requireRoom(for: segments, at: place)
-        return try copier.copy(segments, to: place.partial)
+        try requireRoom(for: moment.journal, at: place)
+        var output: Output = Output(writer: copier, folder: place.partial)
+        do {
+            output.writer.sealing = try request.sealing(staging.path)
+        } catch {
+            throw error as? StoreError ?? StoreError(.failed, "the backup cannot be sealed: \(error)")
+        }
+        if output.writer.sealing != nil {
+            output.folder += "/\(BackupSeal.folder)"
+            try FileCopier.makeDirectory(output.folder)
+            try moment.verify(journal: nil, copier, integrity)
+        }
+        output.files = try output.writer.copy(moment.journal, to: output.folder)
+        return output
     }
 
     /// On the disk of the store, the reserve of the store must stay free.

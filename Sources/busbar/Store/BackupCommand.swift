@@ -111,10 +111,7 @@ struct BackupCommand: AsyncParsableCommand {
                 return found
             }
             print("\(backup) is whole: \(found.summary)")
-            guard let wrapped = try WrappedStoreKey.read(in: backup) else { return }
-            guard let config else { return StandardStreams.say(RootKeyCheck.reminder(wrapped.rootKey)) }
-            try RootKeyCheck.open(wrapped, with: config)
-            print("A root key of \(config) opens it.")
+            try OpenedBackup.checkKeys(of: found, kit: offsite.kit, config: config)
         }
     }
 

@@ -2,6 +2,7 @@ import AdminAPI
 import Compression
 import EmbeddedStore
 import Encryption
+import Foundation
 import RootKeys
 import StorePorts
 import TLS
@@ -27,7 +28,7 @@ struct DecryptingCatalog: RepairCatalog {
         for key in Self.keyRows {
             if let row = try read(key) {
                 rows.append(row)
-            } else if let backup, let row = try ReadOnlyRows.configuration(key, in: backup) {
+            } else if let backup, let row = try self.row(key, in: backup) {
                 rows.append(row)
                 restored.append(row)
             }
@@ -44,6 +45,19 @@ struct DecryptingCatalog: RepairCatalog {
         }
         hasKeyFromBackup = !restored.isEmpty
         return restored
+    }
+
+    /// It may also be a data directory, which has no manifest.
+    private func row(_ key: String, in backup: String) throws(StoreError) -> ConfigurationEntry? {
+        guard FileManager.default.fileExists(atPath: "\(backup)/\(BackupManifest.name)") else {
+            return try ReadOnlyRows.configuration(key, in: backup)
+        }
+        do {
+            return try OpenedBackup(at: backup, kit: nil, config: configuration).row(key)
+        } catch {
+            let advice: String = "Or restore it to another directory with `busbar restore --kit`, and name that"
+            throw error as? StoreError ?? StoreError(.failed, "\(error). \(advice)")
+        }
     }
 
     mutating func add(_ entry: ConfigurationEntry) throws(StoreError) {

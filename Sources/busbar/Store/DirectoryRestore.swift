@@ -131,7 +131,7 @@ struct DirectoryRestore {
     private func updateIdentityFile(from rows: [ConfigurationEntry], in data: String) -> [String] {
         let copy: String? = backup.manifest.files.map(\.path).first { name in
             !name.hasPrefix("rocksdb/") && !name.hasPrefix("journal/")
-                && IdentityFile.cellVersion(ofFile: "\(backup.path)/\(name)") != nil
+                && IdentityFile.cellVersion(ofFile: "\(data)/\(name)") != nil
         }
         guard let file = identities ?? copy.map({ "\(data)/\($0)" }) else { return [] }
         do {

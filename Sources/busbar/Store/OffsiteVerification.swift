@@ -10,7 +10,7 @@ import StorePorts
 
 /// `busbar backup verify URL`. It writes nothing to the bucket, and nothing outside of the rehearsal's folder.
 struct OffsiteVerification: ParsableArguments {
-    @Option(help: "For a URL, instead of --config: a recovery kit. It is not installed.")
+    @Option(help: "Instead of --config: a recovery kit, which must open the backup. It is not installed.")
     var kit: String?
 
     @Flag(help: "For a URL: also rehearse the recovery, as `busbar recover --rehearse` does.")
@@ -24,7 +24,8 @@ struct OffsiteVerification: ParsableArguments {
     func validate(_ backup: String, config: String?) throws {
         guard scratch == nil || rehearse else { throw ValidationError("--scratch needs --rehearse") }
         guard BucketURL.isURL(backup) else {
-            guard kit == nil, !rehearse else { throw ValidationError("--kit and --rehearse need the URL of a bucket") }
+            guard !rehearse else { throw ValidationError("--rehearse needs the URL of a bucket") }
+            guard kit == nil || config == nil else { throw ValidationError("Use either --kit or --config") }
             guard !bucket.isGiven else { throw ValidationError("The options of a bucket need its URL") }
             return
         }

@@ -40,9 +40,12 @@ struct RecoverySource {
             files = found
         } else {
             let path: String = URL(fileURLWithPath: text).standardizedFileURL.path
-            opened = try Self.escrow(in: path, for: kit)
+            let backup: OpenedBackup = try Self.open(path, with: kit)
+            opened = try kit.secret.flatMap { secret in
+                try backup.row(Escrow.row).flatMap { try Escrow.open($0.value, with: secret, tools: .system) }
+            }
             let found: RecoveryKit = try kit.recoveryFiles(escrow: opened?.content, accepted: keyHolders)
-            if let wrapped: WrappedStoreKey = try WrappedStoreKey.read(in: path) {
+            if let wrapped: WrappedStoreKey = try backup.wrappedKey() {
                 _ = try found.withFiles { try RootKeyCheck.open(wrapped, with: found.configuration.path) }
             }
             place = .directory(path)
@@ -53,15 +56,12 @@ struct RecoverySource {
         credential = opened?.credential
     }
 
-    private static func escrow(in directory: String, for kit: RecoveryKit) throws -> Escrow.Opened? {
+    private static func open(_ directory: String, with kit: RecoveryKit) throws -> OpenedBackup {
         let cell: String = try Backup(at: directory).manifest.origin.cell
         guard cell == kit.cell else {
             throw RecoveryFailure("the backup is of cell \(cell), and the kit of \(kit.cell)")
         }
-        guard let secret: KitSecret = kit.secret,
-            let row: ConfigurationEntry = try ReadOnlyRows.configuration(Escrow.row, in: directory)
-        else { return nil }
-        return try Escrow.open(row.value, with: secret, tools: .system)
+        return try OpenedBackup(at: directory, kit: kit, config: nil)
     }
 
     /// A recovery of these files that has taken no step yet.

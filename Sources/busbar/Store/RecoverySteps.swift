@@ -82,6 +82,7 @@ final class RecoverySteps {
         let from: RestorePipeline.Source = try backup().map { .bucket($0) } ?? .directory(source.name, log: nil)
         var pipeline: RestorePipeline = RestorePipeline(from, into: layout.data, node: node)
         pipeline.config = config
+        pipeline.kit = source.kit
         pipeline.until = progress.request.until.flatMap { Timestamp(rfc3339: $0) }
         report = try pipeline.run()
         // Only the caller may be able to read a directory's backup.

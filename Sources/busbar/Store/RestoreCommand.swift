@@ -44,7 +44,10 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(help: "Replay the log or the continuous backup until this time, such as 2026-12-22T10:04:00Z.")
     var until: String?
 
-    @Option(help: "For a URL, instead of --config: a recovery kit to install. Its node becomes the only member.")
+    @Option(
+        help:
+            "For a URL, instead of --config: a recovery kit to install. Its node becomes the only member. For a directory: a kit that only opens a sealed backup."
+    )
     var kit: String?
 
     @Option(help: "With --kit: the host name or IP address of this machine, if the kit's node had another one.")
@@ -63,8 +66,8 @@ struct RestoreCommand: AsyncParsableCommand {
             throw ValidationError("--until must be an RFC 3339 time like 2026-12-22T10:04:00Z")
         }
         guard !BucketURL.isURL(backup) else { return try validateOffsite() }
-        guard kit == nil, address == nil, !follow, !promote else {
-            throw ValidationError("--kit, --address, --follow and --promote need the URL of a bucket")
+        guard address == nil, !follow, !promote else {
+            throw ValidationError("--address, --follow and --promote need the URL of a bucket")
         }
         guard !bucket.isGiven else { throw ValidationError("The options for a bucket need its URL") }
         guard (data == nil) != (config == nil) else {
@@ -86,8 +89,16 @@ struct RestoreCommand: AsyncParsableCommand {
         var pipeline: RestorePipeline = RestorePipeline(.directory(backup, log: log), into: directory, node: node)
         pipeline.until = until.flatMap { Timestamp(rfc3339: $0) }
         pipeline.config = config
+        pipeline.kit = try kit.map { try RecoveryKit(file: $0) }
         let report: RestoreReport
-        do { report = try pipeline.run() } catch let error as StoreError { throw RestoreFailure(error.message) }
+        do {
+            guard try kit == nil || Backup(at: backup).manifest.isSealed else {
+                throw RestoreFailure(
+                    "\(backup) is not sealed, so leave out --kit. `busbar recover` also installs a kit"
+                )
+            }
+            report = try pipeline.run()
+        } catch let error as StoreError { throw RestoreFailure(error.message) }
         for line in report.lines { print(line) }
         if RestoredBackup(in: directory) != nil, Self.mayHaveBucket(node, in: directory) {
             print("The node will serve, but write nothing to an `offsite` bucket that has the original's backup.")

@@ -41,6 +41,8 @@ struct RestorePipeline {
     var settle: Settling = { _ in [] }
     /// The configuration file that names the root key, which a directory with a log may need.
     var config: String?
+    /// Opens a sealed directory, as that root key does.
+    var kit: RecoveryKit?
 
     private let source: Source
     private let data: String
@@ -59,7 +61,8 @@ struct RestorePipeline {
         case .bucket(let backup): return try withCopy(of: backup) { try restore($0, from: backup) }
         case .directory(let path, let log):
             FileDescriptorLimit.raise()
-            var restore: DirectoryRestore = DirectoryRestore(backup: try Backup(at: path), log: log, until: until)
+            let backup: Backup = try OpenedBackup(at: path, kit: kit, config: config).backup
+            var restore: DirectoryRestore = DirectoryRestore(backup: backup, log: log, until: until)
             restore.config = config
             restore.identities = adaptsFiles && node?.cellMembers != nil ? node?.identities?.file : nil
             restore.settle = checking(settle)

@@ -235,7 +235,7 @@ struct BackupTests {
         #expect(manifest.time == "1970-01-01T00:00:00Z")
         let text = manifest.json.text
         for (part, other) in [
-            (#""format":1"#, #""format":2"#), ("journal/", "../"), ("journal/", "/etc/"), (#""node""#, #""nodes""#),
+            (#""format":1"#, #""format":3"#), ("journal/", "../"), ("journal/", "/etc/"), (#""node""#, #""nodes""#),
             ("00abcdef", "sum"), ("}]}", ""), (#""bytes":"#, #""bytes":-"#),
         ] {
             #expect(text.contains(part))

@@ -29,6 +29,36 @@ public struct Backup: Sendable {
         }
     }
 
+    private init(path: String, manifest: BackupManifest, copier: FileCopier) {
+        self.path = path
+        self.manifest = manifest
+        self.copier = copier
+    }
+
+    /// The ``BackupSeal/envelopes`` of a sealed backup; nil for any other.
+    ///
+    /// - Throws: as ``verify()`` does.
+    public func envelopes() throws(StoreError) -> [UInt8]? {
+        guard manifest.isSealed else { return nil }
+        for file in manifest.files where file.path == BackupSeal.envelopeFile { try verify(file) }
+        return try copier.content(of: BackupSeal.envelopeFile, in: path)
+    }
+
+    /// The backup inside a sealed one. Its files are decrypted and authenticated as they are read.
+    ///
+    /// - Throws: `corrupt` when its manifest is damaged, or has another key.
+    public func opened(with seal: BackupSeal) throws(StoreError) -> Backup {
+        precondition(manifest.isSealed, "only a sealed backup has envelopes that give a key")
+        var reader: FileCopier = copier
+        reader.opening = seal
+        let folder: String = "\(path)/\(BackupSeal.folder)"
+        let inner: BackupManifest = try BackupManifest(try reader.content(of: BackupManifest.name, in: folder))
+        return Backup(path: folder, manifest: inner, copier: reader)
+    }
+
+    /// Encrypted files hide the checksums in them. The node has compared those before it sealed the files.
+    private var showsContent: Bool { !manifest.isSealed && copier.opening == nil }
+
     private static func text(of path: String) throws(StoreError) -> [UInt8] {
         do throws(StoreError) { return try SmallFile.bytes(at: path) } catch {
             let isMissing = access(path, F_OK) != 0 && errno == ENOENT
@@ -42,6 +72,7 @@ public struct Backup: Sendable {
     /// - Throws: `corrupt` when a file is damaged, `failed` when one cannot be read.
     public func verify() throws(StoreError) {
         for file in manifest.files { try verify(file) }
+        guard showsContent else { return }
         if let finding = try JournalExtent.recorded(in: path)?.verify(in: path + "/journal").first?.finding {
             throw StoreError(.corrupt, "\(finding.file): \(finding.detail)")
         }
@@ -52,7 +83,7 @@ public struct Backup: Sendable {
     /// - Throws: as ``verify()`` does.
     public func verify(_ file: BackupManifest.File) throws(StoreError) {
         try compare(try copier.examine(file.path, in: path), with: file)
-        if file.path.hasPrefix("rocksdb/") { try copier.verifyChecksums("\(path)/\(file.path)") }
+        if showsContent, file.path.hasPrefix("rocksdb/") { try copier.verifyChecksums("\(path)/\(file.path)") }
     }
 
     /// Removes the backup.
@@ -82,6 +113,7 @@ public struct Backup: Sendable {
         to directory: String,
         after change: ((StandbyStore) throws(StoreError) -> Void)?
     ) throws(StoreError) {
+        guard !manifest.isSealed else { throw StoreError(.failed, "\(path) is sealed, and has not been opened") }
         guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
             throw fileError(errno, "cannot create \(directory)")
         }

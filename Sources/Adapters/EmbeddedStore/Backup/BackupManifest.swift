@@ -48,6 +48,8 @@ public struct BackupManifest: Sendable, Equatable {
     public internal(set) var log: LogPlace?
     /// Everything but the manifest itself.
     public internal(set) var files: [File]
+    /// Whether the files are those of a ``BackupSeal``: its envelopes, and a backup that is encrypted.
+    public internal(set) var isSealed: Bool = false
 
     /// The number of files.
     public var fileCount: Int { files.count }
@@ -57,6 +59,7 @@ public struct BackupManifest: Sendable, Equatable {
     /// The manifest's own file in a backup.
     public static let name = "manifest.json"
     private static let format = 1
+    private static let sealedFormat: Int = 2
 
     var json: JSONValue {
         let files = files.map { file in
@@ -66,7 +69,8 @@ public struct BackupManifest: Sendable, Equatable {
             ])
         }
         var object: JSONObject = [
-            "format": .integer(Self.format), "version": .string(origin.version), "cell": .string(origin.cell),
+            "format": .integer(isSealed ? Self.sealedFormat : Self.format), "version": .string(origin.version),
+            "cell": .string(origin.cell),
             "node": .string(origin.node), "time": .string(time), "files": .array(files),
         ]
         object["log"] = log.map { .object($0.json) }
@@ -80,7 +84,7 @@ public struct BackupManifest: Sendable, Equatable {
         guard let object = (try? JSONValue(parsing: text))?.object, let format = object["format"]?.integer else {
             throw StoreError(.corrupt, "has a corrupt \(Self.name)")
         }
-        guard format == Self.format else {
+        guard format == Self.format || format == Self.sealedFormat else {
             throw StoreError(.corrupt, "has format \(format), which this version cannot read")
         }
         guard let version = object["version"]?.string, let cell = object["cell"]?.string,
@@ -89,6 +93,7 @@ public struct BackupManifest: Sendable, Equatable {
         else { throw StoreError(.corrupt, "has an incomplete \(Self.name)") }
         origin = Origin(cell: cell, node: node, version: version)
         self.time = time
+        isSealed = format == Self.sealedFormat
         log = object["log"]?.object.flatMap(LogPlace.init)
         files = []
         for entry in entries {

@@ -7,8 +7,12 @@ struct FileCopier: Sendable {
     let files: FileOperations
     /// Whether to stop.
     var isCancelled: @Sendable () -> Bool = { false }
+    /// Encrypts what is written. Sizes and sums stay those of the plaintext.
+    var sealing: BackupSeal?
+    /// Decrypts what is read.
+    var opening: BackupSeal?
 
-    private static let pieceBytes = 1 << 20
+    private static let pieceBytes = BackupSeal.pieceBytes
     /// The copy is synchronised in small parts, because the synchronisations of a running store wait behind each of them.
     private static let unsynchronisedBytes = 8 << 20
 
@@ -18,7 +22,7 @@ struct FileCopier: Sendable {
     /// - Throws: the error of the disk; `closed` when the copy is cancelled.
     func copy(_ path: String, from source: String, to target: String) throws(StoreError) -> BackupManifest.File {
         let file = try OpenFile("\(source)/\(path)")
-        return try copy(file.descriptor, path, byteCount: file.byteCount, to: target)
+        return try copy(file.descriptor, path, byteCount: contentBytes(of: file), to: target)
     }
 
     /// Copies the first bytes of an open file.
@@ -44,7 +48,12 @@ struct FileCopier: Sendable {
         let file = try read(source, path, byteCount: byteCount, size: size ?? byteCount) {
             bytes,
             offset throws(StoreError) in
-            var code = files.write(copy.descriptor, bytes, offset)
+            var code: Int32
+            if let sealed: [UInt8] = try sealing?.seal(bytes, of: path, at: offset) {
+                code = sealed.withUnsafeBytes { files.write(copy.descriptor, $0, BackupSeal.storedOffset(of: offset)) }
+            } else {
+                code = files.write(copy.descriptor, bytes, offset)
+            }
             fresh += bytes.count
             if code == 0, fresh >= Self.unsynchronisedBytes {
                 code = files.synchronise(copy.descriptor)
@@ -60,7 +69,21 @@ struct FileCopier: Sendable {
     /// Reads a file below `source` and computes its sum.
     func examine(_ path: String, in source: String) throws(StoreError) -> BackupManifest.File {
         let file = try OpenFile("\(source)/\(path)")
-        return try read(file.descriptor, path, byteCount: file.byteCount, size: file.byteCount) { _, _ in }
+        let size: Int = contentBytes(of: file)
+        return try read(file.descriptor, path, byteCount: size, size: size) { _, _ in }
+    }
+
+    /// The whole content of a file below `source`.
+    func content(of path: String, in source: String) throws(StoreError) -> [UInt8] {
+        let file: OpenFile = try OpenFile("\(source)/\(path)")
+        let size: Int = contentBytes(of: file)
+        var content: [UInt8] = []
+        _ = try read(file.descriptor, path, byteCount: size, size: size) { bytes, _ in content += bytes }
+        return content
+    }
+
+    private func contentBytes(of file: OpenFile) -> Int {
+        opening == nil ? file.byteCount : BackupSeal.contentBytes(stored: file.byteCount)
     }
 
     /// Compares a file of RocksDB with the checksums in it. The sum of a copy only shows that it equals its source.
@@ -80,21 +103,23 @@ struct FileCopier: Sendable {
         size: Int,
         _ take: (UnsafeRawBufferPointer, Int) throws(StoreError) -> Void
     ) throws(StoreError) -> BackupManifest.File {
-        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.pieceBytes, alignment: 4096)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: Self.pieceBytes + BackupSeal.overhead,
+            alignment: 4096
+        )
         defer { buffer.deallocate() }
         var checksum: UInt32 = 0
         var offset = 0
         while offset < size {
             guard !isCancelled() else { throw StoreError(.closed, "the node is stopping") }
-            let piece = UnsafeMutableRawBufferPointer(rebasing: buffer[..<min(buffer.count, size - offset)])
+            let piece = UnsafeMutableRawBufferPointer(rebasing: buffer[..<min(Self.pieceBytes, size - offset)])
             let wanted = max(0, min(piece.count, byteCount - offset))
-            var done = 0
-            while done < wanted {
-                let count = pread(source, buffer.baseAddress.map { $0 + done }, wanted - done, off_t(offset + done))
-                if count < 0, errno == EINTR { continue }
-                guard count >= 0 else { throw fileError(errno, "cannot read \(path)") }
-                guard count > 0 else { throw StoreError(.corrupt, "\(path) ends early") }
-                done += count
+            if let opening {
+                let stored = UnsafeMutableRawBufferPointer(rebasing: buffer[..<(wanted + BackupSeal.overhead)])
+                try fill(stored, from: source, path, at: BackupSeal.storedOffset(of: offset))
+                piece.copyBytes(from: try opening.open(Array(stored), of: path, at: offset))
+            } else {
+                try fill(UnsafeMutableRawBufferPointer(rebasing: piece[..<wanted]), from: source, path, at: offset)
             }
             for index in wanted..<piece.count { piece[index] = 0 }
             checksum = Checksum.crc32c(UnsafeRawBufferPointer(piece), after: checksum)
@@ -102,6 +127,24 @@ struct FileCopier: Sendable {
             offset += piece.count
         }
         return BackupManifest.File(path: path, byteCount: size, checksum: checksum)
+    }
+
+    private func fill(_ buffer: UnsafeMutableRawBufferPointer, from source: Int32, _ path: String, at offset: Int)
+        throws(StoreError)
+    {
+        var done: Int = 0
+        while done < buffer.count {
+            let count: Int = pread(
+                source,
+                buffer.baseAddress.map { $0 + done },
+                buffer.count - done,
+                off_t(offset + done)
+            )
+            if count < 0, errno == EINTR { continue }
+            guard count >= 0 else { throw fileError(errno, "cannot read \(path)") }
+            guard count > 0 else { throw StoreError(.corrupt, "\(path) ends early") }
+            done += count
+        }
     }
 
     private func makeFolders(of path: String, in target: String) throws(StoreError) {

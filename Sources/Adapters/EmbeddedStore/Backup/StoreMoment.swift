@@ -53,10 +53,24 @@ struct StoreMoment: Sendable {
     func verify(journal copy: String, rocks: String, _ copier: FileCopier, _ integrity: StoreIntegrity)
         throws(StoreError)
     {
-        if let finding = try journal.extent.verify(in: copy, pacer: { _ in !copier.isCancelled() }).first?.finding {
-            integrity.add(finding)
-            throw StoreError(.corrupt, "\(finding.file): \(finding.detail)")
+        try verify(journal: copy, copier, integrity)
+        try verify(rocks: rocks, copier, integrity)
+    }
+
+    /// Without a `copy`, it reads the journal's own segments, so it must precede ``Journal/endCopy()``.
+    func verify(journal copy: String?, _ copier: FileCopier, _ integrity: StoreIntegrity) throws(StoreError) {
+        let finding: Corruption?
+        if let copy {
+            finding = try journal.extent.verify(in: copy, pacer: { _ in !copier.isCancelled() }).first?.finding
+        } else {
+            finding = try journal.extent.firstDamage(among: journal.segments.map(\.file)) { _ in !copier.isCancelled() }
         }
+        guard let finding else { return }
+        integrity.add(finding)
+        throw StoreError(.corrupt, "\(finding.file): \(finding.detail)")
+    }
+
+    func verify(rocks: String, _ copier: FileCopier, _ integrity: StoreIntegrity) throws(StoreError) {
         for name in try DirectoryEntry.names(in: rocks) {
             do throws(StoreError) { try copier.verifyChecksums("\(rocks)/\(name)") } catch {
                 if error.code == .corrupt { integrity.add(Corruption(file: "rocksdb/" + name, detail: error.message)) }

@@ -28,7 +28,23 @@ struct JournalExtent: Sendable, Equatable {
         pacer: ReadPacer = { _ in true }
     ) throws(StoreError) -> [(segment: UInt64, finding: Corruption)] {
         guard !isEmpty else { return [] }
-        let segments = try Self.segments(in: directory)
+        return try verify(try Self.segments(in: directory), pacer)
+    }
+
+    /// The same for segments that are open, and may have been released since.
+    func firstDamage(among files: [JournalFile], pacer: ReadPacer) throws(StoreError) -> Corruption? {
+        guard !isEmpty else { return nil }
+        var segments: [UInt64: (file: JournalFile, header: SegmentHeader)] = [:]
+        for file in files {
+            if let header: SegmentHeader = try JournalScan.header(of: file) { segments[header.number] = (file, header) }
+        }
+        return try verify(segments, pacer).first?.finding
+    }
+
+    private func verify(
+        _ segments: [UInt64: (file: JournalFile, header: SegmentHeader)],
+        _ pacer: ReadPacer
+    ) throws(StoreError) -> [(segment: UInt64, finding: Corruption)] {
         var found: [(segment: UInt64, finding: Corruption)] = []
         for number in firstSegment...lastSegment {
             do throws(StoreError) {

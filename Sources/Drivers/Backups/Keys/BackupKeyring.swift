@@ -14,6 +14,9 @@ package final class SharedBackupKeys: Sendable {
 
     /// With fixed keys; nil if a keyring is yet to load them.
     package init(_ keys: BackupKeys?) { content = Mutex(Content(keys: keys, escrow: nil)) }
+
+    /// Whether it is certain that no kit has been replaced until now.
+    package var isFirstGeneration: Bool { content.withLock { $0.keys?.generation == 0 } }
 }
 
 /// The only writer of ``BackupKeys/row``. It belongs to the shard of a serving store.

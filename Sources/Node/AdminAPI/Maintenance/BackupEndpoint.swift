@@ -2,6 +2,7 @@ import EmbeddedStore
 import Foundation
 import Logging
 import NodeSettings
+import Offsite
 import SansIO
 import StorePorts
 
@@ -22,6 +23,7 @@ package final class BackupEndpoint {
     private var latest: Job?
     /// Names the root key of the store; nil if it is not encrypted.
     package var rootKey: () -> String? = { nil }
+    package var sealer: DirectorySealer = DirectorySealer()
 
     package init(store: EmbeddedStore, configuration: NodeConfiguration, clock: any ClockPort, log: Logger) {
         self.store = store
@@ -49,7 +51,12 @@ package final class BackupEndpoint {
             node: configuration.node,
             version: Release.version
         )
-        store.backUp(to: directory, as: origin, including: Self.others(configuration)) { [weak self, log] result in
+        store.backUp(
+            to: directory,
+            as: origin,
+            including: Self.others(configuration),
+            sealing: { [sealer] in try sealer.seal(for: $0) }
+        ) { [weak self, log] result in
             self?.latest?.outcome = result
             switch result {
             case .success(let manifest):

@@ -67,6 +67,13 @@ extension NodeCore {
         uploader.start()
     }
 
+    /// Gives backups in directories the keys that a replaced kit needs them to have.
+    func sealDirectories(with keys: StoreKeyCache) {
+        admin.backup.sealer = DirectorySealer(keys: backupKeys.shared) { [shard] secret in
+            try shard.makeFutureWithTask { try await Self.wrap(secret, keys) }.wait()
+        }
+    }
+
     /// A file that names another root key than the store's may name one that a replaced kit has.
     private static func wrap(_ secret: [UInt8], _ keys: StoreKeyCache) async throws -> [UInt8] {
         let wrapped: WrappedStoreKey = try await keys.wrap(StoreKey(bytes: secret))

@@ -21,6 +21,7 @@ struct OffsiteStart: Sendable {
 
     func run() async throws {
         try await core.perform { $0.backupKeys.load(completion: $1) }
+        try await core.eventLoop.submit { [core, keys] in core.value.sealDirectories(with: keys) }.get()
         let rows: [ConfigurationEntry?] = try await core.perform {
             $0.store.configuration(keys: [PlannedSwitch.row], completion: $1)
         }
