@@ -47,8 +47,12 @@ extension Issuer {
                     $0.revoked == nil && $0.identity != caller && !kept.contains($0.node)
                         && $0.enrolled ?? 0 < time ?? .max
                 }.map(\.node)
-                revoke(lost[...], of: caller.cell) {
+                let finish: ((any Error)?) -> Void = {
                     completion($0.map { .failure($0) } ?? .success(.init(enrolled: lost)))
+                }
+                revoke(lost[...], of: caller.cell) { [self] error in
+                    guard error == nil, let time else { return finish(error) }
+                    revokeUnknownNodes(beside: caller, before: Timestamp(milliseconds: time), completion: finish)
                 }
             case .changeHosts(let node, let adding, let removing):
                 try changeHosts(of: node, in: caller.cell, adding: adding, removing: removing, context, completion)
