@@ -13,7 +13,9 @@ extension BusbarCommand {
         do {
             var command = try await asyncParseAsRoot(line.arguments)
             isParsed = true
-            if var command = command as? any AsyncParsableCommand {
+            if var command = command as? any ScopedCommand {
+                try await command.runInScope()
+            } else if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
                 try command.run()

@@ -3,8 +3,9 @@ import Foundation
 import NodeSettings
 
 /// The running node that a command asks.
-struct AdminOptions: ParsableArguments {
+struct AdminOptions: ParsableArguments, NodeOptions {
     private static let developmentPort: Int = 8080
+    private static let development: String = "http://127.0.0.1:\(developmentPort)"
 
     @Option(
         help: """
@@ -26,7 +27,18 @@ struct AdminOptions: ParsableArguments {
         return client
     }
 
+    func group() throws -> LocalGroup? {
+        guard admin == nil, config == nil, ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] == nil,
+            let group = try LocalGroup.find(credentials)
+        else { return nil }
+        // A command that is meant for a running development node must not reach the group.
+        guard try AdminClient(Self.development).isListening else { return group }
+        return try group.cells.contains { try LocalNode(file: $0.file).apiPorts.contains(Self.developmentPort) }
+            ? group : nil
+    }
+
     private func findNode() throws -> AdminClient {
+        if let group = try group() { throw group.choice() }
         let node = try config.map { try LocalNode(file: $0) }
         if let url = admin ?? node?.url ?? ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] {
             return try credentials.client(url, node: node)
@@ -36,7 +48,6 @@ struct AdminOptions: ParsableArguments {
     }
 
     private static func defaultAddress() throws -> String {
-        let development = "http://127.0.0.1:\(developmentPort)"
         guard let local = try? LocalNode(file: TenantFiles.path(nil)), !local.tokenFiles.isEmpty, let url = local.url
         else { return development }
         // A command that is meant for a running development node must not reach the configured one.

@@ -6,7 +6,7 @@ import NodeSettings
 import NodeSupport
 
 /// The node whose tenants a command changes: its files, and its admin address.
-struct TenantNodeOptions: ParsableArguments {
+struct TenantNodeOptions: ParsableArguments, NodeOptions {
     @Option(help: "The node's configuration file; by default BUSBAR_CONFIG, or the only one in /etc/busbar.")
     var config: String?
 
@@ -14,6 +14,12 @@ struct TenantNodeOptions: ParsableArguments {
     var admin: String?
 
     @OptionGroup var credentials: AdminCredentials
+
+    func group() throws -> LocalGroup? {
+        guard config == nil, let group = try LocalGroup.find(credentials) else { return nil }
+        guard admin == nil else { throw group.choice("In a cell group, --admin does not tell whose files to use") }
+        return group
+    }
 
     func files() throws -> TenantFiles { try TenantFiles(try TenantFiles.path(config)) }
 

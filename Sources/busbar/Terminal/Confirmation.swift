@@ -3,7 +3,7 @@ import Glibc
 
 /// Lets the operator agree to a loss or an outage.
 enum Confirmation {
-    private struct Declined: Error, CustomStringConvertible {
+    struct Declined: Error, CustomStringConvertible {
         let description: String = "nothing was changed"
     }
 
