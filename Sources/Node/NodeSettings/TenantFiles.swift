@@ -20,6 +20,21 @@ package struct TenantFiles {
         var isConfigured = false
     }
 
+    package struct NewTenant: Equatable {
+        package let account: AccountID
+        package let name: String?
+
+        package init(account: AccountID, name: String?) {
+            self.account = account
+            self.name = name
+        }
+    }
+
+    package struct FirstKey {
+        package let id: String
+        package let secret: String
+    }
+
     /// The configuration file.
     package let path: String
     /// The configuration, without the accounts of the identity file.
@@ -105,38 +120,39 @@ package struct TenantFiles {
         }
     }
 
-    /// Adds an account with an access key that acts as its root. Nothing is written if the node could not use it.
-    package func add(
-        _ account: AccountID,
-        name: String?,
-        organization: IdentityFile.Organization?
-    ) throws -> (id: String, secret: String) {
-        guard !configuration.accounts.contains(where: { $0.id == account }) else {
-            throw Failure(description: "\(path) declares account \(account) already")
+    /// The accounts that the certificate in the node's files does not cover.
+    package func uncovered(_ accounts: [AccountID]) -> [AccountID] {
+        guard let certificate else { return [] }
+        return accounts.filter { certificate.covers($0) == false }
+    }
+
+    /// Adds accounts, each with an access key that acts as its root. Nothing is written if the node could not use one of them.
+    package func add(_ tenants: [NewTenant], organization: IdentityFile.Organization?) throws -> [FirstKey] {
+        for account in tenants.map(\.account) {
+            guard !configuration.accounts.contains(where: { $0.id == account }) else {
+                throw Failure(description: "\(path) declares account \(account) already")
+            }
+            try checkIsNotForEdges(account)
         }
-        try checkIsNotForEdges(account)
-        if let cluster = configuration.cluster, !covers(account) {
+        if let cluster = configuration.cluster, let account = uncovered(tenants.map(\.account)).first {
             throw Failure(description: Self.adviceOnCertificate(account, cluster))
         }
         try makeFiles()
-        let sealing = try SealingKey(
-            file: identities.sealingKeyFile,
-            variable: identities.sealingKeyVariable,
-            environment: environment
-        )
-        let subject = try IdentityFile.Subject(account.description)
+        let sealing: SealingKey = try sealingKey()
         return try IdentityFile.edit(identities.file) { file in
-            guard !file.accounts.contains(where: { $0.id == account.description }) else {
-                throw Failure(
-                    description:
-                        "\(identities.file) contains account \(account) already. For another access key, see "
-                        + "docs/operations/tenants.md#the-identity-file"
-                )
+            try tenants.map { tenant in
+                let id: String = tenant.account.description
+                guard !file.accounts.contains(where: { $0.id == id }) else {
+                    throw Failure(
+                        description:
+                            "\(identities.file) contains account \(id) already. For another access key, see "
+                            + "docs/operations/tenants.md#the-identity-file"
+                    )
+                }
+                file.accounts.append(.init(id: id, name: tenant.name, organization: organization, keys: [], principals: []))
+                let key = try file.createKey(for: IdentityFile.Subject(id), sealing: sealing)
+                return FirstKey(id: key.id, secret: key.secret)
             }
-            file.accounts.append(
-                .init(id: account.description, name: name, organization: organization, keys: [], principals: [])
-            )
-            return try file.createKey(for: subject, sealing: sealing)
         }
     }
 
@@ -226,7 +242,7 @@ package struct TenantFiles {
 
 /// Accounts that move to and from other cells.
 extension TenantFiles {
-    private func sealingKey() throws -> SealingKey {
+    package func sealingKey() throws -> SealingKey {
         try SealingKey(
             file: identities.sealingKeyFile,
             variable: identities.sealingKeyVariable,

@@ -7,11 +7,12 @@ import NodeSupport
 import Replication
 import SansIO
 
-struct SetAddressCommand: AsyncParsableCommand {
+struct SetAddressCommand: ScopedCommand {
+    static let scope: CommandScope = .group
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "set-address",
         abstract: "Give this node another address, or change the names of its cell.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             With an address, run it on the machine that has it now. It edits the node's configuration, and the node must restart \
             once. The other members, the API's certificate, new tokens, other cells and edges then follow. Names need no restart, \
@@ -68,12 +69,24 @@ struct SetAddressCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if !removeName.isEmpty {
-            let lines: [String] = removeName.map {
-                "Clients that connect to \($0) will refuse the cell's certificate, and edges will no longer look for the cell there."
-            }
-            try Confirmation.ask(consequences: lines, question: "Remove these names?", yes: yes)
+        try confirm()
+        try await change()
+    }
+
+    func run(in group: LocalGroup) async throws {
+        try confirm()
+        try await group.each { try await on($0).change() }
+    }
+
+    private func confirm() throws {
+        guard !removeName.isEmpty else { return }
+        let lines: [String] = removeName.map {
+            "Clients that connect to \($0) will refuse the cell's certificate, and edges will no longer look for the cell there."
         }
+        try Confirmation.ask(consequences: lines, question: "Remove these names?", yes: yes)
+    }
+
+    private func change() async throws {
         if let address { try await move(to: address.canonicalHost) }
         guard !addName.isEmpty || !removeName.isEmpty else { return }
         try await converge(

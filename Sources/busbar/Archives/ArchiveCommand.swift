@@ -11,11 +11,12 @@ struct ArchiveCommand: AsyncParsableCommand {
         subcommands: [ArchiveSearchCommand.self, Export.self, Import.self]
     )
 
-    struct Export: AsyncParsableCommand {
+    struct Export: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "export",
             abstract: "Print the events of an archive as JSON Lines, ordered by minute.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "Times are in UTC, written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00."
             )
         )
@@ -27,6 +28,10 @@ struct ArchiveCommand: AsyncParsableCommand {
         @Option(help: "The end time, exclusive.", transform: PeriodText.time)
         var to: Timestamp?
         @OptionGroup var node: AdminOptions
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.cell(ofArchive: archive)]
+        }
 
         func run() async throws {
             let client = try node.client()
@@ -46,11 +51,12 @@ struct ArchiveCommand: AsyncParsableCommand {
         }
     }
 
-    struct Import: AsyncParsableCommand {
+    struct Import: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "import",
             abstract: "Add events to an archive from JSON Lines.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "No bus receives them. Importing twice creates duplicates."
             )
         )
@@ -60,6 +66,10 @@ struct ArchiveCommand: AsyncParsableCommand {
         @Argument(help: "The file; the default is standard input.")
         var file: String?
         @OptionGroup var node: AdminOptions
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.cell(ofArchive: archive)]
+        }
 
         func run() async throws {
             let client = try node.client()

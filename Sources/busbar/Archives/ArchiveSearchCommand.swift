@@ -6,11 +6,12 @@ import NodeSupport
 import SansIO
 import StorePorts
 
-struct ArchiveSearchCommand: AsyncParsableCommand {
+struct ArchiveSearchCommand: ScopedCommand {
+    static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "search",
         abstract: "Find archived events by their fields, and print them as JSON Lines, ordered by minute.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             A search reads every event of its period, so give --from if you can. Times are in UTC, written \
             2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00. The exit status is 1 if events could not be searched.
@@ -46,6 +47,12 @@ struct ArchiveSearchCommand: AsyncParsableCommand {
     func validate() throws {
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
         if let from, let to, from >= to { throw ValidationError("--from must be before --to.") }
+    }
+
+    var needsNode: Bool { !tenant.isGiven }
+
+    func cells(in group: LocalGroup) throws -> [GroupCell] {
+        [try group.cell(ofArchive: archive)]
     }
 
     func run() async throws {

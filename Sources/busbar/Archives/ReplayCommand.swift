@@ -5,11 +5,12 @@ import NodeSettings
 import NodeSupport
 import SansIO
 
-struct ReplayCommand: AsyncParsableCommand {
+struct ReplayCommand: ScopedCommand {
+    static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "replay",
         abstract: "Replay archived events to a bus.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             The replay survives an interrupted command and a restart. `aws --endpoint-url "$AWS_ENDPOINT_URL" events \
             cancel-replay` cancels it. Times are in UTC, written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00. \
@@ -37,6 +38,10 @@ struct ReplayCommand: AsyncParsableCommand {
     @Flag(help: "Deliver nothing, and count the events by rule and target.")
     var dryRun = false
     @OptionGroup var node: AdminOptions
+
+    func cells(in group: LocalGroup) throws -> [GroupCell] {
+        [try group.cell(ofArchive: archive)]
+    }
 
     func run() async throws {
         let client = try node.client()

@@ -12,9 +12,11 @@ struct TenantOptions: ParsableArguments {
     @Option(help: "The region, with --profile or --endpoint.")
     var region: String?
 
+    var isGiven: Bool { endpoint != nil || profile != nil }
+
     /// Nil if the command asks at the admin address.
     func calls(beside node: AdminOptions) throws -> SignedCalls? {
-        guard endpoint != nil || profile != nil else {
+        guard isGiven else {
             guard region == nil else { throw ValidationError("--region needs --profile or --endpoint.") }
             return nil
         }

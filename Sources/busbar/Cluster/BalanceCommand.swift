@@ -6,9 +6,9 @@ struct BalanceCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "balance",
         abstract: "Measure the load of cells, and propose account moves that even it out.",
-        discussion: CommandScope.cell.help(
+        discussion: CommandScope.group.help(
             """
-            Name one member of each cell that takes part. Load is the API calls, accepted events and deliveries per second. An account \
+            Outside of a cell group, name one member of each cell that takes part. Load is the API calls, accepted events and deliveries per second. An account \
             pauses while it moves. If the cells have different tokens, give --token-file once for each --admin.
             """
         )
@@ -43,10 +43,12 @@ struct BalanceCommand: AsyncParsableCommand {
     @Flag(help: "Print the plan as JSON.")
     var json: Bool = false
 
+    private static let tooFewCells: ValidationError = ValidationError(
+        "Name at least two cells, either with --admin or with --config"
+    )
+
     func validate() throws {
-        guard admin.count + config.count >= 2, admin.isEmpty || config.isEmpty else {
-            throw ValidationError("Name at least two cells, either with --admin or with --config")
-        }
+        guard admin.count + config.count != 1, admin.isEmpty || config.isEmpty else { throw Self.tooFewCells }
         for (name, value, range) in [
             ("seconds", seconds, 1...86_400), ("tolerance", tolerance, 1...1_000),
             ("min-load", minLoad, 0...1_000_000_000),
@@ -57,7 +59,19 @@ struct BalanceCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let clients = try clients()
+        guard admin.isEmpty, config.isEmpty else { return try await balance(clients()) }
+        guard let group = try LocalGroup.find(credentials) else { throw Self.tooFewCells }
+        CommandScope.announce("cells \(group.names.joined(separator: ", "))")
+        let answers: GroupAnswers<AdminClient> = group.ask { cell in
+            let client: AdminClient = try cell.client()
+            try client.call(\.load)
+            return client
+        }
+        if !answers.found.isEmpty { try await balance(answers.found.map(\.value)) }
+        try answers.reportFailures()
+    }
+
+    private func balance(_ clients: [AdminClient]) async throws {
         let before = try clients.map { try $0.call(\.load) }
         if let twice = before.first(where: { load in before.count { $0.cell == load.cell } > 1 }) {
             throw ValidationError("Cell \(twice.cell) is named twice")

@@ -15,11 +15,12 @@ struct CellCommand: AsyncParsableCommand {
         ]
     )
 
-    struct Status: AsyncParsableCommand {
+    struct Status: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             commandName: "status",
             abstract: "List the members, and check that the cell can survive a failure.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "The exit status is 0 if it can, and no member has a fault that makes it unfit to lead."
             )
         )
@@ -28,6 +29,8 @@ struct CellCommand: AsyncParsableCommand {
 
         @Flag(help: "Print everything as JSON.")
         var json = false
+
+        var groupOutput: GroupOutput { json ? .json : .text }
 
         func run() async throws {
             let client = try node.client()
@@ -49,11 +52,12 @@ struct CellCommand: AsyncParsableCommand {
         }
     }
 
-    struct Add: AsyncParsableCommand {
+    struct Add: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "add",
             abstract: "Add a node that waits to be added.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Start the node first, with a configuration that names it and the present members. It gets a copy of everything \
                 before it counts as a member. To replace a machine, remove the old member first.
@@ -75,11 +79,12 @@ struct CellCommand: AsyncParsableCommand {
         }
     }
 
-    struct Remove: AsyncParsableCommand {
+    struct Remove: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             commandName: "remove",
             abstract: "Remove a member, for example one whose machine will not come back.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help("In a cell group, the name stands for its machine.")
         )
 
         @Argument(help: "The member's name.")
@@ -90,12 +95,16 @@ struct CellCommand: AsyncParsableCommand {
         func run() async throws { try CellCommand.change(.with { $0.remove = name }, node) }
     }
 
-    struct HandOver: AsyncParsableCommand {
+    struct HandOver: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "hand-over",
             abstract: "Make another member the leader, for example before the leader's machine is restarted.",
-            discussion: CommandScope.cell.help(
-                "Waits until it serves. Clients notice only a short delay. Stopping the leader does the same."
+            discussion: scope.help(
+                """
+                Waits until it serves. Clients notice only a short delay. Stopping the leader does the same. In a cell group, \
+                the member gets the cells that prefer it; without a name, this machine gives up those that it leads.
+                """
             )
         )
 

@@ -11,17 +11,22 @@ struct ClusterCommand: AsyncParsableCommand {
         subcommands: [Members.self, Watch.self, Leave.self, Keys.self, BalanceCommand.self]
     )
 
-    struct Members: AsyncParsableCommand {
+    struct Members: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration = CommandConfiguration(
             commandName: "members",
             abstract: "List the nodes that a node knows, with their state, address and accounts.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @OptionGroup var node: AdminOptions
 
         @Flag(help: "Print everything as JSON.")
         var json = false
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.anyCell()]
+        }
 
         func run() async throws {
             let view = try node.client().call(\.cluster)
@@ -120,17 +125,22 @@ struct ClusterCommand: AsyncParsableCommand {
         }
     }
 
-    struct Watch: AsyncParsableCommand {
+    struct Watch: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration = CommandConfiguration(
             commandName: "watch",
             abstract: "Follow membership changes until Ctrl-C.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @OptionGroup var node: AdminOptions
 
         @Flag(help: "Print recent changes and exit.")
         var once = false
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.anyCell()]
+        }
 
         func run() async throws {
             var last = 0
@@ -145,11 +155,12 @@ struct ClusterCommand: AsyncParsableCommand {
         }
     }
 
-    struct Leave: AsyncParsableCommand {
+    struct Leave: ScopedCommand {
+        static let scope: CommandScope = .cell
         static let configuration = CommandConfiguration(
             commandName: "leave",
             abstract: "Make a node leave gossip.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "It keeps serving its API, and rejoins at its next start. A stopping node also leaves."
             )
         )

@@ -13,11 +13,12 @@ extension ClusterCommand {
         )
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             commandName: "list",
             abstract: "List the IDs of a node's keys, the current one first.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @OptionGroup var node: AdminOptions
@@ -31,7 +32,7 @@ extension ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "rotate",
             abstract: "Replace the gossip key on all nodes.",
-            discussion: CommandScope.cell.help(
+            discussion: CommandScope.group.help(
                 """
                 Name one member of every cell, and every single node. Nothing changes if a known node is omitted or \
                 down. Gossip does not pause. If a step fails, repeat the command. The key travels unencrypted to http \
@@ -41,8 +42,8 @@ extension ClusterCommand {
             )
         )
 
-        @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every cell.")
-        var admin: [String]
+        @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every cell. By default those of this machine's cell group.")
+        var admin: [String] = []
 
         @OptionGroup var credentials: AdminCredentials
 
@@ -53,7 +54,7 @@ extension ClusterCommand {
         var incomplete = false
 
         func run() async throws {
-            let clients = try Self.clients(admin, credentials)
+            let clients = try admin.isEmpty ? groupClients() : Self.clients(admin, credentials)
             let plan = try KeyRotationPlan(views: try clients.map { try $0.call(\.cluster) })
             if !incomplete, let obstacle = plan.obstacle { throw AdminClient.Failure(description: obstacle) }
             let nodes = plan.nodes.map { (client: clients[$0.place], node: $0) }
@@ -69,6 +70,13 @@ extension ClusterCommand {
                 try Self.remove(names.filter { $0 != number }, client)
             }
             print("\(nodes.count) node\(nodes.count == 1 ? " now uses" : "s now use") key \(number) and no other.")
+        }
+
+        private func groupClients() throws -> [AdminClient] {
+            guard let group = try LocalGroup.find(credentials) else {
+                throw ValidationError("Name a member of every cell with --admin.")
+            }
+            return try group.cells.map { try $0.client() }
         }
 
         private static func remove(_ keys: [String], _ client: AdminClient) throws {

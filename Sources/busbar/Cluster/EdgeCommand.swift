@@ -13,11 +13,12 @@ struct EdgeCommand: AsyncParsableCommand {
         subcommands: [Invite.self, List.self, Label.self, SetVariables.self, Revoke.self, CRL.self]
     )
 
-    struct Invite: AsyncParsableCommand {
+    struct Invite: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "invite",
             abstract: "Print a token with which one machine becomes an edge.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Run `busbar join TOKEN` on that machine. The cell needs `enrollment` in its configuration. Keep the token secret: \
                 whoever uses it first can send and receive the events of its accounts.
@@ -87,11 +88,12 @@ struct EdgeCommand: AsyncParsableCommand {
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "list",
             abstract: "List the edges that a cell has enrolled or that dial it.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "BACKLOG counts the events that waited on the edge at its last contact, and WAITING those that wait in this cell for it. KEPT counts its kept letters."
             )
         )
@@ -141,11 +143,12 @@ struct EdgeCommand: AsyncParsableCommand {
         }
     }
 
-    struct Revoke: AsyncParsableCommand {
+    struct Revoke: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "revoke",
             abstract: "Revoke an edge in all cells and edges, and its unused tokens.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "Run it at the cell that has enrolled the edge. It cannot be undone, but the machine can enroll again with a new token. "
                     + "The exit status is 1 if a cell may still accept the edge."
             )
@@ -177,11 +180,12 @@ struct EdgeCommand: AsyncParsableCommand {
         }
     }
 
-    struct CRL: AsyncParsableCommand {
+    struct CRL: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "crl",
             abstract: "Print the revocation lists of the edge CAs as PEM text.",
-            discussion: CommandScope.cell.help("Nodes of earlier releases need them in peers.revocationLists.")
+            discussion: scope.help("Nodes of earlier releases need them in peers.revocationLists.")
         )
 
         @OptionGroup var node: AdminOptions

@@ -11,11 +11,12 @@ struct FleetCommand: AsyncParsableCommand {
         subcommands: [Apply.self, Status.self, Show.self, Resume.self, Rollback.self, Remove.self]
     )
 
-    struct Apply: AsyncParsableCommand {
+    struct Apply: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "apply",
             abstract: "Show what a template changes, and roll it out.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "The rollout begins with connected canaries, and goes on in growing waves, also if this command ends. "
                     + "The exit status is 1 if it stops at an error."
             )
@@ -42,11 +43,12 @@ struct FleetCommand: AsyncParsableCommand {
         }
     }
 
-    struct Rollback: AsyncParsableCommand {
+    struct Rollback: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "rollback",
             abstract: "Roll out the former content and selector of a template as a new revision.",
-            discussion: CommandScope.cell.help("The former revision is the last earlier one whose rollout completed.")
+            discussion: scope.help("The former revision is the last earlier one whose rollout completed.")
         )
 
         @Argument(help: "The name of the template.")
@@ -62,11 +64,12 @@ struct FleetCommand: AsyncParsableCommand {
         }
     }
 
-    struct Resume: AsyncParsableCommand {
+    struct Resume: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "resume",
             abstract: "Continue a stopped rollout, despite the edges that have failed so far.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "The name of the template.")
@@ -85,11 +88,12 @@ struct FleetCommand: AsyncParsableCommand {
         }
     }
 
-    struct Remove: AsyncParsableCommand {
+    struct Remove: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "remove",
             abstract: "Forget a template.",
-            discussion: CommandScope.cell.help("Its edges keep their resources, unless another template selects them.")
+            discussion: scope.help("Its edges keep their resources, unless another template selects them.")
         )
 
         @Argument(help: "The name of the template.")
@@ -106,11 +110,12 @@ struct FleetCommand: AsyncParsableCommand {
         }
     }
 
-    struct Status: AsyncParsableCommand {
+    struct Status: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "status",
             abstract: "List the templates and their rollouts, or the edges of one.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "The name of a template.")
@@ -154,11 +159,12 @@ struct FleetCommand: AsyncParsableCommand {
         }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "show",
             abstract: "Print the latest revision of a template as JSON, which `apply` accepts.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "The name of the template.")

@@ -4,11 +4,12 @@ import NodeSupport
 import Rollouts
 
 extension EdgeCommand {
-    struct Label: AsyncParsableCommand {
+    struct Label: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "label",
             abstract: "Change or print the labels by which templates select an edge.",
-            discussion: CommandScope.cell.help("The edge gets the template that selects it at once.")
+            discussion: scope.help("The edge gets the template that selects it at once.")
         )
 
         @Argument(help: "The name of the edge.")
@@ -25,11 +26,12 @@ extension EdgeCommand {
         }
     }
 
-    struct SetVariables: AsyncParsableCommand {
+    struct SetVariables: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "set",
             abstract: "Change or print the variables of an edge, which replace the defaults of its template.",
-            discussion: CommandScope.cell.help("The edge gets the new values at once. Variables are not for secrets.")
+            discussion: scope.help("The edge gets the new values at once. Variables are not for secrets.")
         )
 
         @Argument(help: "The name of the edge.")

@@ -5,11 +5,12 @@ import NodeSettings
 import NodeSupport
 import SansIO
 
-struct RegistryCommand: AsyncParsableCommand {
+struct RegistryCommand: ScopedCommand {
+    static let scope: CommandScope = .firstCell
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "registry",
         abstract: "List the cells, nodes and edges that this cell has enrolled, whether or not they run.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             "KITS counts the recovery kits with which a fresh machine can take the place of each."
         )
     )
@@ -42,11 +43,12 @@ struct RegistryCommand: AsyncParsableCommand {
     }
 }
 
-struct GatewayCommand: AsyncParsableCommand {
+struct GatewayCommand: ScopedCommand {
+    static let scope: CommandScope = .firstCell
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "gateway",
         abstract: "Let a cell relay the requests of all tenants, or end that.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             Run it in the issuing cell. The cell's members get certificates with the name of a gateway, which renew themselves. \
             A gateway sees the requests that it relays. The exit status is 1 if a member does not use its new certificate yet.

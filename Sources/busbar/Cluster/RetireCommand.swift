@@ -2,11 +2,12 @@ import AdminAPI
 import ArgumentParser
 import NodeSupport
 
-struct RetireCommand: AsyncParsableCommand {
+struct RetireCommand: ScopedCommand {
+    static let scope: CommandScope = .firstCell
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "retire",
         abstract: "Remove another cell from the installation for good.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             Run it in the cell that `busbar init` has made, after you have moved the other cell's accounts away. It revokes that \
             cell's nodes, tokens and recovery kits, releases its accounts, and makes all cells forget its addresses. It shows this \

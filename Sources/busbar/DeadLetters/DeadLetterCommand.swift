@@ -21,10 +21,11 @@ struct DeadLetterCommand: AsyncParsableCommand {
         subcommands: [List.self, Peek.self, Redrive.self, Export.self, Purge.self, Keep.self]
     )
 
-    struct List: AsyncParsableCommand {
+    struct List: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             abstract: "Show the dead-letter and kept queues with the reasons and targets of their letters.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Option(help: "Only queues of this account.")
@@ -38,6 +39,13 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
         /// The letters of a queue that are counted by reason. More take too long.
         private static let most = 100_000
+
+        var needsNode: Bool { !tenant.isGiven }
+        var groupOutput: GroupOutput { json ? .lines : .text }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            try account.map { [try group.host(of: $0)] } ?? group.cells
+        }
 
         func run() async throws {
             let client = try LetterClient(node, tenant)
@@ -102,10 +110,11 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
     }
 
-    struct Peek: AsyncParsableCommand {
+    struct Peek: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             abstract: "Show letters with their event and error. They stay in the queue, and consumers still get them.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "The dead-letter queue: its name, or its ARN.")
@@ -120,6 +129,12 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
         func validate() throws {
             if limit < 1 { throw ValidationError("--limit takes a number of letters from 1 on.") }
+        }
+
+        var needsNode: Bool { !tenant.isGiven }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.cell(readingLettersIn: queue)]
         }
 
         func run() async throws {
@@ -164,10 +179,11 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
     }
 
-    struct Purge: AsyncParsableCommand {
+    struct Purge: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             abstract: "Delete letters permanently.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "Other messages stay, and so do letters that a consumer has received."
             )
         )
@@ -179,6 +195,12 @@ struct DeadLetterCommand: AsyncParsableCommand {
         var yes = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
+
+        var needsNode: Bool { !tenant.isGiven }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.cell(readingLettersIn: queue)]
+        }
 
         func run() async throws {
             let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)

@@ -2,7 +2,8 @@ import ArgumentParser
 import EventModel
 
 extension DeadLetterCommand {
-    struct Keep: AsyncParsableCommand {
+    struct Keep: ScopedCommand {
+        static let scope: CommandScope = .cell
         enum Choice: String, ExpressibleByArgument, CaseIterable {
             case on
             case off
@@ -10,7 +11,7 @@ extension DeadLetterCommand {
 
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Show or choose whether your account keeps the letters that no dead-letter queue takes.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 It needs --profile or --endpoint, and holds for all regions. Existing letters stay until they expire or \
                 are purged. The exit status of `on` is 1 if the operator has turned keeping off.
@@ -24,6 +25,8 @@ extension DeadLetterCommand {
         var json: Bool = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
+
+        var needsNode: Bool { false }
 
         func run() async throws {
             guard var calls = try tenant.calls(beside: node) else {

@@ -4,10 +4,11 @@ import Foundation
 import NodeSettings
 
 extension DeadLetterCommand {
-    struct Export: AsyncParsableCommand {
+    struct Export: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Write letters to a file as JSON Lines. They stay in the queue.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "The file gets its name only when it has all selected letters. It is not encrypted, and only its owner can read it."
             )
         )
@@ -24,6 +25,12 @@ extension DeadLetterCommand {
             if file.isEmpty || file == "-" {
                 throw ValidationError("Name a file. `busbar dlq peek --json` prints letters.")
             }
+        }
+
+        var needsNode: Bool { !tenant.isGiven }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.cell(readingLettersIn: queue)]
         }
 
         func run() async throws {

@@ -6,10 +6,11 @@ import NodeSettings
 import NodeSupport
 
 extension DeadLetterCommand {
-    struct Redrive: AsyncParsableCommand {
+    struct Redrive: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             abstract: "Send letters to their targets again, or to another bus or queue.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Each event goes only to the target that failed, with its current ARN, input, role and retry policy. A \
                 letter leaves the queue once its delivery is durable, and returns if that fails. The exit status is 1 \
@@ -42,6 +43,12 @@ extension DeadLetterCommand {
             if to == nil, source != nil || detailType != nil || messageGroup != nil {
                 throw ValidationError("--source, --detail-type and --message-group need --to.")
             }
+        }
+
+        var needsNode: Bool { !tenant.isGiven }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            to == nil ? try group.cells(withLettersIn: queue) : [try group.cell(readingLettersIn: queue)]
         }
 
         func run() async throws {

@@ -3,11 +3,12 @@ import ArgumentParser
 import EventModel
 import Explain
 
-struct ExplainCommand: AsyncParsableCommand {
+struct ExplainCommand: ScopedCommand {
+    static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "explain",
         abstract: "Show an event's rule matches and deliveries, and why it did not arrive.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             The first line has the most probable cause. Ask the cell where the event was put. Its history has every \
             event for an hour or longer, and what went wrong for 14 days.
@@ -24,20 +25,45 @@ struct ExplainCommand: AsyncParsableCommand {
     @Flag(help: "Print the response as JSON.")
     var json = false
 
-    func run() async throws {
+    var needsNode: Bool { !tenant.isGiven }
+
+    func validate() throws {
         guard EventStory.isID(event) else {
             throw ValidationError(
                 "'\(event)' is no event id. PutEvents returns one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
             )
         }
+    }
+
+    func run() async throws {
         var calls = try tenant.calls(beside: node)
-        var answer = try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().call(\.explain, event)
-        guard json else {
-            for line in Self.lines(answer) { print(line) }
-            return
+        show(try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().call(\.explain, event))
+    }
+
+    func run(in group: LocalGroup) async throws {
+        _ = try tenant.calls(beside: node)
+        let answers: GroupAnswers<JSONObject> = group.ask { try $0.client().call(\.explain, event) }
+        if let place = Self.origin(among: answers.found.map(\.value)) {
+            CommandScope.announce("cell \(answers.found[place].cell.name)")
+            show(answers.found[place].value)
+            return try answers.reportFailures()
         }
+        try group.requireAll(answers, toFind: "the event")
+        show(answers.found[0].value)
+    }
+
+    /// The index of the story that begins where the event was put; nil if no cell knows it. That story has all later hops.
+    static func origin(among stories: [JSONObject]) -> Int? {
+        let start: (Int) -> String = { stories[$0]["buses"]?.array?.first?.object?["time"]?.string ?? "" }
+        let hops: (Int) -> Int = { stories[$0]["hops"]?.array?.count ?? 0 }
+        return stories.indices.filter { stories[$0]["buses"]?.array?.isEmpty == false }
+            .min { hops($0) == hops($1) ? start($0) < start($1) : hops($0) > hops($1) }
+    }
+
+    private func show(_ story: JSONObject) {
+        var answer: JSONObject = story
         answer["lines"] = nil
-        print(JSONValue.object(answer).text)
+        for line in json ? [JSONValue.object(answer).text] : Self.lines(story) { print(line) }
     }
 
     /// The answer for a person. Events and other cells can say anything, also to a terminal.

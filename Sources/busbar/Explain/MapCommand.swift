@@ -2,11 +2,12 @@ import AdminAPI
 import ArgumentParser
 import EventModel
 
-struct MapCommand: AsyncParsableCommand {
+struct MapCommand: ScopedCommand {
+    static let scope: CommandScope = .group
     static let configuration = CommandConfiguration(
         commandName: "map",
         abstract: "Draw who can reach which bus, by which statement of its policy, over which link.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             Shows the cell's buses, the accounts and conditions in their policies, and the rules that lead to other \
             buses. A large map becomes a table, unless you filter it.
@@ -31,6 +32,9 @@ struct MapCommand: AsyncParsableCommand {
 
     @Flag(help: "Print the map as JSON.")
     var json = false
+
+    var needsNode: Bool { !tenant.isGiven }
+    var groupOutput: GroupOutput { json ? .json : .text }
 
     func run() async throws {
         if var calls = try tenant.calls(beside: node) {

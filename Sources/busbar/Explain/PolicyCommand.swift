@@ -74,11 +74,12 @@ struct PolicyCommand: AsyncParsableCommand {
         }
     }
 
-    struct Simulate: AsyncParsableCommand {
+    struct Simulate: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "simulate",
             abstract: "Walk a hypothetical event through policies, rules and targets of a running node.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "Prints the tree of what would happen, across accounts; nothing is delivered."
             )
         )
@@ -96,6 +97,10 @@ struct PolicyCommand: AsyncParsableCommand {
 
         @Flag(help: "Print the tree as JSON.")
         var json = false
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.host(ofFirst: [from, bus])]
+        }
 
         func run() async throws {
             let bytes = Array(try PolicyCommand.read(event).utf8)

@@ -9,11 +9,12 @@ import NodeSettings
 import NodeSupport
 
 extension PolicyCommand {
-    struct Explain: AsyncParsableCommand {
+    struct Explain: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "explain",
             abstract: "Say whether a principal may do something, and why; exits with 1 when it may not.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 With --policy or --identity-policy, the files decide; otherwise a running node does. For a remote bus, \
                 it asks that cell, and the exit status is 2 without a response.
@@ -59,6 +60,12 @@ extension PolicyCommand {
         @Flag(help: "Print the response as JSON.")
         var json = false
 
+        var needsNode: Bool { policy == nil && identityPolicy.isEmpty && boundary == nil }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.host(ofFirst: [principal, resource])]
+        }
+
         func run() async throws {
             if let fault = AccessQuestion.fault(inResource: resource) {
                 throw ValidationError("--resource: \(fault).")
@@ -67,7 +74,7 @@ extension PolicyCommand {
                 StandardStreams.say("warning: \(fault)")
             }
             let pairs = try contextPairs()
-            let isOffline = policy != nil || !identityPolicy.isEmpty || boundary != nil
+            let isOffline = !needsNode
             if isOffline, sessionToken != nil {
                 throw ValidationError("--session-token needs a node, not policy files.")
             }

@@ -1,14 +1,16 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
+import NodeSettings
 import NodeSupport
 
 extension AccountCommand {
-    struct Move: AsyncParsableCommand {
+    struct Move: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "move",
             abstract: "Move an account and all its data to another cell.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Callers get retryable errors until the other cell hosts it. Repeat the command to resume an \
                 interrupted move. The exit status is 0 when the other cell has everything.
@@ -72,6 +74,16 @@ extension AccountCommand {
             let canMove = view.obstacles.isEmpty && (force || view.gaps.isEmpty)
             print("Account \(account) \(canMove ? "can" : "cannot") move to cell \(cell). Nothing was changed.")
             guard canMove else { throw ExitCode(1) }
+        }
+
+        /// The cell that the account leaves, also if the command is repeated during or after the move.
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            let id: AccountID = try IdentityFile.Subject(account).account
+            let states: GroupAnswers<MoveView.State> = group.ask { try $0.client().call(\.moveStatus, id).state }
+            if let source = states.found.first(where: { $0.value == .moving }) { return [source.cell] }
+            let host: GroupCell? = try group.hostIfAny(of: account)
+            if let host, host.name != to?.split(separator: "/").last.map(String.init) { return [host] }
+            return [try states.found.first { $0.value == .moved }?.cell ?? group.host(of: account)]
         }
 
         func run() async throws {

@@ -10,15 +10,20 @@ struct IAMCommand: AsyncParsableCommand {
         subcommands: [List.self, Key.self]
     )
 
-    struct List: AsyncParsableCommand {
+    struct List: ScopedCommand {
+        static let scope: CommandScope = .account
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "List an account's IAM identities, access keys and placeholder roles.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "The account ID.")
         var account: String
         @OptionGroup var node: AdminOptions
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            [try group.host(of: account)]
+        }
 
         func run() async throws {
             guard AccountID(account) != nil else {
@@ -38,14 +43,15 @@ struct IAMCommand: AsyncParsableCommand {
         }
     }
 
-    struct Key: AsyncParsableCommand {
+    struct Key: ScopedCommand {
+        static let scope: CommandScope = .account
         enum Action: String, CaseIterable, ExpressibleByArgument {
             case deactivate, activate, delete
         }
 
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Deactivate, activate or delete an access key that a tenant has created.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "The change applies to the next request. The tenant cannot activate a key that you have deactivated."
             )
         )
@@ -55,6 +61,13 @@ struct IAMCommand: AsyncParsableCommand {
         @Argument(help: "The key's id.")
         var id: String
         @OptionGroup var node: AdminOptions
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            guard let account = AccessKeyID.account(of: id) else {
+                throw AdminClient.Failure(description: "no tenant has created the key \(id)")
+            }
+            return [try group.host(of: account.description)]
+        }
 
         func run() async throws {
             let response = try node.client().call(\.changeKey, .with { ($0.id, $0.action) = (id, action.rawValue) })

@@ -6,17 +6,66 @@ import NodeSettings
 /// The identity file that a command edits.
 struct IdentityOptions: ParsableArguments {
     @Option(
-        help:
-            "The identity file. `busbar config reload` applies the change: on any member of a cell, to the whole cell."
+        help: """
+            The identity file; by default that of the node on this machine, or of its cell that has the account. \
+            `busbar config reload` applies the change: on any member of a cell, to the whole cell.
+            """
     )
-    var identities: String
+    var identities: String?
 
-    func edit<Value>(_ change: (inout IdentityFile) throws -> Value) throws -> Value {
-        try IdentityFile.edit(identities, change)
+    /// The identity file with an account, and its node unless the option names the file.
+    func place(of account: AccountID, config: String? = nil) throws -> Place {
+        try place("account \(account)", config: config) { $0.id == account.description }
     }
 
-    func load() throws -> IdentityFile {
-        try IdentityFile.load(identities)
+    func edit<Value>(_ account: AccountID, _ change: (inout IdentityFile) throws -> Value) throws -> Value {
+        try IdentityFile.edit(place(of: account).path, change)
+    }
+
+    func edit(key id: String, _ change: (inout IdentityFile) throws -> Void) throws {
+        let found: Place = try place("the key \(id)", config: nil) { account in
+            (account.keys + account.principals.flatMap(\.keys)).contains { $0.id == id }
+        }
+        try IdentityFile.edit(found.path, change)
+    }
+
+    /// The accounts of the file, or of all cells of a group.
+    func accounts() throws -> [IdentityFile.Account] { try places(config: nil).flatMap { try $0.accounts() } }
+
+    /// The nodes of this machine: all of a group, or the only one.
+    static func nodes(config: String?) throws -> [TenantFiles] {
+        let files: [String] = try NodeFile(config: config).group()?.cells.map(\.file) ?? [TenantFiles.path(config)]
+        return try files.map { try TenantFiles($0) }
+    }
+
+    private func places(config: String?) throws -> [Place] {
+        if let identities { return [Place(path: identities, node: nil)] }
+        do { return try Self.nodes(config: config).map { Place(path: $0.identities.file, node: $0) } } catch {
+            throw ValidationError("Name the identity file with --identities. That of this machine is not found: \(error)")
+        }
+    }
+
+    private func place(_ subject: String, config: String?, where has: (IdentityFile.Account) -> Bool) throws -> Place {
+        let all: [Place] = try places(config: config)
+        guard all.count > 1 else { return all[0] }
+        let found: [Place] = try all.filter { try $0.accounts().contains(where: has) }
+        guard found.count == 1 else {
+            let choices: String = (found.isEmpty ? all : found).map(\.path).joined(separator: " or ")
+            throw ValidationError(
+                "\(found.isEmpty ? "No" : "More than one") cell of this group has \(subject). --identities names a file: \(choices)."
+            )
+        }
+        return found[0]
+    }
+
+    struct Place {
+        let path: String
+        let node: TenantFiles?
+
+        /// A node without tenants may have no file yet.
+        func accounts() throws -> [IdentityFile.Account] {
+            node == nil || FileManager.default.fileExists(atPath: path) ? try IdentityFile.load(path).accounts : []
+        }
     }
 }
 
@@ -64,9 +113,10 @@ struct AccountCommand: AsyncParsableCommand {
                 }
                 return (String(parts[0]), Int(parts[1]))
             }
-            try checkIsFree(id)
+            let path: String = try file.place(of: id, config: node.config).path
+            try checkIsFree(id, in: path)
             let named = organization.map { IdentityFile.Organization(id: $0, paths: organizationPath) }
-            let previous = try file.edit { identities in
+            let previous = try IdentityFile.edit(path) { identities in
                 let previous = identities.accounts.first { $0.id == id.description }?.organization
                 identities.putAccount(id, organization: keepOrganization ? previous : named)
                 try identities.setQuotas(quotas, of: id)
@@ -76,17 +126,15 @@ struct AccountCommand: AsyncParsableCommand {
         }
 
         /// An identity file may also be edited on a machine without its node.
-        private func checkIsFree(_ account: AccountID) throws {
+        private func checkIsFree(_ account: AccountID, in path: String) throws {
             let isNamed = node.config != nil || node.admin != nil
-            guard let files = isNamed && !force ? try node.files() : try? node.files() else { return }
-            let paths = [files.identities.file, file.identities].map {
-                URL(fileURLWithPath: $0).resolvingSymlinksInPath()
-            }
-            guard isNamed || paths[0].path == paths[1].path,
-                (try? file.load())?.accounts.contains(where: { $0.id == account.description }) != true
+            let resolved: (String) -> String = { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path }
+            let nodes = isNamed && !force ? [try node.files()] : try? IdentityOptions.nodes(config: node.config)
+            guard let files = nodes?.first(where: { isNamed || resolved($0.identities.file) == resolved(path) }),
+                (try? IdentityFile.load(path))?.accounts.contains(where: { $0.id == account.description }) != true
             else { return }
             try files.checkIsNotForEdges(account)
-            if !force { try node.checkNoOtherCellHosts(account, files) }
+            if !force { try node.checkNoOtherCellHosts([account], files) }
         }
 
         private func warn(ofRemoved organization: IdentityFile.Organization) {
@@ -109,8 +157,8 @@ struct AccountCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            guard AccountID(account) != nil else { throw ValidationError("An account is twelve digits.") }
-            try file.edit { try $0.remove(IdentityFile.Subject(account)) }
+            guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
+            try file.edit(id) { try $0.remove(IdentityFile.Subject(account)) }
         }
     }
 
@@ -120,7 +168,7 @@ struct AccountCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            for account in try file.load().accounts {
+            for account in try file.accounts() {
                 let organization = account.organization.map { " in \($0.id)" } ?? ""
                 print(
                     "\(account.id)\(organization): \(account.principals.count) principals, \(account.keys.count) own keys"

@@ -22,22 +22,26 @@ struct KeyCommand: AsyncParsableCommand {
         @Option(help: "Whose key: the ARN of a user, or an account's twelve digits for a key that acts as its root.")
         var principal: String
         @OptionGroup var file: IdentityOptions
-        @Option(help: "The sealing key's file, 64 hexadecimal digits; created if missing.")
+        @Option(help: "The sealing key's file, 64 hexadecimal digits; created if missing. Without --identities, by default the node's.")
         var sealingKeyFile: String?
         @Option(help: "The environment variable that holds it instead.")
         var sealingKeyEnvironment: String?
 
         func run() async throws {
-            if let sealingKeyFile, !FileManager.default.fileExists(atPath: sealingKeyFile) {
-                try IdentityFile.makeSealingKey(sealingKeyFile, for: file.identities)
-            }
-            let sealing = try SealingKey(
-                file: sealingKeyFile,
-                variable: sealingKeyEnvironment,
-                environment: ProcessInfo.processInfo.environment
-            )
             let subject = try IdentityFile.Subject(principal)
-            let made = try file.edit { try $0.createKey(for: subject, sealing: sealing) }
+            let place: IdentityOptions.Place = try file.place(of: subject.account)
+            if let sealingKeyFile, !FileManager.default.fileExists(atPath: sealingKeyFile) {
+                try IdentityFile.makeSealingKey(sealingKeyFile, for: place.path)
+            }
+            let isNamed: Bool = sealingKeyFile != nil || sealingKeyEnvironment != nil
+            let sealing: SealingKey =
+                try (isNamed ? nil : place.node?.sealingKey())
+                ?? SealingKey(
+                    file: sealingKeyFile,
+                    variable: sealingKeyEnvironment,
+                    environment: ProcessInfo.processInfo.environment
+                )
+            let made = try IdentityFile.edit(place.path) { try $0.createKey(for: subject, sealing: sealing) }
             print("aws_access_key_id = \(made.id)")
             print("aws_secret_access_key = \(made.secret)")
         }
@@ -54,7 +58,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            try file.edit { try $0.changeKey(id, isActive: true) }
+            try file.edit(key: id) { try $0.changeKey(id, isActive: true) }
         }
     }
 
@@ -69,7 +73,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            try file.edit { try $0.changeKey(id, isActive: false) }
+            try file.edit(key: id) { try $0.changeKey(id, isActive: false) }
         }
     }
 
@@ -84,7 +88,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            try file.edit { try $0.changeKey(id) { _ in nil } }
+            try file.edit(key: id) { try $0.changeKey(id) { _ in nil } }
         }
     }
 
@@ -97,7 +101,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            for account in try file.load().accounts {
+            for account in try file.accounts() {
                 Self.list(account.keys, "arn:aws:iam::\(account.id):root")
                 for principal in account.principals { Self.list(principal.keys, principal.arn(in: account)) }
             }

@@ -48,7 +48,7 @@ struct PrincipalCommand: AsyncParsableCommand {
                 trust: try trust.map { try PolicyCommand.read($0) },
                 keys: []
             )
-            try file.edit { try $0.put(principal, in: subject.account) }
+            try file.edit(subject.account) { try $0.put(principal, in: subject.account) }
             let vocabulary = PolicyCommand.vocabulary()
             for advice in principal.declaredPolicies().flatMap({ $0.warnings(with: vocabulary) }) {
                 print("warning: \(advice)")
@@ -69,7 +69,7 @@ struct PrincipalCommand: AsyncParsableCommand {
         func run() async throws {
             let subject = try IdentityFile.Subject(arn)
             guard subject.principal != nil else { throw ValidationError("'\(arn)' names no user or role.") }
-            try file.edit { try $0.remove(subject) }
+            try file.edit(subject.account) { try $0.remove(subject) }
         }
     }
 
@@ -79,7 +79,7 @@ struct PrincipalCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            for account in try file.load().accounts {
+            for account in try file.accounts() {
                 for principal in account.principals {
                     print(
                         "\(principal.arn(in: account)): \(principal.policies.count) policies, "
@@ -101,7 +101,7 @@ struct PrincipalCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            for account in try file.load().accounts {
+            for account in try file.accounts() {
                 for principal in account.principals where principal.arn(in: account) == arn {
                     for tag in principal.tags.sorted(by: { $0.key < $1.key }) { print("tag \(tag.key)=\(tag.value)") }
                     for (index, text) in principal.policies.enumerated() {

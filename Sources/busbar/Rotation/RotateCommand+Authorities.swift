@@ -59,23 +59,30 @@ extension RotateCommand {
 
     private static func random() -> UInt64 { UInt64.random(in: .min ... .max) }
 
-    struct NodeCA: AsyncParsableCommand {
+    struct NodeCA: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "node-ca",
             abstract: "Replace the node CA, renew all nodes, and revoke the former CA.",
-            discussion: CommandScope.cell.help("Run it on the issuing cell.")
+            discussion: scope.help("Run it on the issuing cell.")
         )
 
         @OptionGroup var options: AuthorityOptions
 
+        var node: AdminOptions {
+            get { options.common.node }
+            set { options.common.node = newValue }
+        }
+
         func run() async throws { try await options.replace(.nodeAuthority) }
     }
 
-    struct EdgeCA: AsyncParsableCommand {
+    struct EdgeCA: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "edge-ca",
             abstract: "Replace the edge CA, renew the connected edges, and revoke the former CA.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "Run it on the issuing cell. Edges that are offline renew when they return."
             )
         )
@@ -107,17 +114,23 @@ extension RotateCommand {
             return edgeAccounts.compactMap { EdgeCoverage.subtree(for: $0, trustDomain: domain) }
         }
 
+        var node: AdminOptions {
+            get { options.common.node }
+            set { options.common.node = newValue }
+        }
+
         func run() async throws {
             guard !edgeAccounts.isEmpty else { return try await options.replace(.edgeAuthority) }
             try await options.replace(.edgeAuthority, edgeSubtrees: subtrees)
         }
     }
 
-    struct RootCA: AsyncParsableCommand {
+    struct RootCA: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "root-ca",
             abstract: "Replace the root CA and both intermediates, and renew all nodes and edges.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Run it on the issuing cell. It stops when all nodes trust both roots. Give the new root to the API clients, and \
                 run it again with --clients-ready. The former root's key is not needed.
@@ -132,6 +145,11 @@ extension RotateCommand {
         var clientsReady: Bool = false
 
         @OptionGroup var options: AuthorityOptions
+
+        var node: AdminOptions {
+            get { options.common.node }
+            set { options.common.node = newValue }
+        }
 
         func run() async throws {
             var run: RotationRun = options.run(.rootAuthority)

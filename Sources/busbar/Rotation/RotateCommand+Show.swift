@@ -3,7 +3,8 @@ import NodeSettings
 import TLS
 
 extension RotateCommand {
-    struct Show: AsyncParsableCommand {
+    struct Show: ScopedCommand {
+        static let scope: CommandScope = .machine
         enum Item: String, CaseIterable, ExpressibleByArgument {
             case adminToken = "admin-token"
             case rootKey = "root-key"
@@ -13,7 +14,7 @@ extension RotateCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "show",
             abstract: "Print the present admin token, root key or root certificates from the files of this machine.",
-            discussion: CommandScope.node.help("The node need not run. API clients must trust the root certificates.")
+            discussion: scope.help("The node need not run. API clients must trust the root certificates.")
         )
 
         @Argument(help: "What to print.")
@@ -31,6 +32,15 @@ extension RotateCommand {
         func validate() throws {
             if user != nil, item != .adminToken { throw ValidationError("Only an admin token has a user.") }
             if all, item != .rootKey { throw ValidationError("--all applies only to root-key.") }
+        }
+
+        var node: NodeFile {
+            get { NodeFile(config: config) }
+            set { config = newValue.config }
+        }
+
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            item == .roots ? [group.cells[0]] : group.cells
         }
 
         func run() async throws {

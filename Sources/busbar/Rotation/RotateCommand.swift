@@ -30,11 +30,12 @@ struct RotateCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
     }
 
-    struct AdminToken: AsyncParsableCommand {
+    struct AdminToken: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "admin-token",
             abstract: "Replace all tokens of an admin user with a new one.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "It prints the new token. Commands on the members find it by themselves. No token file changes."
             )
         )
@@ -42,13 +43,26 @@ struct RotateCommand: AsyncParsableCommand {
         @Argument(help: "The name in admin.users.")
         var user: String = "admin"
 
-        @Option(help: "Write the token to this new file instead of printing it.")
+        @Option(help: "Write the token to this new file instead of printing it. In a cell group, .CELL is appended.")
         var output: String?
 
         @Flag(help: "Stop when both tokens work, so that you can update clients. Run the command again without it.")
         var pause: Bool = false
 
         @OptionGroup var options: Options
+
+        var node: AdminOptions {
+            get { options.node }
+            set { options.node = newValue }
+        }
+
+        func run(in group: LocalGroup) async throws {
+            try await group.each { cell in
+                var command: Self = on(cell)
+                command.output = output.map { "\($0).\(cell.name)" }
+                try await command.run()
+            }
+        }
 
         func run() async throws {
             var run: RotationRun = RotationRun(.adminToken, user: user, options: options)
@@ -77,11 +91,12 @@ struct RotateCommand: AsyncParsableCommand {
         }
     }
 
-    struct RootKey: AsyncParsableCommand {
+    struct RootKey: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "root-key",
             abstract: "Replace the root key, without rewriting payloads.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 The cell generates a key in place of one in a file. For Vault or KMS, rotate the key there first; the command then \
                 switches to its latest version.
@@ -90,6 +105,11 @@ struct RotateCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var options: Options
+
+        var node: AdminOptions {
+            get { options.node }
+            set { options.node = newValue }
+        }
 
         func run() async throws {
             let client: AdminClient = try options.node.client()
@@ -116,17 +136,20 @@ struct RotateCommand: AsyncParsableCommand {
         }
     }
 
-    struct Status: AsyncParsableCommand {
+    struct Status: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "status",
             abstract: "Show the unfinished and the latest rotations.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Flag(help: "Print JSON.")
         var json: Bool = false
 
         @OptionGroup var node: AdminOptions
+
+        var groupOutput: GroupOutput { json ? .json : .text }
 
         func run() async throws {
             let status: RotationStatus = try node.client().call(\.rotations)
@@ -141,11 +164,12 @@ struct RotateCommand: AsyncParsableCommand {
         }
     }
 
-    struct Cancel: AsyncParsableCommand {
+    struct Cancel: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "cancel",
             abstract: "Give up a rotation whose new secret is not in use yet.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "What is being rotated.")
@@ -156,12 +180,23 @@ struct RotateCommand: AsyncParsableCommand {
 
         @OptionGroup var node: AdminOptions
 
+        private var rotatedUser: String? { subject == .adminToken ? user ?? "admin" : nil }
+
         func validate() throws {
             if user != nil, subject != .adminToken { throw ValidationError("Only an admin token has a user.") }
         }
 
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            if subject.isAuthority { return [try group.first] }
+            let answers: GroupAnswers<Bool> = group.ask { cell in
+                try cell.client().call(\.rotations).rotations.contains { $0.subject == subject && $0.user == rotatedUser }
+            }
+            let rotating: [GroupCell] = answers.found.filter(\.value).map(\.cell)
+            return rotating.isEmpty || !answers.failed.isEmpty ? group.cells : rotating
+        }
+
         func run() async throws {
-            try await RotationRun(subject, user: subject == .adminToken ? user ?? "admin" : nil, node: node).cancel()
+            try await RotationRun(subject, user: rotatedUser, node: node).cancel()
         }
     }
 }

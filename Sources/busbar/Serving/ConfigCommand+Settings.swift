@@ -10,11 +10,12 @@ extension ConfigCommand {
         leader hands over, and a node without a standby begins anew while its clients wait. A single node also reloads its files.
         """
 
-    struct Get: AsyncParsableCommand {
+    struct Get: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "get",
             abstract: "Show the shared settings that are set.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "For one setting, it prints only the value, or nothing if the default applies."
             )
         )
@@ -33,6 +34,18 @@ extension ConfigCommand {
             }
         }
 
+        var groupOutput: GroupOutput { json ? .json : .text }
+
+        /// Cells that agree print as one does, so that a script can read a value.
+        func run(in group: LocalGroup) async throws {
+            let answers: GroupAnswers<JSONObject> = group.ask { try $0.client().call(\.settings, name).json }
+            guard !json, answers.failed.isEmpty, answers.found.allSatisfy({ $0.value == answers.found[0].value }) else {
+                return try await run(on: group.cells, of: group)
+            }
+            CommandScope.announce("cells \(group.names.joined(separator: ", ")), which agree")
+            try await run(on: group.cells[0])
+        }
+
         func run() async throws {
             let view: SettingsView = try node.client().call(\.settings, name)
             guard !json else { return print(JSONValue.object(view.json).text) }
@@ -46,11 +59,12 @@ extension ConfigCommand {
         }
     }
 
-    struct Assign: AsyncParsableCommand {
+    struct Assign: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "set",
             abstract: "Change a shared setting, without editing a file.",
-            discussion: CommandScope.cell.help(applying)
+            discussion: scope.help(applying)
         )
 
         @Argument(help: "The setting, such as endpoints.allowedNetworks.")
@@ -61,6 +75,10 @@ extension ConfigCommand {
 
         @OptionGroup var node: AdminOptions
 
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            try ConfigCommand.cells(changing: name, in: group)
+        }
+
         func run() async throws {
             var input: SetInput = try .with { $0.name = name }
             input.value = try SettingText.parse(value)
@@ -69,11 +87,12 @@ extension ConfigCommand {
         }
     }
 
-    struct Unset: AsyncParsableCommand {
+    struct Unset: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "unset",
             abstract: "Return a shared setting to its default, even if a file has it.",
-            discussion: CommandScope.cell.help(applying)
+            discussion: scope.help(applying)
         )
 
         @Argument(help: "The setting, such as endpoints.allowedNetworks.")
@@ -81,17 +100,22 @@ extension ConfigCommand {
 
         @OptionGroup var node: AdminOptions
 
+        func cells(in group: LocalGroup) throws -> [GroupCell] {
+            try ConfigCommand.cells(changing: name, in: group)
+        }
+
         func run() async throws {
             let client: AdminClient = try node.client()
             try await finish(try client.call(\.unsetSetting, .with { $0.name = name }), name, client)
         }
     }
 
-    struct History: AsyncParsableCommand {
+    struct History: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "history",
             abstract: "List the last changes of shared settings, with who made them and when.",
-            discussion: CommandScope.cell.help()
+            discussion: scope.help()
         )
 
         @Argument(help: "Only the changes of this setting or section.")
@@ -101,6 +125,8 @@ extension ConfigCommand {
         var json: Bool = false
 
         @OptionGroup var node: AdminOptions
+
+        var groupOutput: GroupOutput { json ? .json : .text }
 
         func run() async throws {
             var view: SettingsHistoryView = try node.client().call(\.settingsHistory)
@@ -119,6 +145,15 @@ extension ConfigCommand {
             // A long value is cut off, and is no JSON then.
             do { return SettingText.show(try JSONValue(parsing: text)) } catch { return text }
         }
+    }
+
+    /// All cells of a group, if all can take a change now. Otherwise they would drift apart.
+    private static func cells(changing name: String, in group: LocalGroup) throws -> [GroupCell] {
+        guard name != "offsite", name != "offsite.url" else {
+            throw group.choice("Each cell has its own backup, which `busbar backup enable` and `disable` set for all")
+        }
+        try group.ask { try $0.client().call(\.settings, "") }.requireAll()
+        return group.cells
     }
 
     /// Waits until the node uses a stored change.

@@ -4,7 +4,8 @@ import EventModel
 import NodeSupport
 
 extension ConfigCommand {
-    struct Reload: AsyncParsableCommand {
+    struct Reload: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             commandName: "reload",
             abstract: "Reload a running node's files, and print the result.",
@@ -13,7 +14,8 @@ extension ConfigCommand {
                 was refused.
 
                 Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, \
-                revocation lists and delivery settings act on the cell; all other settings act on their node.
+                revocation lists and delivery settings act on the cell; all other settings act on their node. In a cell \
+                group, it acts on all cells.
                 """
         )
 
@@ -24,6 +26,8 @@ extension ConfigCommand {
 
         @Flag(help: "Replace the cell's settings and declared accounts with those of this member's configuration file.")
         var overwrite: Bool = false
+
+        var groupOutput: GroupOutput { json ? .json : .text }
 
         func run() async throws {
             let client = try node.client()

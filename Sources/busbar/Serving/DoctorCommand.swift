@@ -3,11 +3,12 @@ import ArgumentParser
 import EventModel
 import NodeSupport
 
-struct DoctorCommand: AsyncParsableCommand {
+struct DoctorCommand: ScopedCommand {
+    static let scope: CommandScope = .group
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "doctor",
         abstract: "Check a deployment, and print each problem with its remedy.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             It examines every member of the node's cell, and what the cell sees of other cells and edges. It changes nothing. \
             The exit status is 1 if there is an error, and otherwise 0.
@@ -33,27 +34,53 @@ struct DoctorCommand: AsyncParsableCommand {
         throw ValidationError("--edge takes the name of an edge, as `busbar edge list` shows it")
     }
 
-    func run() async throws {
-        let client = try node.client()
-        let diagnosis: Diagnosis
+    func run() async throws { try show(examine(node.client())) }
+
+    func run(in group: LocalGroup) async throws {
+        guard edge == nil else { return try await run(on: group.first) }
+        CommandScope.announce("cells \(group.names.joined(separator: ", "))")
+        let answers: GroupAnswers<Diagnosis> = group.ask { try examine($0.client()) }
+        var whole: Diagnosis = GroupDiagnosis.joined(answers.found, names: group.names)
+        whole.findings += answers.failed.map {
+            let remedy: String = "Check this machine's files of the cell, or run the command on another machine."
+            return Finding(.error, "node", $0.cell, "\($0.error)", remedy: remedy)
+        }
+        let settings: GroupAnswers<GroupDiagnosis.Settings> = group.ask {
+            GroupDiagnosis.Settings(cell: $0.name, entries: try $0.client().call(\.settings, "").settings)
+        }
+        for fault in settings.failed { StandardStreams.say("Not compared with the other cells: the settings of \(fault)") }
+        let members: GroupAnswers<GroupDiagnosis.Members> = group.ask {
+            GroupDiagnosis.Members(cell: $0.name, members: try $0.client().call(\.cell).members)
+        }
+        whole.findings += GroupDiagnosis.drift(settings.found.map(\.value))
+        whole.findings += GroupDiagnosis.gaps(members.found.map(\.value).filter { !$0.members.isEmpty })
+        whole.findings.sort { $0.severity == .error && $1.severity != .error }
+        try show(whole)
+    }
+
+    private func examine(_ client: AdminClient) throws -> Diagnosis {
         do {
-            diagnosis = try edge.map { try client.call(\.examineEdge, $0) } ?? client.call(\.doctor)
+            return try edge.map { try client.call(\.examineEdge, $0) } ?? client.call(\.doctor)
         } catch let failure as AdminClient.Failure where edge == nil {
             let remedy =
                 client.isListening
                 ? "Check the admin address. A node of an earlier version must be upgraded first."
                 : "Start the node, or ask another member. `busbar config check FILE` and its log show why it does not start."
-            diagnosis = Diagnosis(findings: [
+            return Diagnosis(findings: [
                 Finding(.error, "node", client.address, failure.description, remedy: remedy)
             ])
         }
+    }
+
+    private func show(_ diagnosis: Diagnosis) throws {
         for line in json ? [JSONValue.object(diagnosis.json).text] : Self.lines(diagnosis) { print(line) }
         if diagnosis.findings.contains(where: { strict || $0.severity == .error }) { throw ExitCode(1) }
     }
 
     private static func lines(_ diagnosis: Diagnosis) -> [String] {
-        var lines = diagnosis.findings.flatMap {
-            ["\($0.severity.rawValue): \($0.subject): \($0.problem)", "  \($0.remedy)"]
+        var lines = diagnosis.findings.flatMap { finding -> [String] in
+            let cell: String = finding.cell.flatMap { $0 == finding.subject ? nil : "\($0): " } ?? ""
+            return ["\(finding.severity.rawValue): \(cell)\(finding.subject): \(finding.problem)", "  \(finding.remedy)"]
         }
         for (title, names) in [("Examined", diagnosis.nodes), ("Checked from outside", diagnosis.remotes)]
         where !names.isEmpty {

@@ -2,24 +2,28 @@ import AdminAPI
 import ArgumentParser
 import NodeSupport
 
-struct DrainCommand: AsyncParsableCommand {
+struct DrainCommand: ScopedCommand {
+    static let scope: CommandScope = .machine
     static let configuration = CommandConfiguration(
         commandName: "drain",
         abstract: "Refuse new events, and wait until the backlog is delivered.",
         discussion: """
             Callers and other nodes get retryable errors. Consumers can still receive and delete messages. The exit \
-            status is 0 when the backlog is empty. A restart ends the drain, except with --cell.
+            status is 0 when the backlog is empty. A restart ends the drain, except with --cell or --machine.
 
             Scope: node with --node, cell with --cell. Without either, a standby drains only itself, but a leader \
             makes the whole cell refuse events until it restarts or another member leads. For a single node, all three \
-            are the same.
+            are the same. In a cell group, --node means --machine, and --cell acts on all cells.
             """
     )
 
-    @OptionGroup var admin: AdminOptions
+    @OptionGroup var node: AdminOptions
 
-    @Flag(help: "Prepare this member for maintenance: it hands over and fails /readyz, and the cell keeps serving.")
-    var node: Bool = false
+    @Flag(name: .customLong("node"), help: "Prepare this member for maintenance: it hands over and fails /readyz, and the cell keeps serving.")
+    var member: Bool = false
+
+    @Flag(help: "As --node for all cells of this machine, which also refuses connections of clients until --cancel. Changes nothing if a cell would lose its quorum.")
+    var machine: Bool = false
 
     @Flag(help: "Make the whole cell refuse new events until --cancel, also after failovers and restarts of members.")
     var cell: Bool = false
@@ -35,15 +39,20 @@ struct DrainCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard wait >= 0 else { throw ValidationError("--wait takes a number of seconds from 0 on") }
-        guard !node || !cell else { throw ValidationError("Give --node or --cell, not both.") }
+        guard !member || !cell else { throw ValidationError("Give --node or --cell, not both.") }
+        guard !machine || !member && !cell else { throw ValidationError("--machine excludes --node and --cell.") }
     }
 
     func run() async throws {
-        let client = try admin.client(nil)
+        let client = try node.client(nil)
+        if machine {
+            try await changeDrain(of: [Member(cell: nil, client: client)])
+            return print(conclusion)
+        }
         // Earlier versions would ignore a scope in the body, but refuse an unknown path.
-        let change: AdminClient.Route<DrainInput, DrainView> = node ? \.drainNode : cell ? \.drainCell : \.drain
+        let change: AdminClient.Route<DrainInput, DrainView> = member ? \.drainNode : cell ? \.drainCell : \.drain
         let status: AdminClient.Route<NoInput, DrainView> =
-            node ? \.nodeDrainStatus : cell ? \.cellDrainStatus : \.drainStatus
+            member ? \.nodeDrainStatus : cell ? \.cellDrainStatus : \.drainStatus
         let input = try DrainInput.with { $0.drain = !cancel }
         var view = try client.call(change, input)
         announce(view)
@@ -59,7 +68,7 @@ struct DrainCommand: AsyncParsableCommand {
             told = view.deliveries
             try await Task.sleep(for: .seconds(1))
             // A member that hands over closes its listeners for a moment. The last request reports a failure.
-            let mayPause = (node || cell) && seconds < wait
+            let mayPause = (member || cell) && seconds < wait
             guard let next = mayPause ? try client.ifAvailable(status) : try client.call(status) else { continue }
             guard next.draining else {
                 throw AdminClient.Failure(
@@ -93,16 +102,20 @@ struct DrainCommand: AsyncParsableCommand {
     private func awaitMajority(without name: String, _ client: AdminClient, seconds: Int) async throws {
         for left in (0...seconds).reversed() {
             let view = left > 0 ? try client.ifAvailable(\.members) : try client.call(\.members)
-            let voters = view?.members.filter(\.votes) ?? []
-            // Another drained member may stop at any time.
-            let staying = voters.filter { member in
-                member.name != name && member.trouble == nil && member.unfit?.contains { $0.cause == "drained" } != true
-            }
-            if staying.count > voters.count / 2 { return }
+            if Self.hasMajority(view, without: name) { return }
             if left > 0 { try await Task.sleep(for: .seconds(1)) }
         }
         throw AdminClient.Failure(
             description: "\(name) is drained, but the cell would stop without it; `busbar cell status` shows why"
         )
+    }
+
+    static func hasMajority(_ view: CellView?, without name: String) -> Bool {
+        let voters = view?.members.filter(\.votes) ?? []
+        // Another drained member may stop at any time.
+        let staying = voters.filter { member in
+            member.name != name && member.trouble == nil && member.unfit?.contains { $0.cause == "drained" } != true
+        }
+        return staying.count > voters.count / 2
     }
 }

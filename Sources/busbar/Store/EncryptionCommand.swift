@@ -24,11 +24,12 @@ struct EncryptionCommand: AsyncParsableCommand {
         return "Encryption at rest: \(view.state)\(progress)" + (view.obstacle.map { "; waiting: \($0)" } ?? "")
     }
 
-    struct Status: AsyncParsableCommand {
+    struct Status: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "status",
             abstract: "Show whether the store is encrypted, and test its root key.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "The exit status is 1 if the leader cannot use the root key. 'busbar doctor' covers the other members."
             )
         )
@@ -37,6 +38,8 @@ struct EncryptionCommand: AsyncParsableCommand {
         var json: Bool = false
 
         @OptionGroup var node: AdminOptions
+
+        var groupOutput: GroupOutput { json ? .json : .text }
 
         func run() async throws {
             let view = try node.client().call(\.checkRootKey)
@@ -54,11 +57,12 @@ struct EncryptionCommand: AsyncParsableCommand {
         }
     }
 
-    struct Enable: AsyncParsableCommand {
+    struct Enable: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "enable",
             abstract: "Encrypt an existing store while it serves, and show the progress.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Add encryption.rootKey to the configuration of every member first. This cannot be undone, and releases without \
                 encryption cannot open the store afterwards. The conversion continues after an interruption, a restart or a failover.
@@ -92,11 +96,12 @@ struct EncryptionCommand: AsyncParsableCommand {
         }
     }
 
-    struct Rotate: AsyncParsableCommand {
+    struct Rotate: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "rotate",
             abstract: "Switch to the root key that the configuration names now, without rewriting payloads.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 On every member, first make the new key encryption.rootKey, and list the old one in encryption.previousRootKeys. \
                 For a new version of a key in Vault or KMS, the configuration stays as it is.

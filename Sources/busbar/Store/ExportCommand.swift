@@ -9,11 +9,12 @@ import NodeSupport
 import Offsite
 import SansIO
 
-struct ExportCommand: AsyncParsableCommand {
+struct ExportCommand: ScopedCommand {
+    static let scope: CommandScope = .node
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "export",
         abstract: "Write the unsent events and the queued messages of a superseded or stopped node to a file.",
-        discussion: CommandScope.node.help(
+        discussion: scope.help(
             """
             Each line of the file is a JSON object with the input of a call that puts the \
             event or sends the message again. Nothing is delivered or removed. The file is not encrypted.
@@ -33,6 +34,11 @@ struct ExportCommand: AsyncParsableCommand {
     func validate() throws {
         guard let since, Timestamp(rfc3339: since) == nil else { return }
         throw ValidationError("--since must be an RFC 3339 time like 2026-12-22T10:04:00Z")
+    }
+
+    var node: NodeFile {
+        get { NodeFile(config: config) }
+        set { config = newValue.config }
     }
 
     func run() async throws {

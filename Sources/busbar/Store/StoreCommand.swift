@@ -117,11 +117,12 @@ struct StoreCommand: AsyncParsableCommand {
         }
     }
 
-    struct Scrub: AsyncParsableCommand {
+    struct Scrub: ScopedCommand {
+        static let scope: CommandScope = .machine
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "scrub",
             abstract: "Verify the store of a running node now, and wait for the result.",
-            discussion: CommandScope.node.help(
+            discussion: scope.help(
                 """
                 The node reads at the rate of store.scrubMegabytesPerSecond. In a cell, only the addressed member is verified. \
                 The exit status is 0 if the store is intact, and 2 if it is corrupt.

@@ -19,10 +19,18 @@ struct TenantAccess: Equatable {
     var lines: [String] {
         [
             "endpoint           \(endpoint)", "region             \(region)", "access key id      \(keyID)",
-            "secret access key  \(secret)", "", "For ~/.aws/config:", "", "[profile \(profile)]",
-            "endpoint_url = \(endpoint)", "region = \(region)", "aws_access_key_id = \(keyID)",
-            "aws_secret_access_key = \(secret)", "", "A first command:", "",
+            "secret access key  \(secret)", "", "For ~/.aws/config:", "",
+        ] + profileLines + [
+            "", "A first command:", "",
             "aws --endpoint-url \(endpoint) --profile \(profile) events list-event-buses",
+        ]
+    }
+
+    /// The section of `~/.aws/config`.
+    var profileLines: [String] {
+        [
+            "[profile \(profile)]", "endpoint_url = \(endpoint)", "region = \(region)", "aws_access_key_id = \(keyID)",
+            "aws_secret_access_key = \(secret)",
         ]
     }
 

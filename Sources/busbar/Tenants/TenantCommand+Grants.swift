@@ -6,11 +6,12 @@ import NodeSettings
 import NodeSupport
 
 extension TenantCommand {
-    struct Grant: AsyncParsableCommand {
+    struct Grant: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "grant",
             abstract: "Have the certificates of a cell cover accounts, or an organization.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 `tenant add` and `account move` do this by themselves. An account that the cell does not host within an hour \
                 loses its coverage. Organizations, --to and --from need the issuing cell.
@@ -57,11 +58,12 @@ extension TenantCommand {
         }
     }
 
-    struct Grants: AsyncParsableCommand {
+    struct Grants: ScopedCommand {
+        static let scope: CommandScope = .firstCell
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "grants",
             abstract: "List which cell may speak for which accounts and organizations.",
-            discussion: CommandScope.cell.help("Run it in the issuing cell.")
+            discussion: scope.help("Run it in the issuing cell.")
         )
 
         @OptionGroup var node: AdminOptions
@@ -86,24 +88,26 @@ extension TenantCommand {
 }
 
 extension TenantNodeOptions {
-    /// Has the issuing cell grant a new account to this one, if the node has its certificates from there.
-    func obtainGrant(for account: AccountID, organization: String?, force: Bool, _ files: TenantFiles) throws {
-        guard files.isEnrolled, try !files.tenants().contains(where: { $0.account == account }) else { return }
+    /// Has the issuing cell grant new accounts to this one, if the node has its certificates from there.
+    func obtainGrants(for wanted: [AccountID], organization: String?, force: Bool, _ files: TenantFiles) throws {
+        guard files.isEnrolled else { return }
+        let accounts: [AccountID] = Set(wanted).subtracting(try files.tenants().map(\.account)).sorted()
+        guard !accounts.isEmpty else { return }
         guard let client = try client(files), client.isListening else {
             // A cell that was restored gets its grant when it reports the account.
-            if files.covers(account) { return }
+            if files.uncovered(accounts).isEmpty { return }
             throw AdminClient.Failure(
                 description: "The node must run, so that it can get a certificate for the account. Nothing was changed."
             )
         }
         let view = try client.call(
             \.grant,
-            .with { ($0.accounts, $0.organization, $0.force) = (["\(account)"], organization, force ? true : nil) }
+            .with { ($0.accounts, $0.organization, $0.force) = (accounts.map(\.description), organization, force ? true : nil) }
         )
         // A new cell does not wait for its first node, because that has not asked for a renewal yet.
         let deadline = ContinuousClock.now + .seconds(10)
-        while !files.covers(account), .now < deadline { usleep(100_000) }
-        guard files.covers(account) else {
+        while !files.uncovered(accounts).isEmpty, .now < deadline { usleep(100_000) }
+        guard files.uncovered(accounts).isEmpty else {
             throw AdminClient.Failure(
                 description:
                     "\(files.configuration.node) has not got its new certificate. Run `busbar doctor`, and then "

@@ -29,7 +29,7 @@ extension TenantCommand.Remove {
             throw ExitCode(1)
         }
         if isListed { try files.remove(account) }
-        try node.apply(files, account, isHosted: false)
+        try node.apply(files, [account], isHosted: false)
         try client.call(\.purge, .with { $0.account = account.description })
         do {
             try await waitForPurge(of: account, client)

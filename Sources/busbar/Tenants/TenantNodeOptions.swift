@@ -52,22 +52,29 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
     }
 
     /// A second copy of an account would get its calls and events, but has none of its resources.
-    func checkNoOtherCellHosts(_ account: AccountID, _ files: TenantFiles) throws {
-        func refusal(_ cell: String) -> AdminClient.Failure {
+    func checkNoOtherCellHosts(_ accounts: [AccountID], _ files: TenantFiles) throws {
+        func refusal(_ cell: String, _ account: AccountID) -> AdminClient.Failure {
             AdminClient.Failure(
                 description: "Cell \(cell) hosts account \(account). Move it with `busbar account move` there, or "
                     + "give --force if that cell has lost it for good. Nothing was changed."
             )
         }
+        let client: AdminClient? = try client(files)
+        var left: ArraySlice<AccountID> = accounts[...]
         // News of a removal takes a moment to arrive.
         let deadline = ContinuousClock.now + .seconds(2)
-        while let view = try client(files)?.ifAvailable(\.account, account) {
-            guard !view.isHosted, let cell = view.otherCell else { return }
-            guard .now < deadline else { throw refusal(cell) }
+        while let account = left.first, let view = try client?.ifAvailable(\.account, account) {
+            guard !view.isHosted, let cell = view.otherCell else {
+                left.removeFirst()
+                continue
+            }
+            guard .now < deadline else { throw refusal(cell, account) }
             usleep(200_000)
         }
-        guard let cluster = files.configuration.cluster else { return }
-        if let cell = cluster.cells.first(where: { $0.accounts.contains(account) }) { throw refusal(cell.name) }
+        guard !left.isEmpty, let cluster = files.configuration.cluster else { return }
+        for account in left {
+            if let cell = cluster.cells.first(where: { $0.accounts.contains(account) }) { throw refusal(cell.name, account) }
+        }
         TenantCommand.say(
             "The node does not respond. After its start, `busbar doctor` shows whether another cell hosts the account."
         )
@@ -85,10 +92,11 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
         return false
     }
 
-    /// Makes the node read its files again, and checks whether it hosts an account. If the node does not run, it uses the change
+    /// Makes the node read its files again, and checks whether it hosts accounts. If the node does not run, it uses the change
     /// when it starts.
-    func apply(_ files: TenantFiles, _ account: AccountID, isHosted: Bool) throws {
-        let change = isHosted ? "hosts account \(account)" : "does not host account \(account) any more"
+    func apply(_ files: TenantFiles, _ accounts: [AccountID], isHosted: Bool) throws {
+        let subject: String = accounts.count == 1 ? "account \(accounts[0])" : "these \(accounts.count) accounts"
+        let change = isHosted ? "hosts \(subject)" : "does not host \(subject) any more"
         guard let client = try client(files), try client.ifAvailable(\.accounts) != nil else {
             let place = admin ?? Self.address(of: files.configuration) ?? "its admin address"
             TenantCommand.say("")
@@ -96,14 +104,15 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
             return
         }
         let refusals = try client.call(\.reload, .with { _ in }).lines.filter { $0.hasPrefix("refused: ") }
-        guard try client.call(\.account, account).isHosted == isHosted else {
+        guard try accounts.allSatisfy({ try client.call(\.account, $0).isHosted == isHosted }) else {
             throw TenantFiles.Failure(
                 description: "\(files.identities.file) is changed, but the node did not take the change:\n"
                     + refusals.map(TerminalText.escaped).joined(separator: "\n")
             )
         }
         TenantCommand.say("")
-        TenantCommand.say("The \(files.configuration.cellMembers == nil ? "node" : "cell") \(change).")
+        let holder: String = files.configuration.cellMembers == nil ? "The node" : "The cell"
+        TenantCommand.say("\(files.configuration.group == nil ? holder : "Cell \(files.configuration.cell)") \(change).")
         for refusal in refusals where refusal.contains(ReloadReport.notShared) { TenantCommand.say(refusal) }
     }
 }

@@ -7,11 +7,12 @@ import NodeSettings
 import NodeSupport
 import SansIO
 
-struct TailCommand: AsyncParsableCommand {
+struct TailCommand: ScopedCommand {
+    static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "tail",
         abstract: "Show the events of a bus as they are accepted.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             Operators ask the admin address. Anybody else uses an access key, with --profile or --endpoint: the \
             policies must allow the action busbar:TailEvents on the bus, and can hide fields. Watching never slows a \
@@ -45,6 +46,17 @@ struct TailCommand: AsyncParsableCommand {
 
     /// How many seconds a question waits for events.
     private static let wait = 10
+
+    var needsNode: Bool { endpoint == nil && profile == nil }
+
+    func cells(in group: LocalGroup) throws -> [GroupCell] {
+        if let owner = bus.flatMap({ ARN($0)?.account }) ?? account { return [try group.host(of: owner)] }
+        let answers: GroupAnswers<[String]> = group.ask { try $0.client().call(\.accounts).accounts }
+        guard answers.failed.isEmpty, answers.found.flatMap(\.value).count == 1 else {
+            throw ValidationError("Name the account with --account, or give the ARN of a bus.")
+        }
+        return answers.found.filter { !$0.value.isEmpty }.map(\.cell)
+    }
 
     func run() async throws {
         var source: any TailSource =

@@ -5,11 +5,12 @@ import Foundation
 import Glibc
 import NodeSupport
 
-struct TopCommand: AsyncParsableCommand {
+struct TopCommand: ScopedCommand {
+    static let scope: CommandScope = .group
     static let configuration = CommandConfiguration(
         commandName: "top",
         abstract: "Show live rates, backlogs and failing targets, worst first.",
-        discussion: CommandScope.cell.help(
+        discussion: scope.help(
             """
             Rates cover the last interval. A target fails if its last attempt failed. `busbar dlq list` shows what was \
             given up. The key q ends the command.
@@ -34,40 +35,53 @@ struct TopCommand: AsyncParsableCommand {
     func run() async throws {
         let client = try node.client()
         let request = try OverviewInput.with { $0.account = account }
-        var former = try client.call(\.overview, request)
+        try await watch { Overviews(parts: [Overviews.Part(cell: "", view: try client.call(\.overview, request))]) }
+    }
+
+    func run(in group: LocalGroup) async throws {
+        CommandScope.announce("cells \(group.names.joined(separator: ", "))")
+        let request: OverviewInput = try .with { $0.account = account }
+        try await watch {
+            let answers: GroupAnswers<JSONObject> = group.ask { try $0.client().call(\.overview, request) }
+            if answers.found.isEmpty { try answers.reportFailures() }
+            return Overviews(
+                parts: answers.found.map { Overviews.Part(cell: $0.cell.name, view: $0.value) },
+                faults: answers.failed.map(\.description)
+            )
+        }
+    }
+
+    private func watch(_ sample: () throws -> Overviews) async throws {
+        var view: Overviews = try sample()
         if once || format == .json || isatty(STDOUT_FILENO) != 1 || isatty(STDIN_FILENO) != 1 {
             repeat {
                 try await Task.sleep(for: .seconds(once ? 1 : interval))
-                let view = try client.call(\.overview, request)
-                let screen = TopScreen(view: view, former: former)
+                let former: Overviews = view
+                view = try sample()
+                let screen: TopScreen = view.screen(since: former)
                 for line in format == .json ? [JSONValue.object(screen.json).text] : screen.lines { print(line) }
                 if !once, format == .text { print() }
-                former = view
             } while !once && StandardStreams.flush()
+            if !view.faults.isEmpty { throw ExitCode.failure }
             return
         }
         guard let terminal = Terminal() else { return }
         defer { terminal.restore() }
-        let hasColour = ProcessInfo.processInfo.environment["NO_COLOR"] == nil
-        var (view, last) = (former, Optional<JSONObject>.none)
+        var last: Overviews?
         while true {
+            var screen: TopScreen = view.screen(since: last)
             let size = Terminal.size
-            let screen = TopScreen(
-                view: view,
-                former: last,
-                width: size.width,
-                height: size.height,
-                hasColour: hasColour
-            )
+            screen.width = size.width
+            screen.height = size.height
+            screen.hasColour = ProcessInfo.processInfo.environment["NO_COLOR"] == nil
             terminal.show(screen.lines)
             switch terminal.wait(last == nil ? .seconds(1) : .seconds(interval)) {
             case .quit: return
             case .resized: continue
             case .time: break
             }
-            former = view
-            view = try client.call(\.overview, request)
-            last = former
+            last = view
+            view = try sample()
         }
     }
 }

@@ -11,6 +11,8 @@ struct TopScreen {
     /// The lines of the terminal; nil for as many as there are.
     var height: Int?
     var hasColour = false
+    /// Why cells of a group are missing from the overview.
+    var faults: [String] = []
 
     private var now: Timestamp { Timestamp(milliseconds: Int64(view["time"]?.integer ?? 0)) }
     private static let rates = ["accepted", "delivered", "failed", "deadLettered", "lost"]
@@ -46,6 +48,7 @@ struct TopScreen {
         var object = adding(view, former)
         let accounts = (view["accounts"]?.array ?? []).compactMap(\.object)
         object["accounts"] = .array(accounts.map { .object(adding($0, formerAccount($0))) })
+        if !faults.isEmpty { object["errors"] = .array(faults.map(JSONValue.string)) }
         return object
     }
 
@@ -60,6 +63,7 @@ struct TopScreen {
         if let kept = view["keptLetters"]?.integer, kept > 0 {
             lines.insert("\(ShortText.count(kept, "kept letter")): see `busbar dlq list`", at: 1)
         }
+        lines.insert(contentsOf: faults.map { "FAILS \($0)" }, at: 1)
         let targets = targetLines + pollerLines
         // Targets that need attention come first, and leave accounts a third of the screen.
         let room = height.map { max(4, $0 - lines.count - 1) }

@@ -15,6 +15,8 @@ package struct Finding: Codable, Hashable, Sendable {
     package var subject: String
     package var problem: String
     package var remedy: String
+    /// The cell that has reported it. Only the command sets this, in a cell group.
+    package var cell: String?
 
     package init(_ severity: Severity, _ check: String, _ subject: String, _ problem: String, remedy: String) {
         (self.severity, self.check, self.subject) = (severity, check, subject)

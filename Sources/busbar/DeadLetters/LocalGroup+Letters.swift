@@ -1,0 +1,34 @@
+import AdminAPI
+import ArgumentParser
+import EventModel
+
+extension LocalGroup {
+    /// The cells whose targets send letters to a queue. Only these can redrive them.
+    func cells(withLettersIn queue: String) throws -> [GroupCell] {
+        let account: String? = ARN(queue)?.account
+        if let account, LetterWalk.isKept(queue) { return [try host(of: account)] }
+        let answers: GroupAnswers<[String]> = ask { cell in
+            let listed: LetterQueues = try LetterClient.admin(cell.client()).queues()
+            if account == nil, LetterWalk.isKept(queue) ? listed.isKeptCut : listed.isCut {
+                throw AdminClient.Failure(description: "it has too many queues to find one by its name: give the ARN")
+            }
+            let arns: [String] = (listed.queues + listed.keptQueues).map(\.queue) + listed.remoteQueues
+            return arns.filter { $0 == queue || ARN($0)?.resource == queue }
+        }
+        guard let account else {
+            let found: [GroupCell] = try cells(withOne: "dead-letter queue", named: queue, in: answers)
+            return found.isEmpty ? [try anyCell()] : found
+        }
+        let found: [GroupCell] = answers.found.filter { !$0.value.isEmpty }.map(\.cell)
+        for fault in answers.failed where !found.isEmpty { StandardStreams.say("Warning: \(fault)") }
+        return found.isEmpty ? [try host(of: account)] : found
+    }
+
+    /// One cell that reads all letters of a queue.
+    func cell(readingLettersIn queue: String) throws -> GroupCell {
+        let senders: [GroupCell] = try cells(withLettersIn: queue)
+        guard senders.count > 1 else { return senders[0] }
+        let arn: String = try LetterWalk.queue(queue, in: LetterClient.admin(senders[0].client()).queues())
+        return try ARN(arn).flatMap { try hostIfAny(of: $0.account) } ?? senders[0]
+    }
+}

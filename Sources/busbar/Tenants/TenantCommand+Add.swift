@@ -1,0 +1,172 @@
+import AdminAPI
+import ArgumentParser
+import EventModel
+import NodeSettings
+import NodeSupport
+
+extension TenantCommand {
+    struct Add: ScopedCommand {
+        static let scope: CommandScope = .account
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "add",
+            abstract: "Create accounts, and print the first access key and the AWS profile of each.",
+            discussion: scope.help(
+                """
+                In a cell group, each goes to the least loaded cell. Of several accounts, those that exist are left as they are, \
+                and the exit status is 1.
+                """
+            )
+        )
+
+        @Argument(help: ArgumentHelp("Account IDs, each optionally with a name: 111122223333=shop.", valueName: "account"))
+        var accounts: [String]
+        @Option(help: "A name for lists and for the AWS profile: letters, digits, '-' and '_'.")
+        var name: String?
+        @Option(help: "The organization that the account is in, for aws:PrincipalOrgID.")
+        var organization: String?
+        @Option(parsing: .upToNextOption, help: "Its paths, for aws:PrincipalOrgPaths.")
+        var organizationPath: [String] = []
+        @Option(help: "The URL that the tenant calls; by default the first API listener.")
+        var endpoint: String?
+        @Option(help: "The tenant's region; by default the first one of the configuration.")
+        var region: String?
+        @OptionGroup var node: TenantNodeOptions
+        @Flag(help: "Add the account although another cell is known to host it.")
+        var force: Bool = false
+        @Flag(help: "Print what to hand over as JSON, one line for each account.")
+        var json: Bool = false
+
+        func validate() throws {
+            if let name, !name.isProfileName {
+                throw ValidationError("--name takes 1 to 64 letters, digits, '-' and '_'.")
+            }
+            guard name == nil || accounts.count == 1 && !accounts[0].contains("=") else {
+                throw ValidationError("--name is for one account. Name several as in 111122223333=shop.")
+            }
+            guard organization != nil || organizationPath.isEmpty else {
+                throw ValidationError("--organization-path needs --organization.")
+            }
+        }
+
+        /// The tenants of the command line.
+        func tenants() throws -> [TenantFiles.NewTenant] {
+            var seenAccounts: Set<AccountID> = []
+            var seenNames: Set<String> = []
+            return try accounts.map { text in
+                let parts: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+                let account: AccountID = try TenantCommand.account(String(parts[0]))
+                let own: String? = parts.count == 2 ? String(parts[1]) : name
+                guard own?.isProfileName != false else {
+                    throw ValidationError("The name in '\(text)' must have 1 to 64 letters, digits, '-' and '_'.")
+                }
+                guard seenAccounts.insert(account).inserted, seenNames.insert(own ?? "\(account)").inserted else {
+                    throw ValidationError("'\(text)' repeats an account or a name.")
+                }
+                return TenantFiles.NewTenant(account: account, name: own)
+            }
+        }
+
+        func run() async throws { try add(tenants(), cell: nil) }
+
+        func run(in group: LocalGroup) async throws {
+            let tenants: [TenantFiles.NewTenant] = try tenants()
+            var placement: TenantPlacement = try await .measure(group)
+            let listing: GrantListing? = try group.cells.first { $0.name == group.names[0] }?.client().ifAvailable(\.grants)
+            // An account that a cell has had belongs there: its data is there, and the issuing cell reserves it.
+            let usable: [String] = placement.cells.map(\.name)
+            let grants: [GrantListing.Account] = (listing?.accounts ?? []).filter { usable.contains($0.cell) }
+            let granted: [String: String] = Dictionary(grants.map { ($0.account, $0.cell) }) { first, _ in first }
+            let places: [String] = tenants.map { granted[$0.account.description] ?? placement.next() }
+            let cells: [GroupCell] = group.cells.filter { places.contains($0.name) }
+            let addTo: (GroupCell) throws -> Void = { cell in
+                if let organization, cell.name != group.names[0], listing?.organizations[cell.name]?.contains(organization) != true {
+                    let input: GrantInput = try .with {
+                        $0.organization = organization
+                        $0.cell = cell.name
+                    }
+                    try group.first.client().call(\.grant, input)
+                }
+                try on(cell).add(zip(tenants, places).filter { $1 == cell.name }.map(\.0), cell: cell.name)
+            }
+            guard cells.count > 1 else { return try addTo(cells[0]) }
+            try await group.each(cells, output: .lines) { try addTo($0) }
+        }
+
+        /// `cell` is the name of a group's cell.
+        private func add(_ wanted: [TenantFiles.NewTenant], cell: String?) throws {
+            let files: TenantFiles = try node.files()
+            try node.checkCanSubmit(files)
+            // So that an interrupted command can be repeated.
+            let present: Set<AccountID> = accounts.count == 1 ? [] : Set(try files.tenants().map(\.account))
+            let tenants: [TenantFiles.NewTenant] = wanted.filter { !present.contains($0.account) }
+            for tenant in wanted where present.contains(tenant.account) {
+                TenantCommand.say("Account \(tenant.account) exists already. `busbar key create` makes another key.")
+            }
+            if !tenants.isEmpty { try create(tenants, files, cell: cell) }
+            try node.apply(files, wanted.map(\.account), isHosted: true)
+            if tenants.count < wanted.count { throw ExitCode.failure }
+        }
+
+        private func create(_ tenants: [TenantFiles.NewTenant], _ files: TenantFiles, cell: String?) throws {
+            let client: AdminClient? = try node.client(files)
+            for account in tenants.map(\.account) {
+                guard try client?.ifAvailable(\.purgeStatus, account)?.isPending != true else {
+                    throw AdminClient.Failure(
+                        description:
+                            "Account \(account) is being purged. `busbar tenant remove \(account) --purge` waits for the end. Nothing was changed."
+                    )
+                }
+            }
+            if !force { try node.checkNoOtherCellHosts(tenants.map(\.account), files) }
+            guard let endpoint = endpoint ?? TenantAccess.endpoint(of: files.configuration) else {
+                throw ValidationError(
+                    "The system chooses the port of the API: --endpoint must say which URL the tenant calls."
+                )
+            }
+            if let region, !files.configuration.regions.contains(region) {
+                throw ValidationError("The node does not accept the region \(region).")
+            }
+            try node.obtainGrants(for: tenants.map(\.account), organization: organization, force: force, files)
+            let keys: [TenantFiles.FirstKey] = try files.add(
+                tenants,
+                organization: organization.map { .init(id: $0, paths: organizationPath) }
+            )
+            // First, because the secrets cannot be shown again.
+            for (tenant, key) in zip(tenants, keys) {
+                let access: TenantAccess = TenantAccess(
+                    account: tenant.account,
+                    profile: tenant.name ?? tenant.account.description,
+                    endpoint: endpoint,
+                    region: region ?? files.configuration.regions.first ?? "us-east-1",
+                    keyID: key.id,
+                    secret: key.secret
+                )
+                for line in lines(access, cell: cell) { print(line) }
+            }
+            _ = StandardStreams.flush()
+            if let organization, let missing = files.nameMissing(for: organization, of: tenants[0].account) {
+                TenantCommand.say("")
+                TenantCommand.say(
+                    "Other cells ignore that the account is in \(organization), until the certificate of this node has the "
+                        + "DNS name \(missing)."
+                )
+            }
+        }
+
+        private func lines(_ access: TenantAccess, cell: String?) -> [String] {
+            if json {
+                var object: JSONObject = access.json
+                object["cell"] = cell.map(JSONValue.string)
+                return [JSONValue.object(object).text]
+            }
+            guard accounts.count == 1 else { return ["# Account \(access.account)"] + access.profileLines + [""] }
+            return ["Hand this over to the tenant. The secret is not shown again.", ""] + access.lines
+        }
+    }
+}
+
+extension String {
+    fileprivate var isProfileName: Bool {
+        (1...64).contains(utf8.count) && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
+    }
+}
