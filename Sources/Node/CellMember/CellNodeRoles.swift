@@ -83,6 +83,8 @@ final class CellNode: Sendable {
             }
         }
         listeners.report(to: log, configuration)
+        let forClients: [HTTPServer] = listeners.forClients(setup.configuration)
+        try await setup.shard.flatSubmit { entrance.value.operations.machineDrain.control(forClients) }.get()
         let shown = [setup.certificates] + listeners.certificates
         setup.shard.execute { entrance.value.certificates = shown }
         self.listeners = listeners

@@ -9,9 +9,12 @@ import Synchronization
 struct MemberDrain {
     private let setup: CellSetup
     private let driver: NIOLoopBound<CellDriver>
+    private let machine: MachineDrain
 
-    init(_ setup: CellSetup, _ driver: NIOLoopBound<CellDriver>) {
+    init(_ setup: CellSetup, _ driver: NIOLoopBound<CellDriver>, machine: MachineDrain) {
         (self.setup, self.driver) = (setup, driver)
+        self.machine = machine
+        if machine.isSet { CellRestart.isDrained.store(true, ordering: .relaxed) }
         if isDrained { report() }
     }
 
@@ -21,6 +24,7 @@ struct MemberDrain {
         routes.serve(\.readyz, if: { _ in isDrained }) { $1.send(AdminResponse.text(503, "draining\n")) }
         routes.serve(\.nodeDrainStatus) { $1.send(view) }
         routes.serve(\.drainNode, change)
+        routes.serve(\.drainMachine, changeMachine)
         // Without a scope, a request starts the drain of a standby, and reads or ends that of a drained member. Otherwise it is the
         // leader's.
         routes.serve(\.drainStatus, if: { _ in isDrained }) { $1.send(view) }
@@ -28,6 +32,17 @@ struct MemberDrain {
     }
 
     private func change(_ input: DrainInput, _ reply: AdminReply<DrainView>) {
+        if machine.isSet, !input.drain { changeMachine(input, reply) } else { changeMember(input, reply) }
+    }
+
+    private func changeMachine(_ input: DrainInput, _ reply: AdminReply<DrainView>) {
+        machine.set(input.drain) { result in
+            if case .failure(let error) = result { return reply.refuse(error) }
+            changeMember(input, reply)
+        }
+    }
+
+    private func changeMember(_ input: DrainInput, _ reply: AdminReply<DrainView>) {
         if CellRestart.isDrained.exchange(input.drain, ordering: .relaxed) != input.drain {
             let state = input.drain ? "drained" : "no longer drained"
             setup.log.notice("this member is \(state)", metadata: ["user": "\(reply.user ?? "anonymous")"])

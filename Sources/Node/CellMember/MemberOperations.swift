@@ -17,6 +17,7 @@ import StorePorts
 /// operator has addressed.
 final class MemberOperations: HTTPRequestHandler {
     let doctor: MemberDoctor
+    let machineDrain: MachineDrain
     var members: () -> [AdvertisedMember] = { [] }
 
     private let setup: CellSetup
@@ -39,9 +40,10 @@ final class MemberOperations: HTTPRequestHandler {
     ) {
         (self.setup, self.front, self.control) = (setup, front, control)
         (self.doctor, self.file) = (doctor, file)
+        machineDrain = MachineDrain(setup)
         routes.audit = { [weak self] in self?.leading?.core.admin.changes }
         routes.serve(\.doctor, doctor.answer)
-        MemberDrain(setup, driver).serve(routes) { control.status.isActive && !front.isHolding }
+        MemberDrain(setup, driver, machine: machineDrain).serve(routes) { control.status.isActive && !front.isHolding }
     }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {

@@ -49,6 +49,10 @@ package struct AddressEdit {
             let hosts: [String] = member.former.map { [$0.canonicalHost] } ?? own
             move(root["cell"]?["members"]?[member.name], from: nil, to: member.host)
             move(root["enrollment"]?["addresses"]?[member.name], from: hosts, to: member.host)
+            // The other cells of a group move with the machine.
+            for list in [root["peers"]?["enrolledBy"]?["addresses"], root["gossip"]?["seeds"]] where node.group != nil {
+                for address in list?.sequence.map(Array.init) ?? [] { move(address, from: hosts, to: member.host) }
+            }
             guard root["enrollment"]?["nodes"] != nil, let port = Int(root["enrollment"]?["port"]?.scalar?.string ?? "")
             else { continue }
             for address in root["peers"]?["enrolledBy"]?["addresses"]?.sequence.map(Array.init) ?? [] {

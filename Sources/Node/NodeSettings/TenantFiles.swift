@@ -149,7 +149,9 @@ package struct TenantFiles {
                             + "docs/operations/tenants.md#the-identity-file"
                     )
                 }
-                file.accounts.append(.init(id: id, name: tenant.name, organization: organization, keys: [], principals: []))
+                file.accounts.append(
+                    .init(id: id, name: tenant.name, organization: organization, keys: [], principals: [])
+                )
                 let key = try file.createKey(for: IdentityFile.Subject(id), sealing: sealing)
                 return FirstKey(id: key.id, secret: key.secret)
             }

@@ -42,7 +42,11 @@ extension ClusterCommand {
             )
         )
 
-        @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every cell. By default those of this machine's cell group.")
+        @Option(
+            parsing: .singleValue,
+            help:
+                "The admin address of a node; repeat it for every cell. By default those of this machine's cell group."
+        )
         var admin: [String] = []
 
         @OptionGroup var credentials: AdminCredentials

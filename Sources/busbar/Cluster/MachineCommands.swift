@@ -78,7 +78,8 @@ extension CellCommand.HandOver {
         try answers.requireAll()
         let found: [GroupCell] = answers.found.filter { answer in
             guard let name else { return answer.value.active == answer.cell.node }
-            return answer.value.active != name && answer.value.members.contains { $0.name == name && $0.preferred == true }
+            return answer.value.active != name
+                && answer.value.members.contains { $0.name == name && $0.preferred == true }
         }.map(\.cell)
         guard found.isEmpty else { return found }
         throw group.choice(name.map { "No cell that prefers \($0) has another leader" } ?? "This machine leads no cell")

@@ -41,7 +41,9 @@ struct IdentityOptions: ParsableArguments {
     private func places(config: String?) throws -> [Place] {
         if let identities { return [Place(path: identities, node: nil)] }
         do { return try Self.nodes(config: config).map { Place(path: $0.identities.file, node: $0) } } catch {
-            throw ValidationError("Name the identity file with --identities. That of this machine is not found: \(error)")
+            throw ValidationError(
+                "Name the identity file with --identities. That of this machine is not found: \(error)"
+            )
         }
     }
 

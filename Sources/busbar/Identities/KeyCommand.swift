@@ -22,7 +22,10 @@ struct KeyCommand: AsyncParsableCommand {
         @Option(help: "Whose key: the ARN of a user, or an account's twelve digits for a key that acts as its root.")
         var principal: String
         @OptionGroup var file: IdentityOptions
-        @Option(help: "The sealing key's file, 64 hexadecimal digits; created if missing. Without --identities, by default the node's.")
+        @Option(
+            help:
+                "The sealing key's file, 64 hexadecimal digits; created if missing. Without --identities, by default the node's."
+        )
         var sealingKeyFile: String?
         @Option(help: "The environment variable that holds it instead.")
         var sealingKeyEnvironment: String?

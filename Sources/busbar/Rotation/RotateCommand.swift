@@ -189,7 +189,9 @@ struct RotateCommand: AsyncParsableCommand {
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             if subject.isAuthority { return [try group.first] }
             let answers: GroupAnswers<Bool> = group.ask { cell in
-                try cell.client().call(\.rotations).rotations.contains { $0.subject == subject && $0.user == rotatedUser }
+                try cell.client().call(\.rotations).rotations.contains {
+                    $0.subject == subject && $0.user == rotatedUser
+                }
             }
             let rotating: [GroupCell] = answers.found.filter(\.value).map(\.cell)
             return rotating.isEmpty || !answers.failed.isEmpty ? group.cells : rotating

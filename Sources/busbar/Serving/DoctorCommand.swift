@@ -48,7 +48,9 @@ struct DoctorCommand: ScopedCommand {
         let settings: GroupAnswers<GroupDiagnosis.Settings> = group.ask {
             GroupDiagnosis.Settings(cell: $0.name, entries: try $0.client().call(\.settings, "").settings)
         }
-        for fault in settings.failed { StandardStreams.say("Not compared with the other cells: the settings of \(fault)") }
+        for fault in settings.failed {
+            StandardStreams.say("Not compared with the other cells: the settings of \(fault)")
+        }
         let members: GroupAnswers<GroupDiagnosis.Members> = group.ask {
             GroupDiagnosis.Members(cell: $0.name, members: try $0.client().call(\.cell).members)
         }
@@ -80,7 +82,9 @@ struct DoctorCommand: ScopedCommand {
     private static func lines(_ diagnosis: Diagnosis) -> [String] {
         var lines = diagnosis.findings.flatMap { finding -> [String] in
             let cell: String = finding.cell.flatMap { $0 == finding.subject ? nil : "\($0): " } ?? ""
-            return ["\(finding.severity.rawValue): \(cell)\(finding.subject): \(finding.problem)", "  \(finding.remedy)"]
+            return [
+                "\(finding.severity.rawValue): \(cell)\(finding.subject): \(finding.problem)", "  \(finding.remedy)",
+            ]
         }
         for (title, names) in [("Examined", diagnosis.nodes), ("Checked from outside", diagnosis.remotes)]
         where !names.isEmpty {

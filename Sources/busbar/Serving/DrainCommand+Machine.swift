@@ -39,7 +39,9 @@ extension DrainCommand {
         if !answers.found.isEmpty { try await changeDrain(of: answers.found.map(\.value)) }
         guard answers.failed.isEmpty else {
             let cells: String = answers.failed.map(\.cell).joined(separator: ", ")
-            throw AdminClient.Failure(description: "the nodes of \(cells) are unchanged; repeat the command when they run")
+            throw AdminClient.Failure(
+                description: "the nodes of \(cells) are unchanged; repeat the command when they run"
+            )
         }
         print(conclusion)
     }

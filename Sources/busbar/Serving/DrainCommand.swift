@@ -19,10 +19,16 @@ struct DrainCommand: ScopedCommand {
 
     @OptionGroup var node: AdminOptions
 
-    @Flag(name: .customLong("node"), help: "Prepare this member for maintenance: it hands over and fails /readyz, and the cell keeps serving.")
+    @Flag(
+        name: .customLong("node"),
+        help: "Prepare this member for maintenance: it hands over and fails /readyz, and the cell keeps serving."
+    )
     var member: Bool = false
 
-    @Flag(help: "As --node for all cells of this machine, which also refuses connections of clients until --cancel. Changes nothing if a cell would lose its quorum.")
+    @Flag(
+        help:
+            "As --node for all cells of this machine, which also refuses connections of clients until --cancel. Changes nothing if a cell would lose its quorum."
+    )
     var machine: Bool = false
 
     @Flag(help: "Make the whole cell refuse new events until --cancel, also after failovers and restarts of members.")

@@ -18,7 +18,9 @@ extension TenantCommand {
             )
         )
 
-        @Argument(help: ArgumentHelp("Account IDs, each optionally with a name: 111122223333=shop.", valueName: "account"))
+        @Argument(
+            help: ArgumentHelp("Account IDs, each optionally with a name: 111122223333=shop.", valueName: "account")
+        )
         var accounts: [String]
         @Option(help: "A name for lists and for the AWS profile: letters, digits, '-' and '_'.")
         var name: String?
@@ -71,7 +73,9 @@ extension TenantCommand {
         func run(in group: LocalGroup) async throws {
             let tenants: [TenantFiles.NewTenant] = try tenants()
             var placement: TenantPlacement = try await .measure(group)
-            let listing: GrantListing? = try group.cells.first { $0.name == group.names[0] }?.client().ifAvailable(\.grants)
+            let listing: GrantListing? = try group.cells.first { $0.name == group.names[0] }?.client().ifAvailable(
+                \.grants
+            )
             // An account that a cell has had belongs there: its data is there, and the issuing cell reserves it.
             let usable: [String] = placement.cells.map(\.name)
             let grants: [GrantListing.Account] = (listing?.accounts ?? []).filter { usable.contains($0.cell) }
@@ -79,7 +83,9 @@ extension TenantCommand {
             let places: [String] = tenants.map { granted[$0.account.description] ?? placement.next() }
             let cells: [GroupCell] = group.cells.filter { places.contains($0.name) }
             let addTo: (GroupCell) throws -> Void = { cell in
-                if let organization, cell.name != group.names[0], listing?.organizations[cell.name]?.contains(organization) != true {
+                if let organization, cell.name != group.names[0],
+                    listing?.organizations[cell.name]?.contains(organization) != true
+                {
                     let input: GrantInput = try .with {
                         $0.organization = organization
                         $0.cell = cell.name

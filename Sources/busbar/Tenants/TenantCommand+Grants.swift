@@ -102,7 +102,11 @@ extension TenantNodeOptions {
         }
         let view = try client.call(
             \.grant,
-            .with { ($0.accounts, $0.organization, $0.force) = (accounts.map(\.description), organization, force ? true : nil) }
+            .with {
+                ($0.accounts, $0.organization, $0.force) = (
+                    accounts.map(\.description), organization, force ? true : nil
+                )
+            }
         )
         // A new cell does not wait for its first node, because that has not asked for a renewal yet.
         let deadline = ContinuousClock.now + .seconds(10)

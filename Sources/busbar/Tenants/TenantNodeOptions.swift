@@ -73,7 +73,9 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
         }
         guard !left.isEmpty, let cluster = files.configuration.cluster else { return }
         for account in left {
-            if let cell = cluster.cells.first(where: { $0.accounts.contains(account) }) { throw refusal(cell.name, account) }
+            if let cell = cluster.cells.first(where: { $0.accounts.contains(account) }) {
+                throw refusal(cell.name, account)
+            }
         }
         TenantCommand.say(
             "The node does not respond. After its start, `busbar doctor` shows whether another cell hosts the account."
@@ -112,7 +114,9 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
         }
         TenantCommand.say("")
         let holder: String = files.configuration.cellMembers == nil ? "The node" : "The cell"
-        TenantCommand.say("\(files.configuration.group == nil ? holder : "Cell \(files.configuration.cell)") \(change).")
+        TenantCommand.say(
+            "\(files.configuration.group == nil ? holder : "Cell \(files.configuration.cell)") \(change)."
+        )
         for refusal in refusals where refusal.contains(ReloadReport.notShared) { TenantCommand.say(refusal) }
     }
 }

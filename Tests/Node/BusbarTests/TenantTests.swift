@@ -60,7 +60,7 @@ import Testing
     @Test func aTenantIsAddedWithItsKeyAndTheNodeReadsIt() throws {
         let files = try open(identities + Self.peers("node"))
         let organization = IdentityFile.Organization(id: "o-1", paths: ["o-1/r-1/"])
-        let key = try files.add(account(), name: "shop", organization: organization)
+        let key = try files.add([.init(account: account(), name: "shop")], organization: organization)[0]
         let configuration = try ConfigurationFile.load(path("main.yaml"))
         let tenant = try #require(configuration.accounts.first)
         #expect(configuration.accounts.count == 1)
@@ -71,7 +71,7 @@ import Testing
         }
         #expect(modes == [0o600, 0o600])
         #expect(try files.nameMissing(for: "o-1", of: account()) == "o-1.organization.busbar.local")
-        let again = failure { _ = try files.add(account(), name: nil, organization: nil) }
+        let again = failure { _ = try files.add([.init(account: account(), name: nil)], organization: nil) }
         #expect(again.contains("contains account 222233334444 already"), "\(again)")
         #expect(try IdentityFile.load(path("identities.json")).accounts.map(\.name) == ["shop"])
     }
@@ -88,13 +88,13 @@ import Testing
 
     @Test func anAccountThatTheCertificateDoesNotCoverChangesNothing() throws {
         let files = try open(identities + Self.peers("narrow"))
-        let text = failure { _ = try files.add(account(), name: nil, organization: nil) }
+        let text = failure { _ = try files.add([.init(account: account(), name: nil)], organization: nil) }
         #expect(
             text.contains("222233334444.account.busbar.local") && text.contains("*.account.busbar.local"),
             "\(text)"
         )
         #expect(!FileManager.default.fileExists(atPath: path("identities.json")))
-        _ = try files.add(account("999900001111"), name: nil, organization: nil)
+        _ = try files.add([.init(account: account("999900001111"), name: nil)], organization: nil)
         #expect(try files.tenants().map(\.account.description) == ["999900001111"])
     }
 
@@ -107,7 +107,9 @@ import Testing
         // systemd gives the node the variables of this file.
         try Data("# for the node\nKEY=\"0123456789abcdef\"\n".utf8).write(to: folder.appendingPathComponent("main.env"))
         let files = try open(own + identities)
-        let declared = failure { _ = try files.add(account("111122223333"), name: nil, organization: nil) }
+        let declared = failure {
+            _ = try files.add([.init(account: account("111122223333"), name: nil)], organization: nil)
+        }
         #expect(declared.hasSuffix("declares account 111122223333 already"), "\(declared)")
         _ = failure { _ = try open(own) }
         #expect(try ConfigurationFile.check(path("main.yaml")).problems == [])
@@ -117,7 +119,7 @@ import Testing
     @Test func tenantsOfBothFilesAreListedAndOnlyThoseOfTheIdentityFileRemoved() throws {
         let own = "accounts: [{id: \"111122223333\", keys: [{id: AKIAOWN, secret: 0123456789abcdef}]}]\n"
         let files = try open(own + identities)
-        _ = try files.add(account(), name: "shop", organization: .init(id: "o-1", paths: []))
+        _ = try files.add([.init(account: account(), name: "shop")], organization: .init(id: "o-1", paths: []))
         #expect(
             TenantCommand.table(try files.tenants(), ["111122223333"]) == [
                 "ACCOUNT       NAME  ORGANIZATION  KEYS  USERS  ROLES  NODE",
@@ -140,7 +142,7 @@ import Testing
     /// A node does not start with an access key that two accounts have.
     @Test func anAccountOfAnotherCellBringsNoKeyThatIsHereAlready() throws {
         let files = try open(identities)
-        let key = try files.add(account(), name: nil, organization: nil)
+        let key = try files.add([.init(account: account(), name: nil)], organization: nil)[0]
         let text = String(decoding: try files.exported(account()), as: UTF8.self)
         let copy = text.replacing("222233334444", with: "333344445555")
         let refusal = failure { try files.take(Array(copy.utf8), of: account("333344445555")) }
@@ -153,7 +155,7 @@ import Testing
 
     @Test func theOnlyAccountStays() throws {
         let files = try open(identities)
-        _ = try files.add(account(), name: nil, organization: nil)
+        _ = try files.add([.init(account: account(), name: nil)], organization: nil)
         #expect(failure { _ = try files.removable(account()) }.contains("the only account"))
     }
 

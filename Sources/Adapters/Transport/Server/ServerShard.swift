@@ -264,6 +264,11 @@ final class ServerShard {
         return promise.futureResult.always { _ in timer.cancel() }
     }
 
+    /// Closes idle connections, and the others after their requests. Later connections are served.
+    func endConnections() {
+        for connection in connections { connection.beginShutdown() }
+    }
+
     func endLingering() {
         for connection in connections where connection.phase == .closing && connection.outputHasEnded {
             connection.closeNow()

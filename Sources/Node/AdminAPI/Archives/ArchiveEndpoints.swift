@@ -14,6 +14,14 @@ struct ArchiveEndpoints {
     func serve(_ routes: AdminDispatcher) {
         routes.serve(\.exportEvents, export)
         routes.serve(\.importEvents, importEvents)
+        routes.serve(\.archivesNamed) { name, reply in
+            try AccountEndpoints.requireServing(router)
+            reply.send(
+                ArchiveNamesView(
+                    arns: router.catalog.state.archives.keys.filter { $0.name == name }.map(\.arn).sorted()
+                )
+            )
+        }
     }
 
     /// Finds an archive by its ARN, or by a name that only one archive of this cell has.

@@ -41,6 +41,9 @@ package final class DrainEndpoint {
         routes.serve(\.drain) { [self] in set($0.drain, isLasting: false, $1) }
         routes.serve(\.drainCell) { [self] in set($0.drain, isLasting: true, $1) }
         routes.serve(\.drainNode) { [self] in try alone().set($0.drain, isLasting: false, $1) }
+        routes.serve(\.drainMachine) { _, reply in
+            reply.refuse("only a member of a cell, of this release, can be drained with its machine", status: 409)
+        }
     }
 
     /// A request about one member reaches the leader only through a standby of an earlier release.

@@ -1,0 +1,52 @@
+import AdminAPI
+import Foundation
+import NIOCore
+import NodeSettings
+import NodeSupport
+import Transport
+
+/// What the drain of a machine adds to that of a member: clients are refused, and a restart does not end it. Belongs to the shard.
+final class MachineDrain {
+    private let shard: any EventLoop
+    /// Exists while the machine is drained.
+    private let marker: String
+    private var servers: [HTTPServer] = []
+    private var isChanging: Bool = false
+    private(set) var isSet: Bool
+
+    init(_ setup: CellSetup) {
+        shard = setup.shard
+        marker = setup.configuration.dataDirectory + "/drained"
+        isSet = FileManager.default.fileExists(atPath: marker)
+    }
+
+    /// Takes the listeners of clients, which have just opened, and closes them if the machine is drained.
+    func control(_ servers: [HTTPServer]) -> EventLoopFuture<Void> {
+        self.servers = servers
+        return shard.makeFutureWithTask { [isSet] in
+            for server in servers where isSet { try await server.setAccepting(false) }
+        }
+    }
+
+    /// After a failure, the request can be repeated.
+    func set(_ drain: Bool, completion: @escaping (Result<Void, any Error>) -> Void) {
+        guard !isChanging, !servers.isEmpty else {
+            return completion(
+                .failure(AdminRefusal("the listeners are being changed; repeat the command", status: 503))
+            )
+        }
+        isChanging = true
+        let change: EventLoopFuture<Void> = shard.makeFutureWithTask { [servers, marker] in
+            if drain { try DurableFile.write("", to: marker) }
+            for server in servers { try await server.setAccepting(!drain) }
+            guard !drain, FileManager.default.fileExists(atPath: marker) else { return }
+            try FileManager.default.removeItem(atPath: marker)
+            try DurableFile.syncDirectory(of: marker)
+        }
+        change.assumeIsolated().whenComplete { [self] result in
+            isChanging = false
+            isSet = FileManager.default.fileExists(atPath: marker)
+            completion(result.mapError { AdminRefusal("the drain cannot be changed: \($0)", status: 500) })
+        }
+    }
+}
