@@ -64,7 +64,7 @@ struct BalanceCommand: AsyncParsableCommand {
         CommandScope.announce("cells \(group.names.joined(separator: ", "))")
         let answers: GroupAnswers<AdminClient> = group.ask { cell in
             let client: AdminClient = try cell.client()
-            try client.call(\.load)
+            _ = try client.call(\.load)
             return client
         }
         if !answers.found.isEmpty { try await balance(answers.found.map(\.value)) }

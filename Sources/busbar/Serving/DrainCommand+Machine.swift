@@ -32,7 +32,7 @@ extension DrainCommand {
         CommandScope.announce("this machine, in the cells \(own.names.joined(separator: ", "))")
         let answers: GroupAnswers<Member> = own.ask { cell in
             let client: AdminClient = try cell.client()
-            try client.call(\.nodeDrainStatus)
+            _ = try client.call(\.nodeDrainStatus)
             return Member(cell: cell.name, client: client)
         }
         for fault in answers.failed { StandardStreams.say("Error: \(fault)") }

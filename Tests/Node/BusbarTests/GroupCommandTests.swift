@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeSettings
 import Testing
 
 @testable import AdminAPI
