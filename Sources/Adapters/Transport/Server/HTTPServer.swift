@@ -28,12 +28,35 @@ public final class HTTPServer: Sendable {
         }
     }
 
-    private let channel: any Channel
-    private let members: [Member]
+    /// The loops that accept connections, and those that serve them.
+    private struct Loops: Sendable {
+        let accepting: any EventLoopGroup
+        let serving: any EventLoopGroup
 
-    private init(channel: any Channel, members: [Member]) {
-        self.channel = channel
+        var bootstrap: ServerBootstrap { ServerBootstrap(group: accepting, childGroup: serving) }
+    }
+
+    private struct Listening: Sendable {
+        /// Nil while the server accepts no connections.
+        var channel: (any Channel)?
+        var isShutDown: Bool = false
+    }
+
+    private let listening: Mutex<Listening>
+    private let address: SocketAddress?
+    private let members: [Member]
+    /// Binds a new socket to a host and a port.
+    private let rebind: @Sendable (String, Int) async throws -> any Channel
+
+    private init(
+        channel: any Channel,
+        members: [Member],
+        rebind: @escaping @Sendable (String, Int) async throws -> any Channel
+    ) {
+        listening = Mutex(Listening(channel: channel))
+        address = channel.localAddress
         self.members = members
+        self.rebind = rebind
     }
 
     /// Binds a listener.
@@ -76,7 +99,7 @@ public final class HTTPServer: Sendable {
             }.get()
             members.append(member)
         }
-        return try await open(ServerBootstrap(group: group), host, port, socket, configuration, members)
+        return try await open(Loops(accepting: group, serving: group), host, port, socket, configuration, members)
     }
 
     /// Binds a listener with one handler on `shard`, and its connections on `loops`. The handler takes bodies in parts only at `channels`.
@@ -123,7 +146,7 @@ public final class HTTPServer: Sendable {
             members.append(member)
         }
         return try await open(
-            ServerBootstrap(group: shard, childGroup: loops),
+            Loops(accepting: shard, serving: loops),
             host,
             port,
             socket,
@@ -133,7 +156,7 @@ public final class HTTPServer: Sendable {
     }
 
     private static func open(
-        _ bootstrap: ServerBootstrap,
+        _ loops: Loops,
         _ host: String,
         _ port: Int,
         _ socket: CInt?,
@@ -141,11 +164,12 @@ public final class HTTPServer: Sendable {
         _ members: [Member]
     ) async throws -> HTTPServer {
         members.first?.limits.loops.withLock { $0 = members.map(\.shard) }
+        let gate: ConnectionGate = ConnectionGate(limit: configuration.maximumConnections)
         do {
-            return HTTPServer(
-                channel: try await bind(bootstrap, host, port, socket, configuration, members),
-                members: members
-            )
+            let channel: any Channel = try await bind(loops.bootstrap, host, port, socket, configuration, members, gate)
+            return HTTPServer(channel: channel, members: members) {
+                try await bind(loops.bootstrap, $0, $1, nil, configuration, members, gate)
+            }
         } catch {
             await release(members)
             throw error
@@ -163,9 +187,9 @@ public final class HTTPServer: Sendable {
         _ port: Int,
         _ socket: CInt?,
         _ configuration: HTTPServerConfiguration,
-        _ members: [Member]
+        _ members: [Member],
+        _ gate: ConnectionGate
     ) async throws -> any Channel {
-        let gate = ConnectionGate(limit: configuration.maximumConnections)
         let high = configuration.outputHighWaterBytes
         // The accept queue is not fair, so it must empty in few rounds. Each accepted socket takes a descriptor before the gate counts it.
         let acceptsPerRound: Int = min(256, max(4, configuration.maximumConnections / 32))
@@ -243,10 +267,10 @@ public final class HTTPServer: Sendable {
     }
 
     /// The port that the listener is bound to.
-    public var port: Int { channel.localAddress?.port ?? 0 }
+    public var port: Int { address?.port ?? 0 }
 
     /// The address that the listener is bound to, without the port.
-    public var host: String { channel.localAddress?.ipAddress ?? "" }
+    public var host: String { address?.ipAddress ?? "" }
 
     /// The counters of all loops, added up.
     public var counters: HTTPServerCounters {
@@ -271,11 +295,29 @@ public final class HTTPServer: Sendable {
     ///
     /// - Returns: the descriptor, which belongs to the caller; nil when the listener is closed.
     public func keepSocket() async -> CInt? {
-        let kept = try? await channel.eventLoop.submit { [channel] in
+        guard let channel = listening.withLock({ $0.channel }) else { return nil }
+        let kept = try? await channel.eventLoop.submit {
             try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) { dup($0) }
         }.get()
         guard let kept, kept >= 0 else { return nil }
         return kept
+    }
+
+    /// Stops listening, so that clients are refused and try another address, or listens again. Open connections end after their
+    /// requests. Calls must not overlap.
+    package func setAccepting(_ isAccepting: Bool) async throws {
+        guard isAccepting else {
+            try await listening.withLock { $0.channel.take() }?.close().get()
+            for member in members { try await member.eventLoop.submit { member.shard.value.endConnections() }.get() }
+            return
+        }
+        guard listening.withLock({ $0.channel == nil && !$0.isShutDown }) else { return }
+        let channel: any Channel = try await rebind(host, port)
+        let isWanted: Bool = listening.withLock { state in
+            if !state.isShutDown { state.channel = channel }
+            return !state.isShutDown
+        }
+        if !isWanted { try await channel.close().get() }
     }
 
     /// Closes the connections that have sent everything and only wait for their clients to close, which pooling clients never do.
@@ -290,8 +332,12 @@ public final class HTTPServer: Sendable {
     ///   - endsWaits: whether handlers that only wait for something answer now, as when a client ends its side; see
     ///     ``HTTPReply/onClientEnd``.
     public func shutdown(within limit: Duration, endsWaits: Bool = false) async {
+        let channel: (any Channel)? = listening.withLock { state in
+            state.isShutDown = true
+            return state.channel.take()
+        }
         // This fails only when the listener is closed already.
-        try? await channel.close().get()
+        try? await channel?.close().get()
         await withTaskGroup(of: Void.self) { group in
             for member in members {
                 group.addTask {

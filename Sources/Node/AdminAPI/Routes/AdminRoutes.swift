@@ -66,6 +66,7 @@ package struct AdminRoutes: Sendable {
     package let drain: Route<DrainInput, DrainView> = .init("POST /drain", .operator, audit: .change)
     package let drainNode: Route<DrainInput, DrainView> = .init("POST /drain/node", .operator, audit: .change)
     package let drainCell: Route<DrainInput, DrainView> = .init("POST /drain/cell", .operator, audit: .change)
+    package let drainMachine: Route<DrainInput, DrainView> = .init("POST /drain/machine", .operator, audit: .change)
     package let drainStatus: Page<DrainView> = .init("GET /drain", .viewer, audit: .never)
     package let nodeDrainStatus: Page<DrainView> = .init("GET /drain/node", .viewer, audit: .never)
     package let cellDrainStatus: Page<DrainView> = .init("GET /drain/cell", .viewer, audit: .never)
@@ -133,6 +134,11 @@ package struct AdminRoutes: Sendable {
     package let replay: Route<ReplayInput, ReplayView> = .init("POST /replays", .operator, audit: .change)
     package let replayStatus: Route<String, ReplayView> =
         .init("GET /replays/REGION/ACCOUNT/NAME", .viewer, audit: .never)
+    package let archivesNamed: Route<String, ArchiveNamesView> = .init(
+        "GET /archives/names/NAME",
+        .viewer,
+        audit: .never
+    )
     package let importEvents: Route<EventLines<ImportHead>, ImportView> =
         .init("POST /archives/import", .operator, audit: .change)
 
