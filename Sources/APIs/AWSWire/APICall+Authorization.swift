@@ -1,4 +1,5 @@
 import Authorization
+import EventModel
 import KeyManagement
 
 extension APICall {
@@ -14,5 +15,15 @@ extension APICall {
     }
 
     /// The caller as the user of a KMS key.
-    package var keyUser: KeyUser { KeyUser(caller.subject, from: origin, work: work) }
+    package var keyUser: KeyUser {
+        var user: KeyUser = KeyUser(caller.subject, from: origin, work: work)
+        user.callerPolicies = crossing?.callerPolicies
+        return user
+    }
+
+    /// What the operation's step in the caller's cell has sent along. From another cell, nothing proves it.
+    package var note: JSONObject? { crossing?.note }
+
+    /// Whether the caller is in another cell than the resource.
+    package var isFromAnotherCell: Bool { crossing?.callerPolicies != nil }
 }

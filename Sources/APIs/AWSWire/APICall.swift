@@ -91,6 +91,10 @@ public final class APICall {
     package internal(set) var output: CallOutput = CallOutput()
     /// Tells a gate that the client of a waiting call has gone; nil for a call that the node makes or that has no gate.
     var client: (any HTTPReply)?
+    /// Set for a call that has been routed to the cell of its resource.
+    package var crossing: Crossing?
+    /// Whether the pipeline has handed the call over to be routed. It then needs no place at the gate.
+    var hasLeftPipeline: Bool = false
     /// Runs an action once if the client disconnects before the call is answered. After that, the operation does not answer.
     public let onCancel: (@escaping () -> Void) -> Void
     /// Runs an action once if the client ends its side of the connection before the call is answered
@@ -150,6 +154,15 @@ public final class APICall {
         )
         (call.cloudAttributes, call.token, call.output) = (cloudAttributes, token, output)
         call.refusesDiscard = refusesDiscard
+        call.crossing = crossing
+        return call
+    }
+
+    /// The same call for the pipeline of this cell, which does not route it again.
+    package func routedHere(note: JSONObject?) -> APICall {
+        let call: APICall = with(input: input)
+        call.client = client
+        call.crossing = Crossing(note: note, callerPolicies: nil)
         return call
     }
 }

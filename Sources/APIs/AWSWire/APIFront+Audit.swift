@@ -44,7 +44,7 @@ extension APIFront {
         exchange.reply.send(response)
     }
 
-    /// Records a call that no client has made, but a schedule with the role of its target, or another cell.
+    /// Records a call that no client has made, but a schedule with the role of its target.
     package func record(
         _ called: NamedOperation,
         of service: ServedService,
@@ -52,7 +52,23 @@ extension APIFront {
         _ result: APIResult,
         from origin: String = "scheduler.amazonaws.com"
     ) {
-        guard let trail, called.operation.audit.kind == .change else { return }
+        guard called.operation.audit.kind == .change else { return }
+        record(called, of: service, call, result, from: origin) {}
+    }
+
+    /// Records a change or a refusal of a call that came from `origin`, such as another cell. `then` waits for that of a change.
+    package func record(
+        _ called: NamedOperation,
+        of service: ServedService,
+        _ call: APICall,
+        _ result: APIResult,
+        from origin: String,
+        then: @escaping () -> Void
+    ) {
+        guard let trail else { return then() }
+        if called.operation.audit.kind != .change {
+            guard case .failure(let error) = result, Self.refusals.contains(error.kind.shape) else { return then() }
+        }
         let audited = AuditedCall(called, call)
         var record = blank(audited, source: service.model.signingName)
         record.actor = .principal(call.caller, accessKeyID: nil)
@@ -62,11 +78,12 @@ extension APIFront {
         switch result {
         case .success(let output):
             record.response = Self.shown(output, audited.rule)
-            trail.keep(record)
+            trail.keep(record, completion: then)
         case .failure(let error):
             record.error = Self.text((error.kind.shape, error.message), audited.rule)
             let kind = RefusalGate.Kind(who: call.caller.arn, what: called.name, code: error.kind.shape)
             trail.refuse(kind, isKnown: true) { record }
+            then()
         }
     }
 

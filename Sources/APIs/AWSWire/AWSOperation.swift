@@ -22,11 +22,13 @@ package struct Request<Address: Sendable, Fields> {
 /// Everything that there is to say about an operation (architecture §13), and the pipeline that runs it.
 ///
 /// The pipeline admits the call within its limits, decodes the fields, resolves the resource, asks the policies about the operation's action, makes the further checks
-/// in the order of their declaration, and only then runs the handler.
+/// in the order of their declaration, and only then runs the handler. A call for a resource of another cell leaves it once the
+/// resource is resolved, and passes the whole pipeline there (decision 76).
 package struct AWSOperation<Address: Sendable, Fields> {
     package typealias Decoded = Request<Address, Fields>
     package typealias Values = (Decoded) throws(AWSError) -> ConditionValues
     package typealias Step = (Decoded) throws(AWSError) -> Void
+    package typealias CallerStep = (Decoded, @escaping ForeignAccess.Send, @escaping Respond) throws(AWSError) -> Void
 
     private let name: String
     private let resolver: Resolver<Address>
@@ -36,8 +38,8 @@ package struct AWSOperation<Address: Sendable, Fields> {
     private var aliases: [Values] = []
     private var validations: [Step] = []
     private var checks: [Step] = []
-    private var foreignWait: ((APICall) -> Duration)?
-    private var mayBeForeign: (APICall) -> Bool = { _ in true }
+    private var wait: (APICall) -> Duration = { _ in .zero }
+    private var callerStep: CallerStep?
 
     /// Declares an operation.
     ///
@@ -153,13 +155,23 @@ package struct AWSOperation<Address: Sendable, Fields> {
     /// Lets calls pass without a gate, for long polls and the hot path. `bound` names what limits their memory instead.
     package func limited(by bound: String) -> Self { with { $0.operation.limits = .elsewhere(bound) } }
 
-    /// Runs calls for a resource of another cell there. `wait` is how long the handler may wait, for a message or a function.
-    /// `mayBeForeign` is a quick test that saves a frequent operation from resolving the caller's own resources twice.
-    package func acrossCells(
-        wait: @escaping (APICall) -> Duration = { _ in .zero },
-        if mayBeForeign: @escaping (APICall) -> Bool = { _ in true }
-    ) -> Self {
-        with { ($0.foreignWait, $0.mayBeForeign) = (wait, mayBeForeign) }
+    /// Declares how long the handler may wait, for a message or a function. A caller in another cell waits that much longer.
+    package func waiting(_ wait: @escaping (APICall) -> Duration) -> Self { with { $0.wait = wait } }
+
+    /// Runs a step in the caller's cell around each call for a resource of another account, whichever cell has that.
+    ///
+    /// The step follows a first check of the operation's own action. Its `send` runs the pipeline in the owner's cell, with a
+    /// note for ``APICall/note``. `alsoIf` selects calls for the caller's own resources that take the same way.
+    package func inCallerCell(alsoIf isSelected: ((Decoded) -> Bool)? = nil, _ step: @escaping CallerStep) -> Self {
+        precondition(callerStep == nil, "\(name) has a step in the caller's cell already")
+        let declared: Self = with { $0.callerStep = step }
+        guard let isSelected else { return declared }
+        return declared.validating { request throws(AWSError) in
+            guard request.call.crossing == nil, request.policies.routing.route != nil, isSelected(request) else {
+                return
+            }
+            throw .leaving
+        }
     }
 
     /// Completes the declaration with a handler that either throws or responds once.
@@ -172,13 +184,15 @@ package struct AWSOperation<Address: Sendable, Fields> {
                     call.inTurns(of: decider) { () throws(AWSError) -> Decoded in
                         try authorized(call, policies)
                     } then: { result in
-                        do throws(AWSError) { try handler(result.get(), respond) } catch { respond(.failure(error)) }
+                        do throws(AWSError) { try handler(result.get(), respond) } catch {
+                            end(call, with: error, policies, respond)
+                        }
                     }
                 }
             }
             return { call, respond in
                 do throws(AWSError) { try handler(authorized(call, policies), respond) } catch {
-                    respond(.failure(error))
+                    end(call, with: error, policies, respond)
                 }
             }
         }
@@ -195,19 +209,21 @@ package struct AWSOperation<Address: Sendable, Fields> {
             return { call, respond in
                 call.inTurns(of: decider) { () throws(AWSError) -> JSONObject? in
                     try handler(authorized(call, policies))
-                } then: {
-                    respond($0)
+                } then: { result in
+                    guard case .failure(let error) = result else { return respond(result) }
+                    end(call, with: error, policies, respond)
                 }
             }
         }
     }
 
-    /// Completes the declaration with a handler that runs the pipeline itself, when it is the turn of its transaction.
+    /// Completes the declaration with a handler that runs the pipeline itself, when it is the turn of its transaction. Such
+    /// calls stay in the caller's cell, so the operation must not act on resources of other accounts.
     package func runLater(
         _ handler:
             @escaping (APICall, _ authorized: @escaping () throws(AWSError) -> Decoded, @escaping Respond) -> Void
     ) -> DeclaredOperation {
-        declared { policies in
+        declared(crossesCells: false) { policies in
             { call, respond in handler(call, { () throws(AWSError) in try authorized(call, policies) }, respond) }
         }
     }
@@ -223,28 +239,80 @@ package struct AWSOperation<Address: Sendable, Fields> {
 
     private func authorized(_ call: APICall, _ policies: OperationPolicies) throws(AWSError) -> Decoded {
         let request = try decoded(call, policies)
-        for validate in validations { try validate(request) }
-        if resolver.exemption == nil { try authorize(request, on: request.resource) }
-        for check in checks { try check(request) }
+        if request.resource.account == call.caller.account { try check(request) } else { try checkForeign(request) }
         return request
     }
 
-    private func authorize(_ request: Decoded, on resource: PolicyResource) throws(AWSError) {
+    private func check(_ request: Decoded) throws(AWSError) {
+        for validate in validations { try validate(request) }
+        if resolver.exemption == nil {
+            let (values, others) = try conditionValues(of: request)
+            let action: String = request.policies.actions[0].name
+            try request.access.require(action, on: request.resource, conditions: values, aliases: others)
+        }
+        for check in checks { try check(request) }
+    }
+
+    private func conditionValues(of request: Decoded) throws(AWSError) -> (ConditionValues, aliases: ConditionValues) {
         var (values, others): (ConditionValues, ConditionValues) = ([], [])
         for supply in conditions { values += try supply(request) }
         for supply in aliases { others += try supply(request) }
-        try request.access.require(request.policies.actions[0].name, on: resource, conditions: values, aliases: others)
+        return (values, others)
     }
 
-    private func foreignAccess(_ call: APICall, _ policies: OperationPolicies) -> ForeignAccess? {
-        guard let foreignWait, mayBeForeign(call), let request = try? decoded(call, policies),
-            request.resource.account != call.caller.account
-        else { return nil }
-        return ForeignAccess(action: policies.actions[0].name, resource: request.resource, wait: foreignWait(call)) {
-            resource in
-            do throws(AWSError) { try authorize(request, on: resource) } catch { return error }
-            return nil
+    /// Checks a call for a resource of another account, unless it must be routed first.
+    private func checkForeign(_ request: Decoded) throws(AWSError) {
+        let routing: ForeignRouting = request.policies.routing
+        let owner: AccountID = request.resource.account
+        guard let crossing = request.call.crossing else {
+            if routing.route != nil, callerStep != nil || routing.isRemote(owner) { throw .leaving }
+            return try check(request)
         }
+        guard let callerPolicies = crossing.callerPolicies else { return try check(request) }
+        guard !routing.isRemote(owner) else {
+            throw AWSError(.serviceUnavailable, "Account \(owner) has moved to another cell. Try again.")
+        }
+        callerPolicies.beginChecks()
+        defer { callerPolicies.endChecks() }
+        try check(request)
+        guard callerPolicies.isComplete else { throw .unasked }
+    }
+
+    /// Responds with an error of the pipeline or the handler, or routes a call that leaves the pipeline.
+    private func end(_ call: APICall, with error: AWSError, _ policies: OperationPolicies, _ respond: @escaping Respond)
+    {
+        guard error == .leaving, let route = policies.routing.route else { return respond(.failure(error)) }
+        call.hasLeftPipeline = true
+        do throws(AWSError) { route(call, try foreignAccess(call, policies), respond) } catch {
+            respond(.failure(error))
+        }
+    }
+
+    private func foreignAccess(_ call: APICall, _ policies: OperationPolicies) throws(AWSError) -> ForeignAccess {
+        let request: Decoded = try decoded(call, policies)
+        let action: String = policies.actions[0].name
+        var access: ForeignAccess = ForeignAccess(
+            action: action,
+            resource: request.resource,
+            resourceKeys: resolver.keys,
+            wait: wait(call),
+            denied: policies.denied
+        ) { () throws(AWSError) -> AccessRequest in
+            let (values, others) = try conditionValues(of: request)
+            var asked: AccessRequest = AccessRequest(
+                subject: call.caller.subject,
+                action: action,
+                resource: request.resource,
+                origin: call.origin,
+                keys: values
+            )
+            asked.contextAliases += others
+            return asked
+        }
+        if let callerStep {
+            access.callerStep = { send, respond throws(AWSError) in try callerStep(request, send, respond) }
+        }
+        return access
     }
 
     /// A handler that only reads may leave out what the policies refuse. Without steps they refuse everything, so its result would be wrong.
@@ -256,11 +324,16 @@ package struct AWSOperation<Address: Sendable, Fields> {
         }
     }
 
-    private func declared(_ pipeline: @escaping (OperationPolicies) -> APIOperation) -> DeclaredOperation {
+    private func declared(crossesCells: Bool = true, _ pipeline: @escaping (OperationPolicies) -> APIOperation)
+        -> DeclaredOperation
+    {
         DeclaredOperation(name: name, operation: operation) { operation, policies in
             let run = pipeline(policies)
             operation.run = operation.audit.kind == .read ? Self.failingIfExhausted(run) : run
-            if foreignWait != nil { operation.foreignAccess = { foreignAccess($0, policies) } }
+            guard crossesCells, resolver.exemption == nil else { return }
+            operation.foreign = ForeignOperation(routing: policies.routing) { call throws(AWSError) in
+                try foreignAccess(call, policies)
+            }
         }
     }
 }
@@ -293,17 +366,16 @@ package struct DeclaredOperation {
     fileprivate let bind: (inout ServiceOperation, OperationPolicies) -> Void
 }
 
-/// What a call does to a resource of another account than the caller's.
-package struct ForeignAccess {
-    package let action: String
-    package let resource: PolicyResource
-    /// How long the operation itself may wait.
-    package let wait: Duration
-    /// Why the policies of this cell refuse the call on the resource as this cell sees it; nil if they allow it.
-    package let refusal: (PolicyResource) -> AWSError?
-}
-
 extension ServiceModel {
+    /// An operation for ``parts``.
+    package func part(_ declaration: DeclaredOperation, decider: any AccessDecider) -> NamedOperation {
+        guard let operation = serving([declaration], decider: decider).operations[declaration.name] else {
+            preconditionFailure("a model has the operations that it serves")
+        }
+        precondition(operation.limits == .immediate, "a part has no gate")
+        return NamedOperation(name: declaration.name, operation: operation)
+    }
+
     /// This model with operations that `decider` guards.
     package func serving(_ declarations: [DeclaredOperation], decider: any AccessDecider) -> ServiceModel {
         var model: ServiceModel = self

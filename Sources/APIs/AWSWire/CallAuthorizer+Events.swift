@@ -11,6 +11,6 @@ extension CallAuthorizer {
             resource: resource,
             origin: origin
         )
-        return policies.decider.hidesFields(from: request, work: work)
+        return decider.hidesFields(from: request, work: work)
     }
 }

@@ -28,6 +28,7 @@ final class OperationPolicies {
     let denied: AWSErrorKind
     /// The operation's own action comes first.
     let actions: [DeclaredAction]
+    let routing: ForeignRouting = ForeignRouting()
 
     init(decider: any AccessDecider, denied: AWSErrorKind, actions: [DeclaredAction]) {
         (self.decider, self.denied, self.actions) = (decider, denied, actions)
@@ -39,12 +40,28 @@ package struct CallAuthorizer {
     let policies: OperationPolicies
     let subject: AccessRequest.Subject
     let origin: RequestOrigin
+    /// Set for a caller of another cell.
+    private(set) var callerPolicies: CallerPolicies?
     /// The call's budget. Once it has run out, every action is refused.
     package private(set) var work: WorkBudget
 
     init(_ call: APICall, _ policies: OperationPolicies) {
         (self.policies, subject, origin) = (policies, call.caller.subject, call.origin)
         work = call.work
+        callerPolicies = call.crossing?.callerPolicies
+    }
+
+    /// Decides about the caller.
+    var decider: any AccessDecider {
+        guard let callerPolicies else { return policies.decider }
+        return callerPolicies
+    }
+
+    /// The same without the policies of a caller of another cell, for questions that a step in that cell asks too.
+    package var withoutRemotePolicies: CallAuthorizer {
+        var result: CallAuthorizer = self
+        result.callerPolicies = nil
+        return result
     }
 
     /// The same with a budget of its own, for one step of a task that outlives the call.
@@ -57,7 +74,7 @@ package struct CallAuthorizer {
     /// Whether the decision about an action may depend on one of these condition keys.
     package func dependsOn(_ keys: [String], for action: String, on resource: PolicyResource) -> Bool {
         let request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin)
-        return policies.decider.dependsOn(keys, for: request, work: work)
+        return decider.dependsOn(keys, for: request, work: work)
     }
 
     /// Why the caller may not do an action; nil if it may.
@@ -93,7 +110,7 @@ package struct CallAuthorizer {
         for index in requests.indices {
             if !needsAllow { requests[index].needsAllow = false }
             if !aliases.isEmpty { requests[index].contextAliases += aliases }
-            if case .denied(let text) = policies.decider.decide(requests[index], work: work) { return text }
+            if case .denied(let text) = decider.decide(requests[index], work: work) { return text }
         }
         return nil
     }

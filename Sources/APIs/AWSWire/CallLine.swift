@@ -117,6 +117,8 @@ final class CallLine {
             respond(result)
             place.leave()
         }
+        // It meets its gate in the cell of its resource, so a cell that is away does not hold up local calls.
+        if call.hasLeftPipeline { place.leave() }
     }
 
     private func removeWaiter(_ number: UInt64) -> Waiter? {

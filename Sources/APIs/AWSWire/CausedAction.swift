@@ -59,7 +59,7 @@ extension CallAuthorizer {
                 of: events,
                 on: resource,
                 conditions: conditions,
-                by: policies.decider,
+                by: decider,
                 work: work
             )
             if let text { return text }
@@ -72,7 +72,8 @@ extension CallAuthorizer {
     }
 
     private func denial(ofKeyUse use: CausedAction.KeyUse) -> String? {
-        let user: KeyUser = KeyUser(subject, from: origin, work: work)
+        var user: KeyUser = KeyUser(subject, from: origin, work: work)
+        user.callerPolicies = callerPolicies
         return use.keys.denial(of: use.access, to: use.resource, for: use.scope, by: user)
     }
 

@@ -45,7 +45,7 @@ final class PayloadFields: Sendable {
         }
     }
 
-    private func child(_ key: String) -> PayloadFields? {
+    fileprivate func child(_ key: String) -> PayloadFields? {
         for child in children where child.name == "*" || child.name.utf8.count == key.utf8.count && child.name == key {
             return child.fields
         }
@@ -75,6 +75,9 @@ extension ServiceOperation {
     package func checkText(of input: JSONObject) throws(AWSError) {
         try PayloadFields.check(.object(input), name: "", except: payloads)
     }
+
+    /// Whether a field at the top of a request is a payload, or has one.
+    package func hasPayload(in field: String) -> Bool { payloads?.child(field) != nil }
 }
 
 extension AWSError {

@@ -26,6 +26,8 @@ public struct ServiceModel {
     package var accessDenied: AWSErrorKind = .accessDenied
     /// The operations by name.
     public var operations: [String: ServiceOperation]
+    /// Operations that only other operations call, for a resource that may be in a further cell.
+    package var parts: [NamedOperation] = []
     /// Requests that the service takes in a protocol of its own.
     package var customRoutes: [CustomRoute] = []
     /// For operations with ``ServiceOperation/readBody``, by name: the same reading without state, for I/O loops.
@@ -81,8 +83,8 @@ public struct ServiceOperation {
     package internal(set) var exemption: String?
     /// The request fields that are accepted and have no effect.
     package internal(set) var ignoredFields: [IgnoredField] = []
-    /// What a call does to a resource of another account; nil if calls never leave their cell.
-    package internal(set) var foreignAccess: ((APICall) -> ForeignAccess?)?
+    /// How calls reach the resources of other accounts; nil if they never leave their cell.
+    package internal(set) var foreign: ForeignOperation?
 
     /// Only ``AWSOperation`` makes one, so that no handler runs without the pipeline.
     init(

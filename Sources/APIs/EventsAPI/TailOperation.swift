@@ -21,7 +21,37 @@ extension EventService {
             )
         }
         .checking(DeclaredAction(Self.action, on: ["event-bus"], keys: [FieldFilter.key]))
+        .waiting { _ in .seconds(Self.longestWait) }.inCallerCell(hideFields)
         .limited(by: "16 tails of an account, each with one call and 1 MiB of events").run(tailEvents)
+    }
+
+    /// Applies the caller's own policies to the fields of events from another cell, which applies only the policy of the bus.
+    private func hideFields(_ request: Tail, _ send: @escaping ForeignAccess.Send, _ answer: @escaping Respond)
+        throws(AWSError)
+    {
+        guard router.context.isRemote(request.address.account) else { return send(nil, answer) }
+        let fieldFilter = { FieldFilter(request.access, Self.action, on: request.resource.inRemoteCell) }
+        if request.fields.name == nil { try requireVisible(request.fields.pattern, fieldFilter(), request.call.work) }
+        send(nil) { [self] result in
+            guard case .success(var output?) = result else { return answer(result) }
+            let pattern: String? = output["Pattern"]?.string
+            output["Pattern"] = nil
+            guard let filter = fieldFilter() else { return answer(.success(output)) }
+            do throws(AWSError) { try requireVisible(pattern, filter, request.call.work) } catch {
+                return answer(.failure(error))
+            }
+            let events: [ArraySlice<UInt8>] = (output["Events"]?.array ?? []).map { Array(($0.string ?? "").utf8)[...] }
+            var isCancelled: Bool = false
+            request.call.onCancel { isCancelled = true }
+            filter.filter(events[...], for: .account(request.call.caller.account), on: router.clock) {
+                !isCancelled
+            } then: { [output] shown in
+                var page: JSONObject = output
+                page["Events"] = .array(shown.map { .string(String(decoding: $0, as: UTF8.self)) })
+                page["Lost"] = .integer(min(output["Lost"]?.integer ?? 0, .max / 2) + (events.count - shown.count))
+                answer(.success(page))
+            }
+        }
     }
 
     /// Waits for events of a bus, and answers without any when none come.
@@ -29,7 +59,8 @@ extension EventService {
     /// The first call begins a tail, and gets its name. The policies are asked each time, so a change of them counts at once.
     private func tailEvents(_ request: Tail, _ answer: @escaping Respond) throws(AWSError) {
         let (call, bus, (pattern, tail, wait)) = (request.call, request.address, request.fields)
-        let fieldFilter = { [self] in FieldFilter(request.access, Self.action, on: resources.bus(bus).resource) }
+        let access: CallAuthorizer = request.access.withoutRemotePolicies
+        let fieldFilter = { [self] in FieldFilter(access, Self.action, on: resources.bus(bus).resource) }
         guard catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
         }
@@ -47,7 +78,12 @@ extension EventService {
             let send: ([[UInt8]]) -> Void = { shown in
                 let events = shown.map { JSONValue.string(String(decoding: $0, as: UTF8.self)) }
                 let lost = page.lost + page.events.count - shown.count
-                answer(.success(["Tail": .string(String(id)), "Events": .array(events), "Lost": .integer(lost)]))
+                var output: JSONObject = [
+                    "Tail": .string(String(id)), "Events": .array(events), "Lost": .integer(lost),
+                ]
+                // The caller's own policies may have come to hide a field of the pattern.
+                if call.isFromAnotherCell { output.put("Pattern", router.tails.pattern(of: id)) }
+                answer(.success(output))
             }
             // The policies may have changed while the call waited.
             guard let filter = fieldFilter(), !page.events.isEmpty else { return send(page.events.map { Array($0) }) }
@@ -59,6 +95,8 @@ extension EventService {
                 send(shown)
             }
         }
+        // Another cell reports only in this way that its client has gone.
+        if call.isFromAnotherCell { call.onClientEnd { [router] in router.tails.endWait(id) } }
         call.onCancel { [router] in
             isCancelled = true
             router.tails.end(id)

@@ -206,7 +206,6 @@ extension FunctionService {
             audit: .change("FunctionName Qualifier", name: "DeleteFunction20150331"),
             rest: RESTBinding("DELETE", Self.functionPath, query: Self.qualifier, status: 204)
         )
-        .acrossCells()
         .run { [self] request, respond in
             let reference = request.address
             guard let version = reference.qualifier else {

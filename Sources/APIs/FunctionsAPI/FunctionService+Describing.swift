@@ -27,8 +27,8 @@ extension FunctionService {
         let versions = RESTBinding("GET", Self.functionPath + "/versions", query: Self.pageFields)
         return [
             AWSOperation("GetFunction", on: anyFunction, audit: .read, rest: whole)
-                .checking(DeclaredAction("lambda:ListTags", on: ["function"])).acrossCells().returning(getFunction),
-            AWSOperation("GetFunctionConfiguration", on: anyFunction, audit: .read, rest: settings).acrossCells()
+                .checking(DeclaredAction("lambda:ListTags", on: ["function"])).returning(getFunction),
+            AWSOperation("GetFunctionConfiguration", on: anyFunction, audit: .read, rest: settings)
                 .returning { [self] request throws(AWSError) in try configuration(request.address) },
             AWSOperation("ListFunctions", on: .account, audit: .read, rest: all) { input throws(AWSError) in
                 (page: try Page(&input, Self.pages), versions: input.string("FunctionVersion", oneOf: ["ALL"]))
@@ -54,11 +54,7 @@ extension FunctionService {
         guard reference.qualifier == nil, let deployment = functions.function(reference.function)?.deployment else {
             return output
         }
-        // The cell of a remote caller has not asked its policies about the tags.
-        let isRemote = if case .remote = request.call.caller.subject { true } else { false }
-        if !deployment.tags.isEmpty, !isRemote,
-            request.access.refusal(of: "lambda:ListTags", on: request.resource) == nil
-        {
+        if !deployment.tags.isEmpty, request.access.refusal(of: "lambda:ListTags", on: request.resource) == nil {
             output["Tags"] = Self.tags.json(deployment.tags)
         }
         output["Concurrency"] = deployment.concurrency.map { .object(Self.concurrency($0)) }

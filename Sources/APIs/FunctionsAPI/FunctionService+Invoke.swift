@@ -48,7 +48,7 @@ extension FunctionService {
             IgnoredField("DurableExecutionName", "every call runs the function"),
             IgnoredField("TenantId", "all invocations share the function's workers"),
         ])
-        .acrossCells { call in
+        .waiting { call in
             // An invocation may wait a minute for a worker, and then run for 15.
             call.input["InvocationType"]?.string ?? "RequestResponse" == "RequestResponse" ? .seconds(16 * 60) : .zero
         }

@@ -53,7 +53,7 @@ extension FunctionService {
         return [
             changeConfig("PutFunctionEventInvokeConfig", method: "PUT", replaces: true),
             changeConfig("UpdateFunctionEventInvokeConfig", method: "POST", replaces: false),
-            AWSOperation("GetFunctionEventInvokeConfig", on: anyFunction, audit: .read, rest: reading).acrossCells()
+            AWSOperation("GetFunctionEventInvokeConfig", on: anyFunction, audit: .read, rest: reading)
                 .returning { [self] request throws(AWSError) in
                     let reference: FunctionReference = request.address
                     guard let config = try existing(reference.function).deployment?.invokeConfigs[reference.configName]
@@ -100,7 +100,6 @@ extension FunctionService {
             audit: .change("FunctionName Qualifier"),
             rest: RESTBinding("DELETE", Self.configPath, query: Self.qualifier, status: 204)
         )
-        .acrossCells()
         .run { [self] request, respond in
             let reference: FunctionReference = request.address
             change(reference.function, respond) { edit throws(DeploymentFault) in

@@ -15,7 +15,7 @@ extension FunctionService {
 
     var permissionOperations: [DeclaredOperation] {
         let rest = RESTBinding("GET", Self.policyPath, query: Self.qualifier)
-        let getPolicy = AWSOperation("GetPolicy", on: anyFunction, audit: .read, rest: rest).acrossCells().returning {
+        let getPolicy = AWSOperation("GetPolicy", on: anyFunction, audit: .read, rest: rest).returning {
             request throws(AWSError) in
             guard let policy = request.resource.policy else {
                 throw AWSError(.functionNotFound, "The resource you requested does not exist.")
@@ -51,7 +51,6 @@ extension FunctionService {
             aliases: { Self.spellings(of: $0.fields.permission.principal, $0.address) },
             { [(Self.principalKey, [$0.fields.permission.principal])] }
         )
-        .acrossCells()
         .run(add)
     }
 
@@ -75,7 +74,6 @@ extension FunctionService {
             }
             return Self.principal(request).map { [(Self.principalKey, [$0])] } ?? []
         }
-        .acrossCells()
         .run(remove)
     }
 

@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import KeyManagement
+import Router
 import SansIO
 import ServiceKit
 
@@ -23,7 +24,8 @@ extension KeyService {
         "The ciphertext is corrupt, or was made with another encryption context."
     )
 
-    var cryptography: [DeclaredOperation] {
+    /// `part` is ``reEncryptSource`` as the service has it among its parts.
+    func cryptography(reEncryptingFrom part: @escaping APIOperation) -> [DeclaredOperation] {
         let source = Resolver(["key"], keys: Self.aliasedKeyAttributes) { [self] call throws(AWSError) in
             try sourceKey(in: "KeyId", call)
         }
@@ -45,7 +47,7 @@ extension KeyService {
                 ]
                 return try finish(request.call, output)
             },
-            reEncrypt, generating("GenerateDataKey", showsPlaintext: true),
+            reEncrypt(from: part), generating("GenerateDataKey", showsPlaintext: true),
             generating("GenerateDataKeyWithoutPlaintext", showsPlaintext: false),
         ]
     }
@@ -69,9 +71,30 @@ extension KeyService {
         .ignoring([.grantTokens])
     }
 
-    private var reEncrypt: DeclaredOperation {
+    /// The first half of ReEncrypt, for keys in two cells. The caller's cell passes its plaintext on to the second key.
+    var reEncryptSource: DeclaredOperation {
+        let source = Resolver(["key"], keys: Self.aliasedKeyAttributes) { [self] call throws(AWSError) in
+            try sourceKey(in: "SourceKeyId", call)
+        }
+        return usingKey("ReEncryptFrom", on: source, side: "Source", data: Self.ciphertext)
+            .condition(Self.sameKey) { _ in "false" }
+            .returning { [self] request throws(AWSError) in
+                let plaintext = try open(request.fields.data, under: request.address, request.fields.use, request.call)
+                return ["Plaintext": .string(Base64.encode(plaintext))]
+            }
+    }
+
+    /// Whether no cell is known to have both keys of a ReEncrypt.
+    private func isDivided(_ request: Request<ResourceKey, (data: KeyCiphertext, use: Use)>) -> Bool {
+        let source: AccountID = request.fields.data.address(in: request.call.region).account
+        let destination: AccountID = request.address.account
+        return source != destination && (router.context.isRemote(source) || router.context.isRemote(destination))
+    }
+
+    private func reEncrypt(from part: @escaping APIOperation) -> DeclaredOperation {
         func isSame(_ request: Request<ResourceKey, (data: KeyCiphertext, use: Use)>) -> String {
-            "\(request.address == request.fields.data.address(in: request.call.region))"
+            // Nothing proves that the plaintext in a note comes from the ciphertext.
+            "\(request.call.note == nil && request.address == request.fields.data.address(in: request.call.region))"
         }
         let from = DeclaredAction(
             "kms:ReEncryptFrom",
@@ -86,14 +109,27 @@ extension KeyService {
             data: Self.ciphertext
         )
         .condition(Self.sameKey, isSame)
+        .inCallerCell(alsoIf: isDivided) { [self] request, send, respond in
+            guard isDivided(request) else { return send(nil, respond) }
+            part(request.call.with(input: request.call.input)) { result in
+                guard case .success(let opened) = result else { return respond(result) }
+                send(opened ?? [:], respond)
+            }
+        }
         .checking(from)
         .returning { [self] request throws(AWSError) in
-            var input = ConstraintChecker(request.call.input)
-            let (source, use) = (try sourceKey(in: "SourceKeyId", request.call), try Self.use("Source", &input))
-            let conditions = use.context.conditionKeys + [(Self.sameKey, [isSame(request)])]
-            try request.access.require(from.name, on: source.resource, conditions: conditions)
-            try check(use, of: source.address)
-            let plaintext = try open(request.fields.data, under: source.address, use, request.call)
+            let plaintext: [UInt8]
+            if let opened = request.call.note {
+                var input: ConstraintChecker = ConstraintChecker(opened)
+                plaintext = try Self.blob("Plaintext", atMost: 4_096, &input)
+            } else {
+                var input = ConstraintChecker(request.call.input)
+                let (source, use) = (try sourceKey(in: "SourceKeyId", request.call), try Self.use("Source", &input))
+                let conditions = use.context.conditionKeys + [(Self.sameKey, [isSame(request)])]
+                try request.access.require(from.name, on: source.resource, conditions: conditions)
+                try check(use, of: source.address)
+                plaintext = try open(request.fields.data, under: source.address, use, request.call)
+            }
             var output = try seal(
                 plaintext,
                 under: request.address,
@@ -101,7 +137,7 @@ extension KeyService {
                 idField: "DestinationKeyMaterialId"
             )
             output.put("SourceKeyMaterialId", request.fields.data.materialID)
-            output.put("SourceKeyId", source.address.kmsARN)
+            output.put("SourceKeyId", request.fields.data.address(in: request.call.region).kmsARN)
             output.put("SourceEncryptionAlgorithm", Self.algorithm)
             output.put("DestinationEncryptionAlgorithm", Self.algorithm)
             return try finish(request.call, output)

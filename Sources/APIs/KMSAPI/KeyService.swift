@@ -33,10 +33,14 @@ package final class KeyService: APIService {
     }
 
     package var model: ServiceModel {
+        let part: NamedOperation = Self.outline.part(reEncryptSource, decider: router.decider)
         let groups = [
-            keyOperations, policyOperations, tagOperations, rotationOperations, aliasOperations, cryptography,
+            keyOperations, policyOperations, tagOperations, rotationOperations, aliasOperations,
+            cryptography(reEncryptingFrom: part.operation.run),
         ]
-        return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
+        var model: ServiceModel = Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
+        model.parts = [part]
+        return model
     }
 
     /// Declares an operation that manages the key in `KeyId`.

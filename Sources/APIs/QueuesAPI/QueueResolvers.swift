@@ -52,15 +52,6 @@ extension AWSOperation where Address == Queue? {
     func existing() -> Self {
         validating { request throws(AWSError) in if case .none = request.address { throw QueueService.noSuchQueue } }
     }
-
-    /// For an operation on a `QueueUrl`: it runs in the cell of the queue, which must exist there.
-    func inQueueCell(wait: Duration = .zero) -> Self {
-        let isForeign = { (call: APICall) -> Bool in
-            guard let url = call.input["QueueUrl"]?.string else { return false }
-            return QueueURL.key(url, region: call.region, caller: call.caller.account)?.account != call.caller.account
-        }
-        return existing().acrossCells(wait: { _ in wait }, if: isForeign)
-    }
 }
 
 /// The further actions of operations that make messages move.

@@ -30,8 +30,8 @@ extension QueueService {
             return given
         }
         return [
-            get.inQueueCell().run(getQueueAttributes),
-            set.inQueueCell().checking(.send, .receive).ignoring(QueueAttributeRules.ignored).run(setQueueAttributes),
+            get.existing().run(getQueueAttributes),
+            set.existing().checking(.send, .receive).ignoring(QueueAttributeRules.ignored).run(setQueueAttributes),
         ]
     }
 

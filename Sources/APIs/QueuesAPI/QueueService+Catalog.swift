@@ -24,9 +24,9 @@ extension QueueService {
         return [
             create.tagging(as: "sqs:TagQueue") { $0.fields.tags }.checking(.send)
                 .ignoring(QueueAttributeRules.ignored).run(createQueue),
-            AWSOperation("DeleteQueue", on: byURL, audit: .change("QueueUrl")).inQueueCell().run(deleteQueue),
-            AWSOperation("PurgeQueue", on: byURL, audit: .change("QueueUrl")).inQueueCell().run(purgeQueue),
-            AWSOperation("GetQueueUrl", on: .byName(in: driver), audit: .read).existing().acrossCells()
+            AWSOperation("DeleteQueue", on: byURL, audit: .change("QueueUrl")).existing().run(deleteQueue),
+            AWSOperation("PurgeQueue", on: byURL, audit: .change("QueueUrl")).existing().run(purgeQueue),
+            AWSOperation("GetQueueUrl", on: .byName(in: driver), audit: .read).existing()
                 .returning { request throws(AWSError) in
                     ["QueueUrl": .string(QueueURL.text(try request.queue.key, endpoint: request.call.endpoint))]
                 },

@@ -29,7 +29,7 @@ extension QueueService {
             input: [.maximumResults],
             output: [.urls("queueUrls")]
         )
-        return [list.returning(listQueues), sources.inQueueCell().returning(listDeadLetterSourceQueues)]
+        return [list.returning(listQueues), sources.existing().returning(listDeadLetterSourceQueues)]
     }
 
     private func listQueues(_ request: Request<QueueKey, (String, Page)>) -> JSONObject {

@@ -19,9 +19,9 @@ extension QueueService {
                 audit: .change("QueueUrl Label AWSAccountIds Actions"),
                 input: lists
             )
-            .inQueueCell().run(addPermission),
+            .existing().run(addPermission),
             AWSOperation("RemovePermission", on: byURL, audit: .change("QueueUrl Label"))
-                .inQueueCell().run(removePermission),
+                .existing().run(removePermission),
         ]
     }
 

@@ -17,7 +17,7 @@ extension QueueService {
             .inQueryJSON("messages")
         return [
             AWSOperation("ReceiveMessage", on: byURL, audit: .data, input: input, output: [messages])
-                .inQueueCell(wait: .seconds(20)).checking(step: keyCheck(.receive))
+                .existing().waiting { _ in .seconds(20) }.checking(step: keyCheck(.receive))
                 .limited(by: "the memory for receives; a long poll holds none while it waits").run(receiveMessage)
         ]
     }

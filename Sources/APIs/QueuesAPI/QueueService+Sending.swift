@@ -13,11 +13,11 @@ extension QueueService {
         let dropped = "receivers get only StringValue or BinaryValue"
         return [
             AWSOperation("SendMessage", on: byURL, audit: .data, input: WireMember.message)
-                .inQueueCell().checking(step: keyCheck(.send))
+                .existing().checking(step: keyCheck(.send))
                 .ignoring(lists.map { IgnoredField($0, dropped) })
                 .limited(by: CallLimits.unwritten).run(sendMessage),
             QueueBatch.operation(of: "SendMessage", on: byURL, entry: WireMember.message)
-                .inQueueCell().checking(step: keyCheck(.send))
+                .existing().checking(step: keyCheck(.send))
                 .ignoring(lists.map { IgnoredField("Entries.\($0)", dropped) })
                 .limited(by: CallLimits.unwritten).run(sendMessageBatch),
         ]

@@ -8,14 +8,14 @@ extension QueueService {
     var settleOperations: [DeclaredOperation] {
         let bound: String = "ten receipt handles in a call"
         return [
-            AWSOperation("DeleteMessage", on: byURL, audit: .data).inQueueCell().limited(by: bound).run(deleteMessage),
-            QueueBatch.operation(of: "DeleteMessage", on: byURL).inQueueCell().limited(by: bound).run(
+            AWSOperation("DeleteMessage", on: byURL, audit: .data).existing().limited(by: bound).run(deleteMessage),
+            QueueBatch.operation(of: "DeleteMessage", on: byURL).existing().limited(by: bound).run(
                 deleteMessageBatch
             ),
             AWSOperation("ChangeMessageVisibility", on: byURL, audit: .data, input: [.visibilityTimeout])
-                .inQueueCell().limited(by: bound).run(changeMessageVisibility),
+                .existing().limited(by: bound).run(changeMessageVisibility),
             QueueBatch.operation(of: "ChangeMessageVisibility", on: byURL, entry: [.visibilityTimeout])
-                .inQueueCell().limited(by: bound).run(changeMessageVisibilityBatch),
+                .existing().limited(by: bound).run(changeMessageVisibilityBatch),
         ]
     }
 

@@ -21,9 +21,9 @@ extension QueueService {
             return TagEdit(removed: keys)
         }
         return [
-            tag.inQueueCell().addingTags().run(tagQueue),
-            untag.inQueueCell().removingTags().run(untagQueue),
-            AWSOperation("ListQueueTags", on: byURL, audit: .read, output: [.tags("Tags")]).inQueueCell()
+            tag.existing().addingTags().run(tagQueue),
+            untag.existing().removingTags().run(untagQueue),
+            AWSOperation("ListQueueTags", on: byURL, audit: .read, output: [.tags("Tags")]).existing()
                 .returning { request throws(AWSError) in
                     let queue = try request.queue
                     return queue.tags.isEmpty ? [:] : ["Tags": Self.tagDialect(of: queue.key.name).json(queue.tags)]

@@ -15,13 +15,9 @@ extension APIFront {
             router?.notice(.service(ServiceNotice(kind: "ignored \(warning.field)", .warning, message, fields: fields)))
         }
         for api in apis {
-            // A call for another cell meets its gate there, so a cell that is away does not hold up local calls.
-            let model: ServiceModel = gated(api.model)
-            guard model.operations.values.contains(where: { $0.foreignAccess != nil }) else {
-                serve(api, model: model)
-                continue
-            }
-            serve(RemoteOperationClient(api, model: model, router: router))
+            let model: ServiceModel = api.model
+            serve(api, model: model)
+            RemoteOperationClient(model, front: self, router: router)
             RemoteOperationServer(model, front: self, router: router)
         }
         decider = router.decider

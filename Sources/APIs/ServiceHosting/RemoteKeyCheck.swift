@@ -8,16 +8,14 @@ import Router
 import StorePorts
 
 /// The key of a queue, for a caller of another cell. Only the queue's cell knows the key, and only the caller's cell knows the
-/// caller's policies. So the first responds with the key, and the second checks it and repeats the call.
+/// caller's policies. So the first responds with the key, and the second checks it and repeats the call. Cells of release 0.3.0
+/// know only this form of a ``CallerQuestion``.
 struct RemoteKeyCheck {
-    /// The first byte of such a response.
-    static let marker: UInt8 = 2
-
     let key: String
     let aliases: [String]
 
     var encoded: [UInt8] {
-        [Self.marker] + JSONValue.array(([key] + aliases).map(JSONValue.string)).bytes
+        [RemoteOperation.Marker.key.rawValue] + JSONValue.array(([key] + aliases).map(JSONValue.string)).bytes
     }
 
     private static func use(_ access: ForeignAccess) -> KeyAccess? {
@@ -45,7 +43,7 @@ struct RemoteKeyCheck {
 
 extension RemoteKeyCheck {
     /// Nil if the call needs no key. A caller that the queue refuses learns nothing about its key.
-    init?(for call: APICall, _ access: ForeignAccess, router: EventRouter) {
+    init?(for call: APICall, _ access: ForeignAccess, _ policies: CallerPolicies, router: EventRouter) {
         guard Self.use(access) != nil, let address = ARN(access.resource.arn).flatMap({ QueueKey($0) }),
             let key = router.keys.key(of: KeyedResource(address)), let queue = router.queues.queue(address)
         else { return nil }
@@ -55,7 +53,7 @@ extension RemoteKeyCheck {
             resource: Resolved(queue).resource,
             origin: call.origin
         )
-        if case .denied = router.decider.decide(request, work: call.work) { return nil }
+        if case .denied = policies.decideHere(request, work: call.work) { return nil }
         self.init(key: key, aliases: router.keys.aliasNames(ofARN: key))
     }
 

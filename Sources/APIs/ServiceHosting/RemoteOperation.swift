@@ -8,13 +8,50 @@ import ServiceKit
 
 /// The formats in which an API call and its result travel between cells.
 ///
-/// The request is JSON. The result is JSON too, and comes in parts, because ten messages can exceed a frame. The first byte of a
-/// part is 1 if another one follows.
+/// The request is JSON. The result is JSON too, and comes in parts, because ten messages can exceed a frame.
 struct RemoteOperation {
-    /// The methods for a service. The body of `more` and `endWait` is the request ID.
+    /// The first byte of a response.
+    enum Marker: UInt8 {
+        case lastPart = 0
+        /// Another part of the result follows.
+        case part = 1
+        /// See ``RemoteKeyCheck``.
+        case key = 2
+        /// A JSON list with the texts of questions. The call has had no effect, and is to be repeated with the answers.
+        case questions = 3
+        /// The call is to be repeated after the upload of its ``Detached`` field.
+        case upload = 4
+    }
+
+    /// A payload that does not fit into the frame of its request.
+    struct Detached {
+        let field: String
+        let bytes: Int
+    }
+
+    /// What the caller's own policies say to a ``CallerQuestion``.
+    struct Answer {
+        let question: String
+        let verdict: AccessVerdict
+
+        var json: JSONValue {
+            guard case .denied(let text) = verdict else { return .array([.string(question)]) }
+            return .array([.string(question), .string(text)])
+        }
+    }
+
+    /// The size of the parts of results and uploads.
+    static let partBytes: Int = 3 << 20
+    /// More than the code of a function in Base64.
+    static let maximumDetachedBytes: Int = 80 << 20
+
+    /// The methods for a service. The body of `more` and `endWait` is the request ID, and that of `upload` begins with it.
     struct Methods {
         let service: String
 
+        /// Like `run`, for a request with a ``Detached`` field. Release 0.3.0 would run that without the field.
+        var runLarge: String { "\(service).operation.large" }
+        var upload: String { "\(service).operation.upload" }
         var run: String { "\(service).operation" }
         var more: String { "\(service).operation.more" }
         var endWait: String { "\(service).operation.endWait" }
@@ -24,6 +61,12 @@ struct RemoteOperation {
     var call: APICall
     /// The key that the caller's own policies allow: see ``RemoteKeyCheck``.
     var checkedKey: String?
+    /// Nil in a request of release 0.3.0, which cannot be asked.
+    var answers: [Answer]? = []
+    /// See ``APICall/note``.
+    var note: JSONObject?
+    /// The field that ``call`` lacks.
+    var detached: Detached?
 
     func encoded(by decider: PolicyDecider) -> [UInt8] {
         var principal = RemotePrincipal(call.caller.subject, sourceARN: call.caller.source)
@@ -38,6 +81,9 @@ struct RemoteOperation {
         fields.put("referer", call.referer)
         fields.put("traceHeader", call.traceHeader)
         fields.put("checkedKey", checkedKey)
+        fields["answers"] = answers.map { .array($0.map(\.json)) }
+        fields["note"] = note.map(JSONValue.object)
+        fields["detached"] = detached.map { .object(["field": .string($0.field), "bytes": .integer($0.bytes)]) }
         fields["token"] = call.token?.json
         fields["isSecure"] = .bool(call.isSecure)
         fields["input"] = .object(call.input)
@@ -68,6 +114,14 @@ extension RemoteOperation {
         caller.source = principal.sourceARN.isEmpty ? nil : principal.sourceARN
         self.name = name
         checkedKey = fields["checkedKey"]?.string
+        note = fields["note"]?.object
+        answers = fields["answers"]?.array?.compactMap { Answer($0) }
+        if let given = fields["detached"]?.object {
+            guard let field = given["field"]?.string, let bytes = given["bytes"]?.integer,
+                (1...Self.maximumDetachedBytes).contains(bytes)
+            else { return nil }
+            detached = Detached(field: field, bytes: bytes)
+        }
         call = APICall(
             caller: caller,
             region: region,
@@ -82,6 +136,36 @@ extension RemoteOperation {
             traceHeader: trace
         )
         call.token = CallToken(fields["token"])
+    }
+
+    /// What decides about the caller in this cell.
+    func policies(for action: String, _ incoming: IncomingCall, router: EventRouter) -> CallerPolicies {
+        let known: [TextKey: AccessVerdict]? = answers.map { list in
+            list.reduce(into: [:]) { $0[TextKey($1.question)] = $1.verdict }
+        }
+        let knowledge: CallerPolicies.Knowledge = CallerPolicies.Knowledge(
+            answers: known,
+            action: action,
+            checkedKey: checkedKey,
+            // Every client has an endpoint.
+            isFromPoller: call.endpoint.isEmpty && call.caller.subject.name.contains(":role/"),
+            isRemote: { [context = router.context] in context.isRemote($0) },
+            isCovered: { [scope = incoming.scope] in scope.covers($0) }
+        )
+        return CallerPolicies(knowledge, local: router.decider)
+    }
+
+    static func encode(questions: [String]) -> [UInt8] {
+        [Marker.questions.rawValue] + JSONValue.object(["questions": .array(questions.map(JSONValue.string))]).bytes
+    }
+
+    /// Reads the texts of questions; nil if there are none, or too many.
+    static func questions(_ part: [UInt8]) -> [String]? {
+        let fields: JSONObject? = JSONObject(untrusted: Array(part.dropFirst()), maximumDepth: 4)
+        guard let list = fields?["questions"]?.array, (1...CallerPolicies.maximumQuestions).contains(list.count) else {
+            return nil
+        }
+        return list.compactMap(\.string)
     }
 
     static func encode(_ result: APIResult) -> [UInt8] {
@@ -132,5 +216,14 @@ extension RemoteOperation {
     private static func isShallow(_ value: JSONValue, levels: Int) -> Bool {
         let children = value.array ?? value.object?.members.map(\.value) ?? []
         return levels > 0 && children.allSatisfy { isShallow($0, levels: levels - 1) }
+    }
+}
+
+extension RemoteOperation.Answer {
+    /// Reads ``json``. Whatever follows the question is a refusal.
+    init?(_ json: JSONValue) {
+        guard let list = json.array, let question = list.first?.string else { return nil }
+        let text: String? = list.dropFirst().first.map { String(($0.string ?? "").unicodeScalars.prefix(4_096)) }
+        self.init(question: question, verdict: text.map(AccessVerdict.denied) ?? .allowed)
     }
 }

@@ -37,7 +37,8 @@ extension AccessRequest {
         if source != nil { return keys }
         keys.insert(.sourceAddress)
         if !session.isEmpty, FormerNames.read(session).isEmpty { keys.insert(.session) }
-        if !action.hasPrefix("sqs:"), !action.hasPrefix("lambda:") { keys.insert(.clientHeaders) }
+        // Only events and AssumeRole travel without the headers of their call.
+        if action == Initiator.action || action.hasPrefix("sts:") { keys.insert(.clientHeaders) }
         return keys
     }
 }

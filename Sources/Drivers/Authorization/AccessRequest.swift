@@ -52,6 +52,8 @@ public struct AccessRequest: Sendable {
     package var isInRemoteCell: Bool
     /// Whether `events:source` and `events:detail-type` can have any value where ``keys`` has none.
     var isForAnyEvent: Bool = false
+    /// Whether a subject of another cell is the role of a poller, which names no source but is no client either.
+    var isFromPoller: Bool = false
 
     /// Creates a request. The resource determines its tags, `aws:RequestedRegion` and the partition of the subject.
     public init(

@@ -36,6 +36,7 @@ struct AskedQuestion: Hashable {
             add(count: list.count)
             for entry in list { add([entry.key] + entry.values) }
         }
+        bytes.append(request.isFromPoller ? 1 : 0)
         for flag in [request.needsAllow, request.isInRemoteCell, request.isForAnyEvent, request.region == nil] {
             bytes.append(flag ? 1 : 0)
         }

@@ -37,6 +37,7 @@ extension PolicyDecider {
         addSource(of: request, to: &context)
         switch request.subject {
         case .principal, .session: context.add(.viaAWSService, false)
+        case .remote where request.source == nil && !request.isFromPoller: context.add(.viaAWSService, false)
         // The usual Deny by address tests this key to spare what services do.
         case .role, .remote, .service: break
         }

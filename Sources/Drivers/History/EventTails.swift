@@ -124,6 +124,11 @@ public final class EventTails {
         }
     }
 
+    /// Answers the question that waits, if there is one.
+    package func endWait(_ id: UInt64) {
+        if let tail = tails[id] { reply(tail, id) }
+    }
+
     /// While the last page of a tail is still being prepared, further questions get no events. That bounds their memory.
     package func setBusy(_ isBusy: Bool, _ id: UInt64) { tails[id]?.isBusy = isBusy }
 

@@ -64,7 +64,9 @@ extension KeyCatalog {
             )
             request.needsAllow = user.needsAllow
             request.sourceOrganization = user.sourceOrganization
-            if case .denied(let text) = decider.decide(request, work: work) {
+            let verdict: AccessVerdict =
+                user.callerPolicies?.decide(request, work: work) ?? decider.decide(request, work: work)
+            if case .denied(let text) = verdict {
                 return KeyFault(resource.arn, .denied(text))
             }
         }

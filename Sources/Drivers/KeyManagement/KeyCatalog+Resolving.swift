@@ -10,6 +10,7 @@ extension KeyCatalog {
         let address = target(of: name) ?? name
         var key = resource(address)
         if name.isAlias { key.attributes.append(("kms:RequestAlias", ["alias/\(name.name)"])) }
+        key.isUnresolvedAlias = address.isAlias
         return Resolved(address: address, resource: key)
     }
 

@@ -15,6 +15,8 @@ package struct KeyUser {
     package var sourceOrganization: RemoteOrganization = .unstated
     /// False if only a Deny can refuse this user.
     package var needsAllow: Bool = true
+    /// Set for a caller of another cell, whose own policies count too.
+    package var callerPolicies: CallerPolicies?
     /// Whether a service uses the key through another one, as EventBridge does for secrets. Other principals always do.
     var isViaService: Bool = false
 

@@ -232,11 +232,19 @@ import Testing
         #expect(answer.verdict.isAllowed == isAllowed && !answer.isOpen, "\(answer)")
     }
 
+    @Test func theCellIsAskedAboutOtherActionsToo() throws {
+        let scene = openScene()
+        let ask = { try explain(scene, scene.bus(b), by: a.description, action: "events:ListRules") }
+        let refused = try ask()
+        #expect(!refused.isOpen && refused.lines[0].contains("no resource-based policy allows"), "\(refused)")
+        let statement = #""Effect":"Allow","Principal":{"AWS":"\#(a)"},"Action":"events:ListRules""#
+        scene.putPolicy(#"{"Statement":[{\#(statement),"Resource":"\#(scene.bus(b).arn)"}]}"#, on: b, of: 1)
+        let allowed = try ask()
+        #expect(!allowed.isOpen && allowed.verdict.isAllowed, "\(allowed)")
+    }
+
     @Test func anExplanationStaysOpenWhenTheCellIsNotHeardOrCannotBeAsked() throws {
         let scene = openScene()
-        let other = try explain(scene, scene.bus(b), by: a.description, action: "events:PutRule")
-        #expect(other.isOpen)
-        #expect(other.lines.first == "that cell was not asked: another cell can be asked only about events:PutEvents")
         let service = try explain(
             scene,
             scene.bus(b),

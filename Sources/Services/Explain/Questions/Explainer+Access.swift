@@ -124,7 +124,7 @@ extension Explainer {
             return AccessExplanation(verdict: .allowed, lines: [line])
         }
         let (arn, bus) = (question.resource, BusAddress(arn: question.resource))
-        let owner = bus?.account ?? (router.isElsewhere(arn) ? nil : RuleTarget.owner(ofQueueOrFunction: arn))
+        let owner = bus?.account ?? (router.isElsewhere(arn) ? nil : Self.owner(ofResourceWithPolicy: arn))
         guard let owner, context.isRemote(owner) else {
             return decider.explain(request, work: work)
         }

@@ -19,7 +19,9 @@ extension Explainer {
         completion: @escaping (AccessExplanation) -> Void
     ) throws(AccessQuestion.Fault) {
         var explanation = try explain(question)
-        if explanation.isOpen, let owner = RuleTarget.owner(ofQueueOrFunction: question.resource) {
+        let isEvent: Bool =
+            BusAddress(arn: question.resource) != nil && question.action.lowercased() == "events:putevents"
+        if explanation.isOpen, !isEvent, let owner = Self.owner(ofResourceWithPolicy: question.resource) {
             return ask(cellOf: owner, question, by: try question.subject().subject, explanation, completion: completion)
         }
         guard explanation.isOpen, let forwarder = router.forwarder, let bus = BusAddress(arn: question.resource),
@@ -89,9 +91,6 @@ extension AccessQuestion {
     /// An event of the principal as a remote cell would get it: from a rule if the context says so, otherwise from a caller.
     fileprivate func entry(for bus: BusAddress, now: Timestamp, _ decider: PolicyDecider) throws(Fault) -> ForwardEntry
     {
-        guard action.lowercased() == "events:putevents" else {
-            throw Fault(description: "another cell can be asked only about events:PutEvents")
-        }
         let (subject, account) = try subject()
         var session = ""
         let principal: String
