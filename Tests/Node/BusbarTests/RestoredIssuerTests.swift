@@ -69,6 +69,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [-1, 1]) func aNewCADropsOnlyACutoffOfACellThatLiesAhead(days: Int) throws {
+        let scene = try IssuerScene()
+        let (now, cell) = (scene.shard.now, NameRevocation.cell(of: scene.listener.uri))
+        let (own, other) = (
+            AuthorityRevocations.entry(for: cell, cutoff: now + .seconds(days * 86_400)),
+            AuthorityRevocations.entry(for: "a node", cutoff: now + .seconds(days * 86_400))
+        )
+        var lists = RevocationSet(using: port)
+        try scene.certifier.sign(&lists, adding: own + other, filed: [], cells: [cell], now: now)
+        var next = try #require(scene.issuer).signer(.edge)
+        next.former = [scene.certifier.key]
+        try next.sign(&lists, adding: [], filed: [], cells: [cell], now: now)
+        #expect(lists.lists.map(\.serials) == [Set(own + other), Set(days > 0 ? other : own + other)])
+    }
+
     /// The edge has not heard of the revocation, and registers its kit again. Either the revocation is forgotten, or it is made by an
     /// issuer that has forgotten the kit.
     @Test(arguments: [false, true]) func theKitOfARevokedEdgeIsNotCertifiedAgain(isRestoredFirst: Bool) throws {

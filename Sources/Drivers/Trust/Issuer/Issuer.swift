@@ -426,7 +426,7 @@ package final class Issuer {
 extension Signer {
     /// Brings the CA's list up to date. `filed` are the lists in the node's own files, and `cells` the names of the entries
     /// for whole cells.
-    fileprivate func sign(
+    func sign(
         _ set: inout RevocationSet,
         adding serials: [EdgeSerial],
         filed: [CRL],

@@ -68,9 +68,13 @@ extension NodeCore {
     }
 
     /// Gives backups in directories the keys that a replaced kit needs them to have.
-    func sealDirectories(with keys: StoreKeyCache) {
+    func sealDirectories(with keys: StoreKeyCache, log: Logger) {
         admin.backup.sealer = DirectorySealer(keys: backupKeys.shared) { [shard] secret in
-            try shard.makeFutureWithTask { try await Self.wrap(secret, keys) }.wait()
+            do { return try shard.makeFutureWithTask { try await Self.wrap(secret, keys) }.wait() } catch {
+                // A backup is needed most when the key's file is lost, and the escrow may still have that key.
+                log.warning("only the recovery kits will open this backup", metadata: ["reason": "\(error)"])
+                return nil
+            }
         }
     }
 

@@ -21,7 +21,7 @@ struct OffsiteStart: Sendable {
 
     func run() async throws {
         try await core.perform { $0.backupKeys.load(completion: $1) }
-        try await core.eventLoop.submit { [core, keys] in core.value.sealDirectories(with: keys) }.get()
+        try await core.eventLoop.submit { core.value.sealDirectories(with: keys, log: log) }.get()
         let rows: [ConfigurationEntry?] = try await core.perform {
             $0.store.configuration(keys: [PlannedSwitch.row], completion: $1)
         }

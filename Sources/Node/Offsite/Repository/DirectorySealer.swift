@@ -8,7 +8,7 @@ import StorePorts
 /// Seals the backups in directories of a store whose kit was replaced. The holder of an earlier kit may have the store key.
 package struct DirectorySealer: Sendable {
     private let keys: SharedBackupKeys
-    private let wrap: @Sendable ([UInt8]) throws -> [UInt8]
+    private let wrap: @Sendable ([UInt8]) throws -> [UInt8]?
 
     /// What `busbar recover` and `busbar store repair` read of a backup.
     private static let rows: [String] = [Escrow.row, WrappedStoreKey.row, EncryptedStore.stateKey]
@@ -18,8 +18,8 @@ package struct DirectorySealer: Sendable {
         self.init(keys: SharedBackupKeys(nil)) { _ in throw RecoveryFailure("the node is starting") }
     }
 
-    /// `wrap` encrypts a key with the store's present root key.
-    package init(keys: SharedBackupKeys, wrap: @escaping @Sendable ([UInt8]) throws -> [UInt8]) {
+    /// `wrap` encrypts a key with the store's present root key, or returns nil if it cannot use that.
+    package init(keys: SharedBackupKeys, wrap: @escaping @Sendable ([UInt8]) throws -> [UInt8]?) {
         self.keys = keys
         self.wrap = wrap
     }
@@ -39,7 +39,7 @@ package struct DirectorySealer: Sendable {
         let envelopes: [UInt8] = try key.envelopes(for: readers, tools: tools) { secret in
             // A replaced kit still has its login to Vault or KMS.
             guard try Self.isOfFile(rows.first { $0.key == WrappedStoreKey.row }?.value) else { return nil }
-            let wrapped: [UInt8] = try wrap(secret)
+            let wrapped: [UInt8]? = try wrap(secret)
             return try Self.isOfFile(wrapped) ? wrapped : nil
         }
         return BackupSeal(key: key.key, envelopes: envelopes, cipher: tools.cipher)
