@@ -10,6 +10,10 @@ def test_a_rehearsal_changes_nothing_and_the_recovery_then_works(workspace):
     workspace.script("rehearsal.py")
 
 
+def test_a_replaced_kit_and_a_forgotten_node_are_shut_out(workspace):
+    workspace.script("replaced_kit.py")
+
+
 @pytest.mark.long
 @pytest.mark.former_release
 def test_a_kit_and_a_bucket_of_the_last_release_are_recovered(workspace):
