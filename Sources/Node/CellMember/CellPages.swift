@@ -18,6 +18,8 @@ final class CellPages {
     let routes: AdminDispatcher = AdminDispatcher()
     /// Whether the cell refuses new events; nil on a standby.
     var isDraining: () -> Bool? = { nil }
+    /// See ``CellView/group``.
+    var group: [String]?
 
     private let control: any CellControl
     private let clock: any ClockPort
@@ -65,6 +67,7 @@ final class CellPages {
     private var view: CellView {
         var view = control.status.view
         (view.draining, view.serving) = (isDraining(), isServing())
+        view.group = group
         return view
     }
 

@@ -20,6 +20,8 @@ package struct CellFounding: Sendable {
     /// The name of the issuing cell, and its enrollment listeners.
     package var issuer: (cell: String, addresses: [String])
     package var isGateway: Bool = false
+    /// The cells of a group are gateways, and relays because edges dial only the first.
+    package var group: GroupSettings?
     /// Makes this the issuing cell.
     package var enrollment: (port: UInt16, certificateSeconds: Int?)?
 
@@ -107,7 +109,8 @@ package struct CellFounding: Sendable {
 
             """
         if !seeds.isEmpty { text += "  seeds: \(list(seeds))\n" }
-        if isGateway { text += "gateway: {enabled: true}\n" }
+        if isGateway || group != nil { text += "gateway: {enabled: true}\n" }
+        if let group { text += "relay: {enabled: true}\n" + group.line }
         guard let enrollment else { return text }
         return text + """
             enrollment:

@@ -49,6 +49,12 @@ package struct GroupSettings: Equatable, Sendable {
         guard let group = GroupSettings(in: root, cell: configuration.cell) else { return }
         configuration.group = group
         let share: Int = configuration.memory.totalBytes / group.cells.count
+        if share < leastMemoryBytes {
+            root.warn(
+                "leaves each cell only \(share >> 20) MB, and a node needs \(leastMemoryBytes >> 20)",
+                key: "group"
+            )
+        }
         configuration.memory = MemoryPlan(totalBytes: max(share, leastMemoryBytes))
         configuration.cellMembers?.leaderSlot = group.cells.firstIndex(of: configuration.cell)
         if root.value("cell")?.mapping?["returnSeconds"] == nil { configuration.cellMembers?.returnDelay = returnDelay }

@@ -182,12 +182,14 @@ package struct NodeInstaller {
     }
 
     /// Writes the secrets and the configuration of a cell's first node, and returns a line about each. Existing secrets are kept.
-    package func found(_ cell: CellFounding, keyRing: String) throws -> [String] {
+    ///
+    /// `configuration` takes the place of the one of `cell`.
+    package func found(_ cell: CellFounding, keyRing: String, configuration: String? = nil) throws -> [String] {
         let missing = cell.secretFiles.filter { !FileManager.default.fileExists(atPath: $0) }
         for path in missing { try layout.write((SealingKey.generate() + "\n").utf8, to: path) }
         try layout.write(GossipKeyRing(keyRing).text.utf8, to: layout.inData("gossip.keys"))
         try layout.allowFounding()
-        try layout.writeConfiguration(Self.heading(for: token) + cell.configuration)
+        try layout.writeConfiguration(Self.heading(for: token) + (configuration ?? cell.configuration))
         return (missing + [layout.configuration]).map { "Wrote \($0)" }
     }
 }

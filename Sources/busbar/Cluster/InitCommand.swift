@@ -28,6 +28,9 @@ struct InitCommand: AsyncParsableCommand {
     @Option(help: "The name of the cell. This node is CELL-1.")
     var cell: String = "hub"
 
+    @Option(help: "How many cells run on each machine, 1 to 16. The further ones are CELL-b, CELL-c and so on.")
+    var cells: Int = 1
+
     @Option(help: "The domain in the names of all certificates. It needs no DNS record, and cannot change later.")
     var trustDomain: String = "busbar.internal"
 
@@ -43,7 +46,10 @@ struct InitCommand: AsyncParsableCommand {
     @Option(help: "The configuration file to write; by default BUSBAR_CONFIG, or /etc/busbar/CELL.yaml.")
     var config: String?
 
-    @Option(help: "The data directory; by default /var/lib/busbar/NAME for the configuration NAME.yaml.")
+    @Option(
+        help:
+            "The data directory; by default /var/lib/busbar/NAME for the configuration NAME.yaml. With several cells, each gets a directory in it."
+    )
     var data: String?
 
     @Option(help: "HOST:PORT of the API; by default port 443 of all addresses.")
@@ -52,7 +58,7 @@ struct InitCommand: AsyncParsableCommand {
     @Option(help: "HOST:PORT of the admin API, on loopback.")
     var adminListen: String = "127.0.0.1:9090"
 
-    @Option(help: "The TCP port for other nodes.")
+    @Option(help: "The TCP port for other nodes. With several cells, each takes a block of ten ports from here on.")
     var peerPort: UInt16 = 7401
 
     @Option(help: "The UDP port for gossip.")
@@ -64,16 +70,16 @@ struct InitCommand: AsyncParsableCommand {
     @Option(help: "The lifetime of the certificates of nodes and edges; by default 30 days.")
     var certificateSeconds: Int?
 
-    @Flag(help: "Enable and start the systemd unit busbar@NAME, and wait until the node serves.")
+    @Flag(help: "Enable and start the systemd unit busbar@NAME of each cell, and wait until it serves.")
     var start: Bool = false
 
-    private static let startLimit: Duration = .seconds(120)
+    static let startLimit: Duration = .seconds(120)
 
     private var file: String {
         config ?? ProcessInfo.processInfo.environment["BUSBAR_CONFIG"] ?? "/etc/busbar/\(cell).yaml"
     }
 
-    private var hosts: [String] { ([address] + name).map { $0.lowercased() } }
+    var hosts: [String] { ([address] + name).map { $0.lowercased() } }
 
     private var edgeSubtrees: [String] {
         edgeAccounts.compactMap { EdgeCoverage.subtree(for: $0, trustDomain: trustDomain) }
@@ -91,6 +97,7 @@ struct InitCommand: AsyncParsableCommand {
             cell.wholeMatch(of: #/[A-Za-z0-9][A-Za-z0-9_-]{0,59}/#) != nil,
             "--cell takes 1 to 60 letters, digits, '-' and '_', and begins with a letter or digit"
         )
+        try require((1...GroupSettings.mostCells).contains(cells), "--cells takes 1 to \(GroupSettings.mostCells)")
         try require(
             trustDomain.wholeMatch(of: #/[a-z0-9-]+(\.[a-z0-9-]+)+/#) != nil && CellFounding.isHost(trustDomain)
                 && trustDomain.utf8.count <= 100,
@@ -129,21 +136,32 @@ struct InitCommand: AsyncParsableCommand {
     func run() async throws {
         let node = try founding()
         let fresh = try FirstKit.make(for: node, hosts: hosts, edgeSubtrees: edgeSubtrees, now: .system)
-        let run = try UnfinishedInit(fresh, kitFile: kit ?? "\(cell).kit") { try Self.checkPorts(of: node) }
+        let template: GroupTemplate? = try machine().map { try GroupTemplate(node.configuration, on: $0) }
+        let run = try UnfinishedInit(fresh, kitFile: kit ?? "\(cell).kit") {
+            try Self.checkPorts(of: node)
+            try template?.requireMemory(for: cells)
+            try template?.requireRoom(for: groupCells)
+        }
         print("Wrote the recovery kit \(run.kitFile)")
         for line in try run.kit.install(founds: true) { print(line) }
         let problems = try ConfigurationFile.check(node.layout.configuration).problems
         guard problems.isEmpty else {
             throw ConfigurationFile.Invalid(file: node.layout.configuration, problems: problems)
         }
+        if let template { try installFurtherCells(beside: node, kit: run.kit, template) }
         if start { try await startNode(node, unit: run.kit.unit) }
+        if start, let template { try await startFurtherCells(on: template.machine) }
         for line in nextSteps(node, run) { print(line) }
         _ = StandardStreams.flush()
         run.complete()
     }
 
-    private func founding() throws -> CellFounding {
+    /// Nil for a single cell.
+    func machine() throws -> GroupMachine? {
+        cells > 1 ? try GroupMachine(name: cell, file: file, data: data) : nil
+    }
 
+    func founding() throws -> CellFounding {
         guard let ipAddress = CellFounding.ipAddress(of: hosts[0]) else {
             throw ValidationError(
                 "\(address) does not resolve here, or only to a loopback address. Use --address IP --name \(address)"
@@ -151,7 +169,7 @@ struct InitCommand: AsyncParsableCommand {
         }
         var node = CellFounding(
             configuration: file,
-            data: data,
+            data: try machine()?.first.data ?? data,
             cell: cell,
             node: "\(cell)-1",
             trustDomain: trustDomain,
@@ -163,6 +181,10 @@ struct InitCommand: AsyncParsableCommand {
         node.api = listen.flatMap { NodeEndpoint(text: $0) } ?? node.api
         node.admin = NodeEndpoint(text: adminListen) ?? node.admin
         node.enrollment = (enrollmentPort, certificateSeconds)
+        if cells > 1 {
+            let ports: GroupPorts = try GroupPorts(of: cell, first: cell, firstPeerPort: Int(peerPort))
+            node.group = GroupSettings(cells: groupCells, port: Int(ports.api))
+        }
         guard !(node.layout.folder + "/").hasPrefix(node.layout.data + "/") else {
             throw ValidationError(
                 "--config must be outside the data directory, because the root key is written beside it"
@@ -205,18 +227,22 @@ struct InitCommand: AsyncParsableCommand {
     private func nextSteps(_ node: CellFounding, _ run: UnfinishedInit) -> [String] {
         let url = "https://\(NodeEndpoint(host: node.address.host, port: node.api.port))"
         let isFound = (try? TenantFiles.path(nil)) == node.layout.configuration
-        let option = isFound ? "" : " --config \(node.layout.configuration)"
+        let option = isFound || cells > 1 ? "" : " --config \(node.layout.configuration)"
+        let isGroupFound: Bool = config == nil || node.layout.folder == "/etc/busbar"
+        let sudo: String = cells == 1 || isGroupFound ? "sudo" : "sudo BUSBAR_CONFIG=\(node.layout.configuration)"
+        let units: String = ([run.kit.unit] + groupCells.dropFirst().map { "busbar@\($0)" }).joined(separator: " ")
+        let whose: String = cells == 1 ? "" : " for the cells \(groupCells.joined(separator: ", "))"
         return [
             "",
-            "\(node.node) \(start ? "serves" : "will serve") \(url), with the console at /console/.",
+            "\(node.node) \(start ? "serves" : "will serve") \(url)\(whose), with the console at /console/.",
             "Clients trust \(node.beside("ca.pem")), for example with AWS_CA_BUNDLE.",
             KitCommand.advice(for: run.kitFile),
             "",
             "Next:",
-        ] + (start ? [] : ["  sudo systemctl enable --now \(run.kit.unit)"]) + [
-            "  sudo busbar cell invite\(option)    # prints a token for a further member; three survive the loss of one",
+        ] + (start ? [] : ["  sudo systemctl enable --now \(units)"]) + [
+            "  \(sudo) busbar cell invite\(option)    # prints a token for a further member; three survive the loss of one",
             "  sudo busbar join TOKEN --start    # on that machine",
-            "  sudo busbar tenant add 111122223333 --name shop\(option)    # prints an access key",
+            "  \(sudo) busbar tenant add 111122223333 --name shop\(option)    # prints an access key",
         ]
     }
 }

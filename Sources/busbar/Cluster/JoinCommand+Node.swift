@@ -80,7 +80,7 @@ extension JoinCommand {
         print("\(node.name) is back in cell \(token.cell).")
     }
 
-    private func certify(_ text: String, _ installer: NodeInstaller, host: String?) async throws
+    func certify(_ text: String, _ installer: NodeInstaller, host: String?) async throws
         -> NodeEnrollmentRequest.Response
     {
         do {
@@ -91,7 +91,7 @@ extension JoinCommand {
         }
     }
 
-    private func install(
+    func install(
         _ text: String,
         _ token: JoinToken,
         _ node: NodeInvitation,

@@ -13,7 +13,8 @@ struct JoinCommand: AsyncParsableCommand {
             """
             It makes the node's keys, gets its certificates, and writes its configuration. A member also gets the cell's shared \
             keys; when it starts, the cell adds it, and it copies the store. If the command fails or is interrupted, correct \
-            the cause and run it again. With a token of `cell invite --again`, an existing node gets new keys and keeps its data.
+            the cause and run it again. With a token of `cell invite --again`, an existing node gets new keys and keeps its data. \
+            The token of a cell group adds the machine to all cells that it lacks; --config then names the first cell's file.
 
             If the cell's certificates come from an outside CA, install the member's certificate first: it names the node.
             """
@@ -26,7 +27,10 @@ struct JoinCommand: AsyncParsableCommand {
     @Option(help: "The configuration file to write; by default BUSBAR_CONFIG, or /etc/busbar/CELL.yaml.")
     var config: String?
 
-    @Option(help: "The data directory; by default /var/lib/busbar/NAME for the configuration NAME.yaml.")
+    @Option(
+        help:
+            "The data directory; by default /var/lib/busbar/NAME for the configuration NAME.yaml. In a cell group, each cell gets a directory in it."
+    )
     var data: String?
 
     @Option(
@@ -83,6 +87,7 @@ struct JoinCommand: AsyncParsableCommand {
 
     func run() async throws {
         let text = token == "-" ? try TextFile.read("/dev/stdin") : token
+        if GroupToken.isStart(text) { return try await join(GroupToken(text: text)) }
         let invitation = try JoinToken(text: text)
         let cell = invitation.edge?.name ?? invitation.cell
         let file = config ?? ProcessInfo.processInfo.environment["BUSBAR_CONFIG"] ?? "/etc/busbar/\(cell).yaml"

@@ -1,3 +1,4 @@
+import Enrollment
 import NodeSettings
 
 /// The command line, in which a pasted join token may have fallen into pieces or be in the wrong place.
@@ -15,11 +16,20 @@ struct TokenArguments {
                 continue
             }
             let pieces = rest.prefix(while: Self.mayBePiece)
-            let whole = (0...pieces.count).first { (try? JoinToken(text: first + pieces.prefix($0).joined())) != nil }
+            let whole = (0...pieces.count).first { Self.isWhole(first + pieces.prefix($0).joined()) }
             let token = first + pieces.prefix(whole ?? pieces.count).joined()
             rest = rest.dropFirst(whole ?? pieces.count)
             arguments.append(token)
             secrets.append(token)
+        }
+    }
+
+    private static func isWhole(_ text: String) -> Bool {
+        do {
+            if GroupToken.isStart(text) { _ = try GroupToken(text: text) } else { _ = try JoinToken(text: text) }
+            return true
+        } catch {
+            return false
         }
     }
 

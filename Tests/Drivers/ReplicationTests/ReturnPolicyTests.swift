@@ -41,6 +41,32 @@ import Testing
         #expect(scene.lead() == 60)
     }
 
+    @Test(arguments: 1...5) func theCellsOfAGroupPreferEachMachineEquallyOften(machines: Int) {
+        var led: [String: Int] = [:]
+        for slot in 0..<2 * machines {
+            // Names and order differ between the cells, and a member that is catching up does not count.
+            var members = (0...machines).map { number in
+                let endpoint = NodeEndpoint(host: "10.0.0.\(number)", port: UInt16(7_401 + 10 * slot))
+                return CellMember(
+                    id: UInt64(number + 1),
+                    name: "n\((number + slot) % (machines + 1))",
+                    endpoint: endpoint
+                )
+            }
+            members[0].votes = false
+            if slot.isMultiple(of: 2) { members.reverse() }
+            var settings = CellSettings(members: [])
+            settings.leaderSlot = slot
+            led[
+                members.first { $0.name == settings.preferredLeader(among: members) }?.endpoint.host ?? "",
+                default: 0
+            ] += 1
+            settings.preferredLeader = "chosen"
+            #expect(settings.preferredLeader(among: members) == "chosen")
+        }
+        #expect(led == Dictionary(uniqueKeysWithValues: (1...machines).map { ("10.0.0.\($0)", 2) }))
+    }
+
     @Test func intermittentTroubleCausesNoHandover() {
         var scene = Scene()
         let delay = scene.lead { $1.members[1].isPresent = $0 % 50 != 0 }

@@ -4,6 +4,11 @@ import Testing
 @testable import NodeSupport
 
 @Suite struct IOLoopTests {
+    @Test func theCellsOfAGroupDivideTheThreads() throws {
+        #expect(try [4, 9, 24, 96].map { try IOLoops.count(nil, [:], cores: $0, cells: 3) } == [0, 1, 4, 8])
+        #expect(try [0, 2, 12].map { try IOLoops.count($0, [:], cores: 64, cells: 3) } == [0, 1, 4])
+    }
+
     @Test func theKeyWinsOverTheVariableAndTheCores() throws {
         #expect(try [1, 2, 3, 4, 8, 64].map { try IOLoops.count(nil, [:], cores: $0) } == [0, 0, 1, 2, 4, 8])
         #expect(try IOLoops.count(nil, ["BUSBAR_IO_THREADS": "3"], cores: 2) == 3)

@@ -148,6 +148,24 @@ import Testing
         expect(use(try invite("east", "east-2", from: "east", hosts: [wanted])), has: "east/east-2 ")
     }
 
+    @Test mutating func onlyTheCellsOfTheGroupShareTheirHosts() throws {
+        expect(
+            outcome { try $0.invite("hub-b", "hub-1", from: "hub-b", address: "10.0.0.1") },
+            has: "belongs to cell hub"
+        )
+        issuer.group = ["hub-b", "hub-c"]
+        issuer.nodes.append(.init(cell: "hub-c", node: "hub-2", hosts: ["10.0.0.9"]))
+        expect(
+            use(try invite("hub-b", "hub-2", from: "hub-b", hosts: ["hub.example.com"])),
+            has: "hub-b/hub-2 10.0.0.9"
+        )
+        expect(
+            outcome { try $0.invite("hub-b", "hub-3", from: "hub-b", hosts: ["east.example.com"]) },
+            has: "to cell east"
+        )
+        expect(outcome { try $0.invite("east", "east-2", from: "east", address: "10.0.0.9") }, has: "to cell hub-c")
+    }
+
     @Test mutating func openTokensAndTheCallersAddressCountAsHostsToo() throws {
         let early = try invite("east", "east-2", from: "east", hosts: ["new.example.com"])
         _ = try invite("hub", "hub-2", hosts: ["new.example.com"])

@@ -40,6 +40,12 @@ package struct NodeChecks: Sendable {
             let problem = "changed settings are not in use: \(keys.joined(separator: ", "))"
             findings.append(Finding(.warning, "configuration", node, problem, remedy: "Restart the node."))
         }
+        if let cells = written?.group?.cells, cells != configuration.group?.cells {
+            let problem: String = "it has not divided its machine among the cells \(cells.joined(separator: ", ")) yet"
+            let remedy: String =
+                "When all members run, repeat `busbar cluster grow --cells \(cells.count) --start` there."
+            findings.append(Finding(.warning, "group", node, problem, remedy: remedy))
+        }
         findings += checkKit()
         return (findings + certificates.flatMap { check($0.status, now: now) } + checkStore() + checkDisk(), written)
     }

@@ -31,6 +31,8 @@ package struct CellView: AdminView {
     /// Nil if the member cannot tell.
     package var spareMembers: Int?
     package var draining, serving: Bool?
+    /// The cells among which this node has divided its machine; nil outside of a group.
+    package var group: [String]?
 }
 
 package struct CellStateView: AdminView {

@@ -1,0 +1,121 @@
+import AdminAPI
+import ArgumentParser
+import NodeSettings
+
+/// Starts and restarts the systemd units of a group's cells on this machine.
+struct GroupUnits {
+    /// All cells of the group.
+    private let names: [String]
+    /// Those that this machine has.
+    let cells: [CellGroup.Cell]
+    private let patience: Duration
+
+    /// The files of the machine must list `names` already.
+    init(_ names: [String], on machine: GroupMachine, patience: Duration) throws {
+        self.names = names
+        self.patience = patience
+        let group: CellGroup? = try names.first(where: machine.has).flatMap {
+            try CellGroup.around(machine.file(of: $0))
+        }
+        cells = group?.cells.filter { names.contains($0.name) } ?? []
+    }
+
+    func client(_ name: String) throws -> AdminClient {
+        guard let cell = cells.first(where: { $0.name == name }) else {
+            throw JoinFailure("this machine runs no member of cell \(name)")
+        }
+        return try AdminOptions.parse(["--config", cell.file]).client(nil)
+    }
+
+    func isRunning(_ name: String) throws -> Bool { try client(name).isListening }
+
+    private func stopped() throws -> [CellGroup.Cell] { try cells.filter { try !isRunning($0.name) } }
+
+    /// The nodes that run with their share of another set of cells.
+    private func outdated() throws -> [CellGroup.Cell] {
+        try cells.filter { try client($0.name).ifAvailable(\.cell).map { $0.group != names } ?? false }
+    }
+
+    /// What an operator must run instead of `--start`, in this order.
+    func commands() throws -> [String] {
+        let units: String = try stopped().map(\.unit).joined(separator: " ")
+        return try outdated().map { "sudo systemctl restart \($0.unit)" }
+            + (units.isEmpty ? [] : ["sudo systemctl enable --now \(units)"])
+    }
+
+    func startStopped() throws {
+        for cell in try stopped() { try Self.systemctl(["enable", "--now"], cell) }
+    }
+
+    /// Restarts the outdated nodes, one at a time. It leaves those that their cell cannot spare while another member is down.
+    func restartOutdated() async throws {
+        for cell in try outdated() {
+            let client: AdminClient = try client(cell.name)
+            let view: CellView? = try client.ifAvailable(\.members)
+            let isNeeded: Bool =
+                view.map { $0.spareMembers ?? 0 <= 0 && $0.members.contains { $0.trouble != nil } } ?? true
+            // Until its first restart in a group, a node keeps the API port to itself.
+            if isNeeded, try client.call(\.cell).group != nil {
+                print(
+                    "Cell \(cell.name) cannot spare \(cell.node) now, which therefore keeps its former share of the memory. "
+                        + "When all members run, run `busbar cluster grow --cells \(names.count) --start` here."
+                )
+                continue
+            }
+            try await restart(cell)
+            print("Restarted \(cell.unit), which now takes its share of \(names.count) cells.")
+        }
+    }
+
+    /// Returns when the leader counts on the node again.
+    private func restart(_ cell: CellGroup.Cell) async throws {
+        try Self.systemctl(["restart"], cell)
+        let client: AdminClient = try client(cell.name)
+        try await wait(for: "\(cell.node) is not back in cell \(cell.name)") {
+            try client.ifAvailable(\.cell)?.group == names
+                && client.ifAvailable(\.members)?.members.contains { $0.name == cell.node && $0.trouble == nil } == true
+        }
+    }
+
+    /// Waits until a new cell serves, and the issuing cell knows it as a gateway.
+    func awaitFounded(_ name: String) async throws {
+        let own: AdminClient = try client(name)
+        let issuer: AdminClient = try client(names[0])
+        try await wait(for: "cell \(name) does not serve") {
+            try own.ifAvailable(\.settings, "") != nil
+                && issuer.ifAvailable(\.registry)?.entries.contains { $0.name == name && $0.isGateway } == true
+        }
+    }
+
+    func awaitLeader(of name: String) async throws {
+        let client: AdminClient = try client(name)
+        try await wait(for: "cell \(name) has no leader") { try client.ifAvailable(\.cell)?.active != nil }
+    }
+
+    private func wait(for problem: String, until isDone: () throws -> Bool) async throws {
+        let deadline: ContinuousClock.Instant = .now + patience
+        while try !isDone() {
+            guard .now < deadline else {
+                throw JoinFailure(
+                    "\(problem) after \(patience.components.seconds) s; `busbar doctor` shows why. Then run the command again"
+                )
+            }
+            try await Task.sleep(for: .milliseconds(200))
+        }
+    }
+
+    static func systemctl(_ verb: [String], _ cell: CellGroup.Cell) throws {
+        _ = StandardStreams.flush()
+        guard ChildCommand.succeeds(["systemctl"] + verb + [cell.unit]) else {
+            throw JoinFailure(
+                "\(cell.unit) has not started; see `journalctl -u \(cell.unit)`, and run the command again"
+            )
+        }
+    }
+
+    /// Refuses `--start` for files that the systemd unit does not read.
+    static func requireUnitFile(_ layout: JoinLayout) throws {
+        guard layout.configuration != "/etc/busbar/\(layout.instance).yaml" else { return }
+        throw ValidationError("--start needs a configuration that the systemd unit reads: /etc/busbar/NAME.yaml")
+    }
+}
