@@ -28,6 +28,7 @@ GUIDES: dict[str, str] = {
     "busbar backup make": "[making a backup](../operations/backup.md#make-a-backup)",
     "busbar cell go-alone": "[disaster recovery](../operations/disaster-recovery.md#when-two-machines-are-lost)",
     "busbar cell invite": "[join tokens](../operations/join.md#the-token)",
+    "busbar cluster grow": "[adding a cell](../operations/load-balancing.md#add-a-cell)",
     "busbar cluster balance": "[load balancing](../operations/load-balancing.md#balance-the-accounts)",
     "busbar dlq": "[dead letters](../guides/dead-letters.md)",
     "busbar dlq redrive": "[redriving](../guides/dead-letters.md#send-letters-to-their-targets-again)",
