@@ -83,6 +83,7 @@ final class CellEntrance {
         api.mayAnswer = mayAnswer
         admin.mayAnswer = mayAnswer
         let pages = CellPages(control, clock: clock) { [weak admin] in admin?.isServing ?? false }
+        pages.group = setup.configuration.group?.cells
         pages.routes.audit = { [weak self] in self?.core?.admin.changes }
         StoreEndpoints(integrity: setup.integrity).serve(pages.routes)
         state.serve(pages.routes) { [weak self] in self?.core != nil }
