@@ -42,11 +42,7 @@ package struct RoleUser<Address: Sendable> {
     func check<Fields>(_ text: String, _ request: Request<Address, Fields>) throws(AWSError) {
         guard let role = resolve(text, request.resource.region) else { throw refusal(text, nil) }
         let (access, (resource, source)) = (request.access, names(request.address))
-        try access.require(
-            DeclaredAction.passRole.name,
-            on: role.resource,
-            conditions: .passing(to: principal, for: resource)
-        )
+        try access.requirePassing(role.resource, to: principal, for: resource)
         let arn = role.address.description
         let verdict = access.policies.decider.assume(
             role: arn,
@@ -56,6 +52,13 @@ package struct RoleUser<Address: Sendable> {
             work: access.work
         )
         if case .denied(let reason) = verdict { throw refusal(arn, reason) }
+    }
+}
+
+extension CallAuthorizer {
+    /// Requires that the caller may pass a role to a service, for the resource with an ARN.
+    package func requirePassing(_ role: PolicyResource, to service: String, for resource: String) throws(AWSError) {
+        try require(DeclaredAction.passRole.name, on: role, conditions: .passing(to: service, for: resource))
     }
 }
 

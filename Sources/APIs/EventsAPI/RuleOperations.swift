@@ -29,14 +29,14 @@ extension EventService {
                     try Self.checkOrder(in: request.fields.tags.tags, isOfRule: true)
                 }
                 .tagging(as: "events:TagResource") { $0.fields.tags }
-                .passing(roleUser) { [$0.fields.role] }
+                .passing(roleUser) { [self] in isLent($0.fields.role, by: $0) ? [] : [$0.fields.role] }
                 .checking(Self.delivering) { [self] request throws(AWSError) in
                     try checkTargets(of: request, becoming: request.fields.state) {
                         $0.pattern = request.fields.pattern
                         $0.schedule = request.fields.schedule
                     }
                 }
-                .ignoring(ignored).run(putRule),
+                .inCallerCell(checkRoles).ignoring(ignored).run(putRule),
             AWSOperation("DeleteRule", on: rule(), audit: .change("Name EventBusName Force")) { $0.bool("Force") }
                 .run { [self] request, answer in
                     let ((name, bus), isForced) = (request.address, request.fields ?? false)
@@ -46,8 +46,12 @@ extension EventService {
                 .checking(.passRole, Self.delivering) { [self] request throws(AWSError) in
                     try checkTargets(of: request, becoming: .enabled) { _ in }
                 }
-                .run { self.set(.enabled, of: $0.address, $1) },
-            AWSOperation("DisableRule", on: rule(), audit: state).run { self.set(.disabled, of: $0.address, $1) },
+                .inCallerCell { [self] request, send, respond throws(AWSError) in
+                    try checkBoundRoles(of: request) { [CausedEvents(isFromRule: true)] }
+                    send(nil, respond)
+                }
+                .run { self.set(.enabled, of: $0, $1) },
+            AWSOperation("DisableRule", on: rule(), audit: state).run { self.set(.disabled, of: $0, $1) },
             AWSOperation("DescribeRule", on: rule(), audit: .read).returning(describeRule),
             AWSOperation("ListRules", on: anyBus(), audit: .read) { input throws(AWSError) in
                 (input.string("NamePrefix", length: 1...64, pattern: .name), try Page(&input))
@@ -76,8 +80,28 @@ extension EventService {
         RoleUser("events.amazonaws.com", resolve: resources.role) {
             ($0.bus.ruleARN($0.name), $0.bus.ruleARN($0.name))
         } refusal: { role, reason in
-            .validation(reason ?? "Provided role '\(role)' cannot be assumed by principal 'events.amazonaws.com'.")
+            Self.refusal(ofRole: role, reason)
         }
+    }
+
+    static func refusal(ofRole role: String, _ reason: String?) -> AWSError {
+        .validation(reason ?? "Provided role '\(role)' cannot be assumed by principal 'events.amazonaws.com'.")
+    }
+
+    /// The part of PutRule in the cell of a caller from another account.
+    private func checkRoles(
+        _ request: Request<RuleAddress, RuleFields>,
+        send: @escaping ForeignAccess.Send,
+        respond: @escaping Respond
+    ) throws(AWSError) {
+        if let role = request.fields.role, isLent(role, by: request) { try checkLending(role, by: request) }
+        if request.fields.state != .disabled {
+            var rule: Rule = Rule(name: request.address.name, createdBy: request.call.caller.account)
+            rule.pattern = request.fields.pattern
+            rule.schedule = request.fields.schedule
+            try checkBoundRoles(of: request) { Self.causedEvents(of: rule, work: request.call.work) }
+        }
+        send(nil, respond)
     }
 
     private static let delivering: DeclaredAction = DeclaredAction(
@@ -102,7 +126,8 @@ extension EventService {
         if !rule.targets.isEmpty { try checkDecrypting(bus.keyed, on: bus, access) }
         // The owner of the bus decides what other accounts may do to its rules.
         guard request.call.caller.account == bus.account else { return }
-        for target in rule.targets {
+        // The change voids the targets that have roles of other accounts.
+        for target in rule.targets where target.subscription == nil {
             guard let role = target.definition["RoleArn"]?.string.flatMap({ resources.role($0, in: bus.region) }) else {
                 continue
             }
@@ -166,7 +191,10 @@ extension EventService {
         if let pattern = rule.pattern { try Self.checkPattern(pattern, work: request.call.work) }
         (rule.state, rule.description, rule.roleARN) = (fields.state, fields.description, fields.role)
         rule.tags = fields.tags.tags
-        catalog.putRule(rule, on: address) { answer($0.answer { _ in ["RuleArn": .string(address.ruleARN(name))] }) }
+        catalog.putRule(rule, on: address) { [router] result in
+            router.targets.retireUnused()
+            answer(result.answer { _ in ["RuleArn": .string(address.ruleARN(name))] })
+        }
     }
 
     /// Checks the schedule of a rule (spec: patterns §8.1).
@@ -192,12 +220,13 @@ extension EventService {
         }
     }
 
-    private func set(_ state: Rule.State, of address: RuleAddress, _ answer: @escaping Respond) {
-        catalog.updateRule(address.name, on: address.bus) { rule in
+    private func set(_ state: Rule.State, of request: Request<RuleAddress, Void>, _ answer: @escaping Respond) {
+        catalog.updateRule(request.address.name, on: request.address.bus, by: request.call.caller.account) { rule in
             var rule = rule
             rule.state = state
             return rule
-        } completion: { result in
+        } completion: { [router] result in
+            router.targets.retireUnused()
             answer(result.emptyAnswer)
         }
     }

@@ -6,7 +6,7 @@ import SansIO
 
 /// Operations on targets (spec: control §4.3, patterns §4.7).
 extension EventService {
-    private typealias NewTargets = Request<RuleAddress, [JSONObject]>
+    typealias NewTargets = Request<RuleAddress, [JSONObject]>
 
     private static let auditedTargets: AuditMembers = """
         Rule EventBusName Targets.Id Targets.Arn Targets.RoleArn -Targets.Input Targets.InputPath \
@@ -34,13 +34,18 @@ extension EventService {
             }
             .conditions([key], aliases: { [(key, names($0).aliases)] }, { [(key, names($0).arns)] })
             .checking(step: checkDefinitions)
-            .passing(roleUser) { $0.fields.map { $0["RoleArn"]?.string } }
+            .passing(roleUser) { [self] request in
+                request.fields.map { $0["RoleArn"]?.string }.filter { !isLent($0, by: request) }
+            }
             .checking(DeclaredAction("events:PutEvents", on: ["event-bus"]), step: checkForeignCaller)
-            .ignoring(Self.ignoredParameters).run(putTargets),
+            .checking { [self] request throws(AWSError) in
+                try checkDecrypting(request.address.bus.keyed, on: request.address.bus, request.access)
+            }
+            .inCallerCell(bindRoles).ignoring(Self.ignoredParameters).run(putTargets),
             AWSOperation("RemoveTargets", on: rule("Rule"), audit: .change("Rule EventBusName Ids Force")) {
                 ($0.strings("Ids", required: true, length: 1...100, element: 1...64) ?? [], $0.bool("Force") ?? false)
             }
-            .run(removeTargets),
+            .inCallerCell { [self] in reviewBindings(after: $0, send: $1, respond: $2) }.run(removeTargets),
             AWSOperation("ListTargetsByRule", on: rule("Rule"), audit: .read) { input throws(AWSError) in
                 try Page(&input)
             }
@@ -61,12 +66,14 @@ extension EventService {
 
     private func putTargets(_ request: NewTargets, _ answer: @escaping Respond) throws(AWSError) {
         let (name, bus) = request.address
-        try checkDecrypting(bus.keyed, on: bus, request.access)
+        let caller: Caller = request.call.caller
+        let subscriber: Subscription? =
+            caller.account == bus.account ? nil : router.context.subscriptions.subscription(by: caller.subject)
         let targets = request.fields.map { (id: $0["Id"]?.string ?? "", arn: $0["Arn"]?.string ?? "", definition: $0) }
         var refusal: AWSError?
         router.clock.inPieces(targets[...], for: .account(request.call.caller.account)) { [self] target in
-            guard refusal == nil else { return }
             let role: String? = target.definition["RoleArn"]?.string
+            guard refusal == nil, !isLent(role, by: request) else { return }
             do throws(AWSError) {
                 try checkBusTarget(target.arn, role: role, bus: bus, rule: name, work: request.call.work)
             } catch {
@@ -74,7 +81,9 @@ extension EventService {
             }
         } then: { [router] in
             if let refusal { return answer(.failure(refusal)) }
-            router.putTargets(targets, rule: name, on: bus) { answer($0.answer { _ in JSONObject.nothingFailed }) }
+            router.putTargets(targets, rule: name, on: bus, by: subscriber) {
+                answer($0.answer { _ in JSONObject.nothingFailed })
+            }
         }
     }
 
@@ -88,8 +97,26 @@ extension EventService {
             guard definition["DeadLetterConfig"]?.object == nil else {
                 throw .validation("DeadLetterConfig is not allowed on cross-account PutTargets calls.")
             }
-            try request.access.require("events:PutEvents", on: resources.bus(destination).resource)
+            if isLent(definition["RoleArn"]?.string, by: request) {
+                try checkSubscribing(to: destination, by: request)
+            } else {
+                try requirePutting(to: destination, by: request)
+            }
         }
+    }
+
+    private func requirePutting(to bus: BusAddress, by request: NewTargets) throws(AWSError) {
+        let caller: Caller = request.call.caller
+        // The cell of a remote caller is asked, and may have the bus.
+        if router.context.isRemote(bus.account), !router.context.isRemote(caller.account) {
+            let head: String =
+                "User: \(caller.arn) is not authorized to perform: events:PutEvents on resource: \(bus.arn)"
+            throw AWSError(
+                .accessDenied,
+                "\(head) because its policy is unknown across cells: this cell does not host it"
+            )
+        }
+        try request.access.require("events:PutEvents", on: resources.bus(bus).resource)
     }
 
     /// A foreign bus must let the rule's account in already when it becomes a target (spec: control §7.5). What another cell

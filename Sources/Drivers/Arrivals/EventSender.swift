@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import RuleCatalog
 
 /// The sender of events to a bus, as policies see it.
 package struct EventSender {
@@ -35,10 +36,27 @@ package struct EventSender {
         package var rule: String
         package var account: AccountID
         package var service = ServicePrincipal.events
+        /// Set if the rule belongs to another account than the role.
+        package var boundUse: BoundUse?
 
         package init(arn: String, rule: String, account: AccountID, service: String = ServicePrincipal.events) {
             (self.arn, self.rule, self.account) = (arn, rule, account)
             self.service = service
+        }
+    }
+
+    /// The use of a role by a rule of another account. It is an object, so that other senders do not grow.
+    package final class BoundUse {
+        package let ruleAccount: AccountID
+        /// That of the target; nil if another cell has the rule.
+        package let subscription: Subscription?
+        /// What that cell states about the account of the rule.
+        package let organization: RemoteOrganization
+
+        package init(by account: AccountID, subscription: Subscription?, organization: RemoteOrganization) {
+            ruleAccount = account
+            self.subscription = subscription
+            self.organization = organization
         }
     }
 

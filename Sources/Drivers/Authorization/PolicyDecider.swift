@@ -288,9 +288,7 @@ extension PolicyDecider {
         for sourceARN: String,
         work: WorkBudget
     ) -> AccessVerdict {
-        func refusal(_ reason: String) -> AccessVerdict {
-            .denied("Provided role '\(text)' cannot be assumed by principal '\(service)'. \(reason)")
-        }
+        func refusal(_ reason: String) -> AccessVerdict { Self.refusalToAssume(text, by: service, reason) }
         guard let role = identities.trustingRole(text, in: account, work: work) else {
             let isOwn = ARN(text).map { $0.service == "iam" && AccountID($0.account) == account } ?? false
             guard isOwn else { return refusal("It is not a role of account \(account).") }
@@ -299,20 +297,37 @@ extension PolicyDecider {
             return isAccepted ? .allowed : refusal("There is no such role.")
         }
         if role.identity.origin == .placeholder { return .allowed }
+        return trust(of: role, named: text, in: service, for: RoleSource(arn: sourceARN, account: account), work: work)
+    }
+
+    static func refusalToAssume(_ role: String, by service: String, _ reason: String) -> AccessVerdict {
+        .denied("Provided role '\(role)' cannot be assumed by principal '\(service)'. \(reason)")
+    }
+
+    func trust(
+        of role: IdentityDirectory.Role,
+        named text: String,
+        in service: String,
+        for source: RoleSource,
+        work: WorkBudget
+    ) -> AccessVerdict {
+        func refusal(_ reason: String) -> AccessVerdict { Self.refusalToAssume(text, by: service, reason) }
+        let account: AccountID = role.account
         guard let trust = role.trust else { return refusal("It has no trust policy that can be read.") }
-        let request = AccessRequest(
-            subject: .service(name: service, sourceARN: sourceARN, sourceAccount: account),
+        var request = AccessRequest(
+            subject: .service(name: service, sourceARN: source.arn, sourceAccount: source.account),
             action: PolicyAction.assumeRole.name,
             resource: PolicyResource(arn: text, account: account, region: nil).tagged(as: role),
-            origin: .service(sourceARN: sourceARN, account: account)
+            origin: .service(sourceARN: source.arn, account: source.account)
         )
+        request.sourceOrganization = source.organization
         let question = authorizationRequest(request, by: .service(service))
         let policies = ApplicablePolicies(resource: trust, resourceAccount: account, identity: .none)
         guard policies.spend(on: question, from: work) else {
             return refusal(WorkBudget.excess("Checking its trust policy") + ".")
         }
         if PolicyEvaluator.decide(question, under: policies).isAllowed { return .allowed }
-        return refusal("Its trust policy does not let it for \(sourceARN).")
+        return refusal("Its trust policy does not let it for \(source.arn).")
     }
 
     /// The organization of an account, as the configuration declares it.

@@ -22,12 +22,16 @@ extension EventRouter {
         let quotedPaths: FeatureRequirement = FeatureRequirement(name: "quoted-paths") { [context] account in
             context.catalog.state.usesQuotedPaths(account)
         }
+        let subscribers: FeatureRequirement = FeatureRequirement(name: "subscribed-targets") { [context] account in
+            context.catalog.state.hasSubscribers(account)
+        }
         let services: [any DurableService] = [
             keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             context.movedRetentions, context.formerTargets,
             DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
             KeptLetterData(keptLetters, queueData), keptLetters.optOuts, context.deletedBuses.table, quotedPaths,
+            context.roleBindings.table, subscribers,
         ]
         for service in services { durableServices.add(service) }
     }

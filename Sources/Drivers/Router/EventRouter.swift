@@ -100,6 +100,7 @@ public final class EventRouter {
     package let context: RouterContext
     package let targets: TargetDispatcher
     package let intake: BusIntake
+    package let bindings: BindingKeeper
     /// Gives the schedules of rules to ``schedules``.
     let ruleSchedules: RuleSchedules
     let scheduledTargets: ScheduledTargets
@@ -114,6 +115,9 @@ public final class EventRouter {
         intake = BusIntake(context, targets: targets)
         ruleSchedules = RuleSchedules(context)
         scheduledTargets = ScheduledTargets(context, targets)
+        let review: BindingReview = BindingReview(context: context, targets: targets)
+        bindings = BindingKeeper(review)
+        calls.register(BindingReview.method) { call, respond in respond(review.respond(to: call)) }
         inboxes["sqs"] = QueueInbox(context: context)
         calls.register(RemoteLetters.method) { [context] call, respond in
             RemoteLetters(context: context).answer(call.body, for: call.account, scope: call.scope, respond: respond)
@@ -181,9 +185,10 @@ public final class EventRouter {
         _ targets: [(id: String, arn: String, definition: JSONObject)],
         rule name: String,
         on address: BusAddress,
+        by subscriber: Subscription? = nil,
         completion: @escaping (Result<Rule, CatalogError>) -> Void
     ) {
-        catalog.putTargets(targets, rule: name, on: address) { [self] result in
+        catalog.putTargets(targets, rule: name, on: address, by: subscriber) { [self] result in
             self.targets.retireUnused()
             completion(result)
         }

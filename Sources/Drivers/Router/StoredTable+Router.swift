@@ -7,6 +7,7 @@ extension StoredTable {
         StoredTable(KeyPauseRecord.self),
         StoredTable(DeletedBusPolicy.self),
         StoredTable(KeepOptOut.self),
+        StoredTable(RoleBinding.self),
         StoredTable(QueueKey.configurationPrefix, .goesBack),
         StoredTable(QueueKey.keptPrefix, .goesBack),
         StoredTable("queue-removal/", .goesBack),

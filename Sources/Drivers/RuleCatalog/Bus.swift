@@ -87,6 +87,8 @@ public struct Target: Sendable, Equatable {
     public var definition: JSONObject
     /// The ``Rule/orderBy`` of its rule when the revision was made.
     public var orderBy: String?
+    /// Set if the role belongs to another account than the rule.
+    package var subscription: Subscription?
 
     package init(key: UInt64, id: String, arn: String, definition: JSONObject) {
         self.key = key

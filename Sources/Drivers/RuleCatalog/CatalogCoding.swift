@@ -100,6 +100,7 @@ package enum CatalogCoding {
             "definition": .object(target.definition),
         ]
         object["orderBy"] = target.orderBy.map(JSONValue.string)
+        object["subscription"] = target.subscription?.json
         return .object(object)
     }
 
@@ -109,6 +110,10 @@ package enum CatalogCoding {
         else { return nil }
         var target = Target(key: key, id: id, arn: arn, definition: definition)
         target.orderBy = object["orderBy"]?.string
+        if let stored = object["subscription"] {
+            guard let subscription = Subscription(json: stored) else { return nil }
+            target.subscription = subscription
+        }
         return target
     }
 

@@ -128,6 +128,11 @@ public struct CatalogState {
         return rule
     }
 
+    /// A rule; nil if it or its bus does not exist.
+    package func rule(_ name: String, on address: BusAddress) -> Rule? {
+        bus(address) == nil ? nil : entries[address]?.rules[name]
+    }
+
     /// The names of an account's buses in a region, in byte order. A hosted account always has its default bus.
     public func busNames(of account: AccountID, region: String) -> [String] {
         index.busNames(of: account, region: region)

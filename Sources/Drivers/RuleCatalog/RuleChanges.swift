@@ -10,7 +10,8 @@ extension Rule {
 
 /// Changes of rules and their targets (spec: control §4.2, §4.3).
 extension Catalog {
-    /// Creates a rule, or replaces everything of an existing one except its creator, tags and targets.
+    /// Creates a rule, or replaces everything of an existing one except its creator, tags and targets. The creator
+    /// of `rule` is the account that makes the change.
     public func putRule(
         _ rule: Rule,
         on address: BusAddress,
@@ -18,27 +19,32 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
-            { state throws(CatalogError) in
+            { [self] state throws(CatalogError) in
                 _ = try state.existingBus(address)
+                let editor: AccountID = rule.createdBy
                 var rule = rule
+                var deltas: [CatalogDelta] = []
                 if let present = try? state.existingRule(rule.name, on: address) {
                     try present.checkOwner()
                     rule.createdBy = present.createdBy
                     rule.tags = present.tags
                     rule.targets = present.targets
+                    deltas = voidSubscriptions(of: &rule, on: address, former: present, editor: editor)
                 } else if state.ruleCount(on: address) >= state.quotas.rulesPerBus {
                     throw .limit
                 }
-                return ([.rule(address, name: rule.name, rule)], rule)
+                return (deltas + [.rule(address, name: rule.name, rule)], rule)
             },
             completion: completion
         )
     }
 
-    /// Changes a rule. `change` gets the current rule and returns the new one, or throws.
+    /// Changes a rule. `change` gets the current rule and returns the new one, or throws. `editor` is the account that
+    /// makes the change, unless it is the owner.
     public func updateRule(
         _ name: String,
         on address: BusAddress,
+        by editor: AccountID? = nil,
         change: @escaping (Rule) throws(CatalogError) -> Rule,
         completion: @escaping (Result<Rule, CatalogError>) -> Void
     ) {
@@ -48,11 +54,30 @@ extension Catalog {
                 let present = try state.existingRule(name, on: address)
                 try present.checkOwner()
                 var rule = try change(present)
-                let deltas = newRevisions(of: &rule, on: address, where: { _ in false })
+                var deltas = newRevisions(of: &rule, on: address, where: { _ in false })
+                deltas += voidSubscriptions(of: &rule, on: address, former: present, editor: editor ?? address.account)
                 return (rule == present ? [] : deltas + [.rule(address, name: name, rule)], rule)
             },
             completion: completion
         )
+    }
+
+    /// No account chooses the events for the role of another. Waiting deliveries were chosen by the subscriber, so they keep their revision.
+    private func voidSubscriptions(of rule: inout Rule, on address: BusAddress, former: Rule, editor: AccountID)
+        -> [CatalogDelta]
+    {
+        guard rule.mayWiden(former) else { return [] }
+        var deltas: [CatalogDelta] = []
+        for (index, var target) in rule.targets.enumerated() {
+            guard let subscription = target.subscription, subscription.account != editor, !subscription.isVoid else {
+                continue
+            }
+            target.key = nextKey()
+            target.subscription?.isVoid = true
+            rule.targets[index] = target
+            deltas.append(.revision(key: target.key, TargetRevision(bus: address, rule: rule.name, target: target)))
+        }
+        return deltas
     }
 
     /// Gives the targets the order of their rule. Waiting deliveries keep theirs, so a target whose order changes gets a new revision.
@@ -98,11 +123,13 @@ extension Catalog {
     ///   - targets: id, ARN and definition of each target; the last one of an id counts.
     ///   - name: the rule.
     ///   - address: the rule's bus.
+    ///   - subscriber: the caller, if it belongs to another account. It subscribes with the targets that have a role of its account.
     ///   - completion: receives the changed rule.
     public func putTargets(
         _ targets: [(id: String, arn: String, definition: JSONObject)],
         rule name: String,
         on address: BusAddress,
+        by subscriber: Subscription? = nil,
         completion: @escaping (Result<Rule, CatalogError>) -> Void
     ) {
         perform(
@@ -113,19 +140,24 @@ extension Catalog {
                 var isChanged = false
                 for target in targets {
                     let index = rule.targets.firstIndex { $0.id == target.id }
+                    let subscription: Subscription? = subscriber.flatMap {
+                        Subscription.isRole(target.definition["RoleArn"]?.string, of: $0.account) ? $0 : nil
+                    }
                     // A target whose revision was lost with a damaged entry gets a new one.
                     if let index, state.revision(rule.targets[index].key) != nil,
-                        rule.targets[index].isSame(arn: target.arn, definition: target.definition)
+                        rule.targets[index].isSame(arn: target.arn, definition: target.definition),
+                        rule.targets[index].subscription == subscription
                     {
                         continue
                     }
                     isChanged = true
-                    let revision = Target(
+                    var revision = Target(
                         key: nextKey(),
                         id: target.id,
                         arn: target.arn,
                         definition: target.definition
                     )
+                    revision.subscription = subscription
                     if let index {
                         rule.targets[index] = revision
                     } else {

@@ -25,7 +25,7 @@ extension TargetRevision {
 
     /// See ``ConfigurationChange/minimumFormat``.
     var minimumLogFormat: UInt8 {
-        if hasQuotedPaths || OriginalCloudEvents.areChosen(by: target.definition) {
+        if hasQuotedPaths || target.subscription != nil || OriginalCloudEvents.areChosen(by: target.definition) {
             return StoreMark.formatWithKeptLetters
         }
         return target.orderBy == nil ? 0 : StoreMark.formatWithOrder

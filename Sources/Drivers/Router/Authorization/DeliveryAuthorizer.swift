@@ -60,6 +60,13 @@ package struct DeliveryAuthorizer {
 
     /// Why the service may not assume a role for a rule or a group of schedules; nil when it may.
     func refusalToAssume(_ role: EventSender.AssumedRole, work: WorkBudget) -> DeliveryFailure? {
+        // Only the intake checks bindings, and the configuration can redirect a bus to an external service.
+        guard role.boundUse == nil else {
+            return .permanent(
+                "NO_PERMISSIONS",
+                "The role \(role.arn) of another account can only deliver to its buses."
+            )
+        }
         let verdict = decider.assume(role: role.arn, of: role.account, by: role.service, for: role.rule, work: work)
         guard case .denied(let text) = verdict else { return nil }
         return .permanent("FAILED_TO_ASSUME_ROLE", text)

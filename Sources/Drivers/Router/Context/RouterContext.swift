@@ -37,6 +37,7 @@ package final class RouterContext {
         resourceStorage,
         letterRetention: settings.keptLetters.retention
     )
+    package private(set) lazy var roleBindings: RoleBindings = RoleBindings(resourceStorage)
     package let knownAccounts: KnownAccounts
     package let formerTargets: FormerTargets
     package let settings: RouterSettings

@@ -125,8 +125,10 @@ public struct LetterChoice: Sendable {
     public var rule: String?
     /// Only letters that were written before this time, by the wall clock.
     public var before: Timestamp?
+    /// Only letters whose target is a bus of this account.
+    package var busOwner: AccountID?
 
-    var isOfAll: Bool { reason == nil && target == nil && rule == nil && before == nil }
+    var isOfAll: Bool { reason == nil && target == nil && rule == nil && before == nil && busOwner == nil }
 
     /// Creates a choice of all letters.
     public init() {}
@@ -135,6 +137,7 @@ public struct LetterChoice: Sendable {
         if let reason, reason != letter.code, reason != letter.attributeCode { return false }
         if let target, !Self.isNamed(letter.target, target) { return false }
         if let rule, !Self.isNamed(letter.rule, rule) { return false }
+        if let busOwner, BusAddress(arn: letter.target)?.account != busOwner { return false }
         return before.map { letter.sentAt < $0 } ?? true
     }
 

@@ -99,11 +99,15 @@ package final class RuleTarget {
 
     /// The rule as the sender of events to another bus (spec: control §7.5). A schedule puts events as any caller does.
     private(set) lazy var sender: EventSender = {
-        let role = roleARN.map {
-            EventSender.AssumedRole(arn: $0, rule: rule, account: account, service: service)
+        let subscription: Subscription? = revision.target.subscription
+        var role = roleARN.map {
+            EventSender.AssumedRole(arn: $0, rule: rule, account: subscription?.account ?? account, service: service)
+        }
+        role?.boundUse = subscription.map {
+            EventSender.BoundUse(by: account, subscription: $0, organization: .unstated)
         }
         return EventSender(
-            subject: role.map { .role(arn: $0.arn, session: session, account: account) }
+            subject: role.map { .role(arn: $0.arn, session: session, account: $0.account) }
                 ?? .principal(arn: principal, account: account),
             name: rule,
             role: role,

@@ -142,12 +142,18 @@ package struct IntakeRules {
         if path.usage == nil, path.callWork == nil, state.accounts.contains(path.sender.subject.account) {
             path.senderMeter = context.ledger[path.sender.subject.account].work
         }
-        let authorizer = DeliveryAuthorizer(context)
-        if let role = path.sender.role, let failure = authorizer.refusalToAssume(role, work: path.work) {
-            return failure
+        if let role = path.sender.role {
+            if let use = role.boundUse {
+                if let failure = context.subscriptions.failure(of: role, use, by: path) { return failure }
+                // Only the cell of the bus knows the role.
+                if context.isRemote(role.account) { return nil }
+            } else if let failure = DeliveryAuthorizer(context).refusalToAssume(role, work: path.work) {
+                return failure
+            }
         }
         var request = path.request(sources: sources, detailTypes: detailTypes, context.resources)
         request.policy = policy
+        if let use = path.sender.role?.boundUse { request.sourceOrganization = use.organization }
         request.isInRemoteCell = context.isRemote(path.destination.account)
         guard case .denied(var text) = context.decider.decide(request, work: path.work) else { return nil }
         if case .remote(_, _, let account, _) = path.sender.subject, state.accounts.contains(account) {

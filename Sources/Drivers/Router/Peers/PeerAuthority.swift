@@ -5,7 +5,7 @@ import PeerProtocol
 /// Checks the claims of an entry against the accounts that the sender's certificate proves (architecture §6).
 ///
 /// All other claims are names within one of these accounts: the principal, the rule that forwards, the last bus. A name outside
-/// of the source account is refused.
+/// of the source account is refused, except a role of the receiving account, for which the intake needs a binding.
 struct PeerAuthority {
     let node: NodeIdentity
     let scope: AccountScope
@@ -46,7 +46,8 @@ struct PeerAuthority {
             return .failure(Refusal(.malformed("\(entry.bus) is not the ARN of a bus.")))
         }
         guard let principal = ARN(entry.principal), principal.service == "iam",
-            AccountID(principal.account) == account
+            let owner = AccountID(principal.account),
+            owner == account || owner == destination.account && !entry.isDirect && principal.resource.hasPrefix("role/")
         else { return .failure(Refusal(.denied("\(entry.principal) is no principal of account \(account)."))) }
         var lastBus: BusAddress?
         if !entry.isDirect || !entry.hops.isEmpty {
@@ -70,7 +71,9 @@ struct PeerAuthority {
             within: scope.organizations,
             trustDomain: trustDomain
         )
-        let sender = Self.sender(of: entry, organization, destination)
+        let sender: EventSender =
+            owner == account
+            ? Self.sender(of: entry, organization, destination) : Self.boundSender(of: entry, organization, destination)
         return .success(Claim(destination: destination, lastBus: lastBus, sender: sender, organization: organization))
     }
 
@@ -91,6 +94,30 @@ struct PeerAuthority {
             isRule: !entry.isDirect,
             isRoot: false,
             origin: entry.isDirect ? .node(in: destination.region) : .service(sourceARN: entry.rule, account: account)
+        )
+    }
+
+    /// A rule that claims a role of the receiving account. The history names what is proven: the account of the rule.
+    private static func boundSender(
+        of entry: ForwardEntry,
+        _ organization: RemoteOrganization,
+        _ destination: BusAddress
+    ) -> EventSender {
+        let source: AccountID = entry.sourceAccount
+        let session: String = BusAddress.rule(arn: entry.rule)?.rule ?? ""
+        var role: EventSender.AssumedRole = EventSender.AssumedRole(
+            arn: entry.principal,
+            rule: entry.rule,
+            account: destination.account
+        )
+        role.boundUse = EventSender.BoundUse(by: source, subscription: nil, organization: organization)
+        return EventSender(
+            subject: .role(arn: entry.principal, session: session, account: destination.account),
+            name: "arn:\(ARN.partition(of: ARN(entry.rule)?.region ?? "")):iam::\(source):root",
+            role: role,
+            isRule: true,
+            isRoot: false,
+            origin: .service(sourceARN: entry.rule, account: source)
         )
     }
 

@@ -135,7 +135,7 @@ struct HopFollower {
             state.revision(target.key)?.target
             ?? (try? state.existingRule(name, on: bus))?.targets.first { $0.id == target.id }
         let role = known?.definition["RoleArn"]?.string.flatMap { ARN($0) }
-        guard let role, target.outcome == .delivered else {
+        guard let role, known?.subscription == nil, target.outcome == .delivered else {
             return Asker(principal: "arn:\(partition):iam::\(bus.account):root", rule: rule)
         }
         return Asker(principal: role.canonicalRole(in: partition).description, session: name, rule: rule)

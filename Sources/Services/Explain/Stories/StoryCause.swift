@@ -327,6 +327,7 @@ extension StoryCause {
         _ rule: EventStory.RulePart,
         _ arrival: EventStory.Arrival
     ) -> Cause {
+        if let cause = subscriptionFailure(of: target, rule, arrival) { return cause }
         if target.code == "NO_PERMISSIONS", let cause = refusal(of: target, rule, arrival) { return cause }
         switch target.code {
         case "FAILED_TO_ASSUME_ROLE":
