@@ -50,6 +50,10 @@ extension InspectionService {
     /// caller too, but its Deny holds. A target without one action does whatever its role may, so the caller must be able to pass that.
     private func refusal(of route: LetterRoute, _ access: CallerAccess) -> String? {
         let (account, policies) = (access.call.caller.account, access.policies)
+        // Otherwise the owner of a bus could send letters that the subscriber's pattern has never matched.
+        if let role = route.role, !Subscription.isRole(role, of: account) {
+            return "the target has a role of another account, so only that account can redrive its letters"
+        }
         let target = access.resource(route.target)
         if let event = route.event {
             var putting: CausedAction = CausedAction(Initiator.action, on: target, for: route.sourceARN)
@@ -117,12 +121,12 @@ extension InspectionService {
         }
     }
 
-    private func request(to action: LetterRequest.Action, _ asked: Call<QueueKey>) throws(AWSError) -> LetterRequest {
-        let queue: QueueKey = asked.address
+    func request(to action: LetterRequest.Action, of queue: QueueKey, _ call: APICall) throws(AWSError) -> LetterRequest
+    {
         guard queue.isKept || router.queues.queue(queue) != nil else {
             throw AWSError(.resourceNotFound, "Queue \(queue.name) does not exist.")
         }
-        var input = ConstraintChecker(asked.call.input)
+        var input = ConstraintChecker(call.input)
         var request = LetterRequest(action, of: queue, limit: input.integer("limit", range: 1...100) ?? 100)
         request.owner = queue.account
         request.before = try input.cursor("end") ?? router.deadLetters.end
@@ -160,7 +164,7 @@ extension InspectionService {
         let access: CallerAccess = access(of: asked)
         let letters: LetterAccess = LetterAccess(to: asked.address, of: access, ownActions: action.ownActions)
         if let text = letters.refusal { throw AWSError(.accessDenied, text) }
-        let request: LetterRequest = try request(to: action, asked)
+        let request: LetterRequest = try request(to: action, of: asked.address, asked.call)
         let detour: LetterHandover.Plan? = try detour(of: request, access)
         let copies: Bool = action == .export || detour != nil
         if action == .peek || copies { try access.requireWholeEvents(on: asked.call.anyResource) }
@@ -173,18 +177,27 @@ extension InspectionService {
             withholds: { !letters.reaches($0) || copies && !access.viewer.seesAll(of: $0) },
             detour: detour
         ) { result in
-            switch result {
-            case .failure(let fault): respond(.failure(AWSError(.illegalStatus, fault.text)))
-            case .success(let page):
-                access.viewer.render {
-                    page.json(for: access.viewer)
-                } then: { shown in
-                    var output: JSONObject = shown
-                    output.put("end", request.before?.text)
-                    // A tenant's queue is in this cell, and requests have no such field.
-                    output["remoteEnd"] = nil
-                    respond(.success(output))
-                }
+            Self.respond(with: result, to: request, for: access.viewer, respond)
+        }
+    }
+
+    static func respond(
+        with result: Result<LetterPage, LetterFault>,
+        to request: LetterRequest,
+        for viewer: PayloadViewer,
+        _ respond: @escaping Respond
+    ) {
+        switch result {
+        case .failure(let fault): respond(.failure(AWSError(.illegalStatus, fault.text)))
+        case .success(let page):
+            viewer.render {
+                page.json(for: viewer)
+            } then: { shown in
+                var output: JSONObject = shown
+                output.put("end", request.before?.text)
+                // The queue is in this cell, and requests have no such field.
+                output["remoteEnd"] = nil
+                respond(.success(output))
             }
         }
     }

@@ -46,6 +46,7 @@ package final class InspectionService: APIService {
         let groups: [[DeclaredOperation]] = [
             [mapOperation, linkOperation, scheduleOperation, pollerOperation], queueOperations, draftOperations,
             eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
+            subscriptionOperations, subscriptionLetterOperations,
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }
@@ -64,7 +65,7 @@ package final class InspectionService: APIService {
     }
 
     /// Ignoring a misspelled filter would widen a purge or a redrive to the whole queue.
-    private static func refuseUnknownFields(of input: JSONObject, known: [String]) throws(AWSError) {
+    static func refuseUnknownFields(of input: JSONObject, known: [String]) throws(AWSError) {
         guard let unknown = input.members.first(where: { !known.contains($0.key) }) else { return }
         let choice = known.isEmpty ? "no fields" : known.joined(separator: ", ")
         throw .validation("Unknown field '\(unknown.key.prefix(64))'. This operation takes \(choice).")

@@ -31,7 +31,18 @@ enum LetterClient {
             input["action"] = nil
             input["before"] = body.before.map { Timestamp(milliseconds: Int64(max(0, $0))).jsonSeconds }
             let action = body.action.flatMap(LetterRequest.Action.init)
-            return try calls.call(action?.operation ?? "ListDeadLetterQueues", input)
+            guard let rule = body.queue, Self.isRule(rule) else {
+                return try calls.call(action?.operation ?? "ListDeadLetterQueues", input)
+            }
+            guard let operation = action?.subscriberOperation, body.to == nil, body.rule == nil else {
+                throw ValidationError("`purge`, --to and --rule do not apply to a rule on another account's bus.")
+            }
+            input["queue"] = nil
+            input["rule"] = .string(rule)
+            return try calls.call(operation, input)
         }
     }
+
+    /// Whether the ARN of a subscriber's rule stands for its letters.
+    static func isRule(_ queue: String) -> Bool { BusAddress.rule(arn: queue) != nil }
 }

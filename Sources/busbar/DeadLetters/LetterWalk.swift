@@ -45,6 +45,15 @@ struct LetterWalk {
     /// Finds a dead-letter queue by its ARN, or by a name that only one has.
     init(_ client: LetterClient, _ name: String, _ options: LetterOptions) throws {
         self.client = client
+        guard !LetterClient.isRule(name) else {
+            guard case .tenant = client else {
+                throw ValidationError("Name a rule only with --profile. Its letters are in kept:bus/NAME: see --rule.")
+            }
+            queue = name
+            choice = try options.input(now: .system)
+            choice.end = try LetterWalk(client, queue: name, end: nil).page("count", after: nil)["end"]?.string
+            return
+        }
         let answer = try client.queues()
         queue = try Self.queue(name, in: answer)
         choice = try options.input(now: .system)
