@@ -265,6 +265,13 @@ struct DenyTable {
         let table: [(String, Resource, String, String?)] = [
             ("GetMap ExplainEvent TestPattern TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers GetLetterKeeping SetLetterKeeping", none, "", nil),
+            ("ListRoleBindings", none, "", nil), ("DeleteRoleBindings", none, "'rule':'\(rule.arn)'", nil),
+            ("ListSubscribers", bus, "'bus':'b'", "events:ListRules"),
+            (
+                "DescribeSubscription GetSubscriptionLetterCauses PeekSubscriptionLetters ExportSubscriptionLetters "
+                    + "TestSubscriptionRedrive RedriveSubscriptionLetters",
+                rule, "'rule':'\(rule.arn)'", "events:DescribeRule"
+            ),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
             (
                 "ListFunctionWorkers PeekFunctionFailures",
@@ -278,6 +285,7 @@ struct DenyTable {
             ("RedriveDeadLetters PurgeDeadLetters SendDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),
         ]
         add("ExportDeadLetters SendDeadLetters", queue, "'queue':'@'", action: "busbar:PeekDeadLetters")
+        add("ExportSubscriptionLetters", rule, "'rule':'\(rule.arn)'", action: "busbar:PeekSubscriptionLetters")
         add("SendDeadLetters", queue, "'queue':'@'", action: "busbar:RedriveDeadLetters")
         let kept = Resource(arn: bus.arn, spellings: ["kept:bus/b", scene.arn("sqs", "kept:bus/b")], isTagged: true)
         for name in LetterScene.operations {

@@ -50,14 +50,22 @@ extension EventRouter {
 
 extension BusAddress {
     /// Creates a rule with one target, which has the fields of `more` too.
-    func putRule(_ name: String, _ pattern: String, to target: String, _ more: JSONObject = [:], on router: EventRouter)
-    {
+    func putRule(
+        _ name: String,
+        _ pattern: String,
+        to target: String,
+        _ more: JSONObject = [:],
+        by subscriber: Subscription? = nil,
+        on router: EventRouter
+    ) {
         var rule = Rule(name: name, createdBy: account)
         rule.pattern = pattern
         var definition: JSONObject = ["Id": "t", "Arn": .string(target)]
         definition.members += more.members
         router.catalog.putRule(rule, on: self) { _ in
-            router.putTargets([(id: "t", arn: target, definition: definition)], rule: name, on: self) { _ in }
+            router.putTargets([(id: "t", arn: target, definition: definition)], rule: name, on: self, by: subscriber) {
+                _ in
+            }
         }
     }
 }

@@ -16,7 +16,7 @@ extension ForwardingWorkload {
         bus.putRule("collect", others, to: Queue.received.arn(cell, in: plan), on: router)
         router.catalog.createBus(Bus(created: machines[index].now), at: CellPlan.bus(cell, "roles")) { [self] _ in
             CellPlan.bus(cell, "roles").putRule("collect", others, to: Queue.roled.arn(cell, in: plan), on: router)
-            allowRole(index, router)
+            bindRole(of: cell, on: router) { [self] in allowRole(index, router) }
         }
         let letters: JSONObject =
             plan.hasLetters(cell)
@@ -24,6 +24,10 @@ extension ForwardingWorkload {
         let role: JSONObject = ["RoleArn": .string(CellPlan.role(cell))]
         for route in Route.rules {
             let pattern = #"{"account":["\#(CellPlan.account(cell))"],"detail":{"to":["\#(route)"]}}"#
+            if route == .role, isSubscribed(cell) {
+                subscribe(to: cell, pattern: pattern, letters, on: router)
+                continue
+            }
             var more = letters
             if route == .role { more.members += role.members }
             bus.putRule(route.rawValue, pattern, to: route.destination(from: cell, in: plan).arn, more, on: router)

@@ -1,3 +1,4 @@
+import Authorization
 import Cluster
 import Delivery
 import Encryption
@@ -183,7 +184,9 @@ extension ForwardingWorkload {
         // Cell 1 is of a release without the short form.
         settings.terms = site.cell == 1 ? nil : UplinkTerms()
         settings.prepare = { [unowned self] in $0.onNotice = { [unowned self] in heard($0, from: index) } }
-        return ForwardingNode(machine, settings, directory: directory)
+        let node: ForwardingNode = ForwardingNode(machine, settings, directory: directory)
+        node.router.decider.directory = Self.identities(of: site.cell)
+        return node
     }
 
     /// Returns the accounts of a cell. At the beginning, all hosts of the wanderer have its bus and queue; after that,

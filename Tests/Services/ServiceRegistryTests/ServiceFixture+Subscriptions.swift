@@ -1,0 +1,44 @@
+import EventModel
+import Router
+import Testing
+
+/// The other side of these subscriptions is an account that no cell hosts.
+extension ServiceFixture {
+    static let roleBindings = Self(evidence: "999999999999:rule/r") { client in
+        let binding = RoleBinding(
+            rule: "arn:aws:events:us-east-1:999999999999:rule/r",
+            role: "arn:aws:iam::\(client.account):role/r",
+            bus: client.arn("events", "event-bus/default")
+        )
+        let isBound: Bool = try client.host.wait { done in
+            client.host.router.bindings.bind([binding], of: client.account) { end in
+                end()
+                done(true)
+            } failure: { _ in
+                done(false)
+            }
+        }
+        try #require(isBound)
+    } read: {
+        try $0.send("inspect", "ListRoleBindings").body
+    }
+
+    static let subscribedTargets = Self(evidence: "'principal':'arn:aws:iam::999999999999:root'") { client in
+        let other = try #require(AccountID("999999999999"))
+        let arn = BusAddress(region: "us-east-1", account: other, name: "default").arn
+        let bus = BusAddress(region: "us-east-1", account: client.account, name: "default")
+        let definition: JSONObject = ["Id": "t", "Arn": .string(arn), "RoleArn": "arn:aws:iam::999999999999:role/r"]
+        let subscriber = Subscription(
+            account: other,
+            principal: "arn:aws:iam::\(other):root",
+            session: "",
+            organization: nil
+        )
+        try client.call("events", "PutRule", #"'Name':'r','EventPattern':'{\'source\':[\'s\']}'"#)
+        _ = try client.host.wait {
+            client.host.router.putTargets([("t", arn, definition)], rule: "r", on: bus, by: subscriber, completion: $0)
+        }.get()
+    } read: {
+        try $0.send("inspect", "ListSubscribers").body
+    }
+}
