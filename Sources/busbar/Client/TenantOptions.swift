@@ -29,7 +29,14 @@ struct TenantOptions: ParsableArguments {
             endpoint: endpoint,
             authority: node.credentials.ca
         )
+        return try SignedCalls(inspecting: choice)
+    }
+}
+
+extension SignedCalls {
+    /// Calls the service that shows a tenant its own account.
+    init(inspecting choice: AWSSettings.Choice) throws {
         let settings = try AWSSettings(choice, environment: ProcessInfo.processInfo.environment, service: "EVENTBRIDGE")
-        return SignedCalls(settings, service: InspectionService.name, targetPrefix: InspectionService.targetPrefix)
+        self.init(settings, service: InspectionService.name, targetPrefix: InspectionService.targetPrefix)
     }
 }

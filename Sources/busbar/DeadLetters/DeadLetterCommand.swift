@@ -117,7 +117,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             discussion: scope.help()
         )
 
-        @Argument(help: "The dead-letter queue: its name, or its ARN.")
+        @Argument(help: "The name or ARN of the dead-letter queue, or the ARN of your rule on another account's bus.")
         var queue: String
         @OptionGroup var choice: LetterOptions
         @Option(help: "The maximum number of letters.")

@@ -13,7 +13,7 @@ extension DeadLetterCommand {
             )
         )
 
-        @Argument(help: "The dead-letter queue: its name, or its ARN.")
+        @Argument(help: "The name or ARN of the dead-letter queue, or the ARN of your rule on another account's bus.")
         var queue: String
         @Argument(help: "The new file.")
         var file: String

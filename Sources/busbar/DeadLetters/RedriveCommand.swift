@@ -20,7 +20,7 @@ extension DeadLetterCommand {
             )
         )
 
-        @Argument(help: "The dead-letter queue: its name, or its ARN.")
+        @Argument(help: "The name or ARN of the dead-letter queue, or the ARN of your rule on another account's bus.")
         var queue: String
         @OptionGroup var choice: LetterOptions
         @Option(help: "The ARN of a bus or a queue that gets the letters instead of their targets.")
