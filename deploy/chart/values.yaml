@@ -44,6 +44,9 @@ certManager:
     accounts: []                 # the accounts that the nodes may act for; "*" for all
     organizations: []
 
+# The addresses of the pods: IPv4, IPv6 or DualStack.
+ipFamily: IPv4
+
 service:
   type: ClusterIP
   port: 443
@@ -65,6 +68,8 @@ storage:
 resources:
   requests: {cpu: 500m, memory: 512Mi}
 env: []
+# The id of the user and the group, or `platform` where the cluster assigns them, as OpenShift does.
+user: 65532
 
 serviceAccount:
   create: true
@@ -82,6 +87,10 @@ topologySpreadConstraints: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+
+# A pod that updates a cell or a cluster without removing its quorum. Without it, an update ignores members that are down.
+updater:
+  enabled: true
 
 disruptionBudget:
   enabled: true                  # only for a cell or a cluster

@@ -37,6 +37,11 @@ metadata:
   name: busbar
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: busbar-updater
+---
+apiVersion: v1
 kind: ConfigMap
 metadata:
   name: busbar
@@ -162,6 +167,24 @@ data:
       roots: /etc/busbar/ca.pem
     trustDomain: example.com
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: busbar-updater
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [busbar], verbs: [get]}
+  - {apiGroups: [apps], resources: [statefulsets/status], resourceNames: [busbar], verbs: [patch]}
+  - {apiGroups: [""], resources: [pods], resourceNames: ["busbar-0","busbar-1","busbar-2"], verbs: [get]}
+  - {apiGroups: [""], resources: [pods/eviction], resourceNames: ["busbar-0","busbar-1","busbar-2"], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: busbar-updater
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: busbar-updater}
+subjects:
+  - {kind: ServiceAccount, name: busbar-updater}
+---
 # For clients: leads to all pods that can serve.
 apiVersion: v1
 kind: Service
@@ -184,6 +207,42 @@ spec:
   ports:
     - {name: peers, port: 7401, targetPort: peers}
 ---
+# Replaces an outdated pod only while all others are available. The controller of the StatefulSet would not wait for them.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: busbar-updater
+spec:
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {app: busbar-updater}
+  template:
+    metadata:
+      labels:
+        app: busbar-updater
+    spec:
+      serviceAccountName: busbar-updater
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: updater
+          image: busbar:latest
+          imagePullPolicy: IfNotPresent
+          args: [cluster, update-pods, busbar]
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+            limits: {cpu: 500m, memory: 256Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -195,6 +254,8 @@ spec:
   podManagementPolicy: Parallel
   # In an update, a node has this long to catch up before the next one is restarted.
   minReadySeconds: 30
+  # The controller replaces no pod: busbar-updater does. A change to OnDelete would fail with server-side apply.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 3}}
   selector:
     matchLabels: {app: busbar}
   template:

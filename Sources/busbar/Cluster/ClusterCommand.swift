@@ -8,7 +8,10 @@ struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
         abstract: "Inspect gossip membership, rotate its keys, and balance the load.",
-        subcommands: [Members.self, Watch.self, Leave.self, Keys.self, BalanceCommand.self, GrowCommand.self]
+        subcommands: [
+            Members.self, Watch.self, Leave.self, Keys.self, BalanceCommand.self, GrowCommand.self,
+            UpdatePodsCommand.self,
+        ]
     )
 
     struct Members: ScopedCommand {

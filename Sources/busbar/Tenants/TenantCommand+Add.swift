@@ -83,15 +83,6 @@ extension TenantCommand {
             let places: [String] = tenants.map { granted[$0.account.description] ?? placement.next() }
             let cells: [GroupCell] = group.cells.filter { places.contains($0.name) }
             let addTo: (GroupCell) throws -> Void = { cell in
-                if let organization, cell.name != group.names[0],
-                    listing?.organizations[cell.name]?.contains(organization) != true
-                {
-                    let input: GrantInput = try .with {
-                        $0.organization = organization
-                        $0.cell = cell.name
-                    }
-                    try group.first.client().call(\.grant, input)
-                }
                 try on(cell).add(zip(tenants, places).filter { $1 == cell.name }.map(\.0), cell: cell.name)
             }
             guard cells.count > 1 else { return try addTo(cells[0]) }

@@ -41,6 +41,7 @@ class ControlPlane:
     def __init__(self, programs):
         self.folder, self.token = WORK / "control", secrets.token_hex(16)
         self.folder.mkdir()
+        self.updaters = {}
         self.certificate = str(self.folder / "tls.pem")
         subprocess.run(
             "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1",
@@ -93,6 +94,21 @@ class ControlPlane:
     def token_of(self, namespace, account, *audiences):
         path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token"
         return self.call(path, {"spec": {"audiences": audiences}})["status"]["token"]
+
+    def run_updater(self, namespace):
+        """Runs the container of the release's Deployment with its service account, unless it runs or the release has none."""
+        deployments = self.call(f"/apis/apps/v1/namespaces/{namespace}/deployments")["items"]
+        if not deployments or namespace in self.updaters:
+            return
+        spec, folder = deployments[0]["spec"]["template"]["spec"], WORK / f"pods/{namespace}.updater"
+        folder.mkdir(parents=True)
+        shutil.copy(self.certificate, folder / "ca.crt")
+        (folder / "namespace").write_text(namespace)
+        (folder / "token").write_text(self.token_of(namespace, spec["serviceAccountName"]))
+        self.updaters[namespace] = spawn(
+            folder / "updater.log", cluster.BUSBAR, *spec["containers"][0]["args"], "--service-account", folder, "--interval", "1",
+            env=os.environ | {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": "6443"},
+        )
 
 
 class Pod:

@@ -69,6 +69,7 @@ def install(example, values, options="", error=None):
 
 def roll_out(namespace):
     kubelet.watched.add(namespace)
+    control.run_updater(namespace)
     shell(f"kubectl --namespace {namespace} rollout status statefulset/busbar --timeout 240s")
 
     def is_current():

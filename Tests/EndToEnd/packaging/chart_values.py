@@ -65,9 +65,25 @@ check("queueEvents: 50000000\n" in text, text)
 check(pod(changed)["metadata"] != pod(render("edge"))["metadata"])
 check(pod(changed)["spec"]["automountServiceAccountToken"])
 
+part("the addresses and the user are the operator's choice")
+objects = render("cluster", ipFamily="DualStack", user=1000650000)
+settings = yaml.safe_load(objects["ConfigMap", "busbar"]["data"]["busbar-0-a.yaml"])
+equal([section["host"] for section in (settings["listeners"][0], settings["monitoring"], settings["peers"])], ["::"] * 3)
+equal(objects["Service", "busbar"]["spec"]["ipFamilyPolicy"], "PreferDualStack")
+equal(pod(objects)["spec"]["securityContext"]["fsGroup"], 1000650000)
+objects = render("cell", user="platform")
+for workload in (objects["StatefulSet", "busbar"], objects["Deployment", "busbar-updater"]):
+    check(not {"runAsUser", "runAsGroup", "fsGroup"} & workload["spec"]["template"]["spec"]["securityContext"].keys())
+
+part("only the updater replaces pods, unless it is turned off")
+equal(objects["StatefulSet", "busbar"]["spec"]["updateStrategy"]["rollingUpdate"], {"partition": 3})
+objects = render("cell", updater={"enabled": False})
+check("updateStrategy" not in objects["StatefulSet", "busbar"]["spec"] and ("Role", "busbar-updater") not in objects)
+
 part("bad values are refused")
 for example, values, message in [
     ("cell", {"replicas": 3}, "replicas"),
+    ("cell", {"user": 0}, "user"),
     ("cell", {"members": 2}, "members"),
     ("cell", {"mode": "node"}, "needs an account"),
     ("cell", {"config": {"peers": {"port": 1}}}, "config.peers.port: the chart sets"),

@@ -29,6 +29,13 @@ def test_the_chart_installs_and_upgrades(workspace):
     workspace.script("chart_install.py", need("helm"), need("kubernetes"))
 
 
+@pytest.mark.long
+@pytest.mark.needs("networks")
+@pytest.mark.deadline(900)
+def test_an_update_of_the_chart_keeps_the_quorum(workspace):
+    workspace.script("chart_updates.py", need("helm"), need("kubernetes"))
+
+
 @pytest.mark.needs("helm")
 def test_a_release_stops_at_a_failure_and_records_what_it_skipped(workspace):
     workspace.script("release_command.py")

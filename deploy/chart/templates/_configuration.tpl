@@ -5,13 +5,13 @@
 {{- $own := mergeOverwrite (deepCopy $v.config) (deepCopy (get $v.cellConfig $cell.name | default dict)) -}}
 {{- $data := printf "/var/lib/busbar/%s" $cell.name -}}
 {{- $user := dict "name" "admin" "role" "operator" "tokenFile" "/etc/busbar/admin.token" -}}
-{{- $api := dict "host" "0.0.0.0" "port" 8443 "tls" (dict "certificate" "/etc/busbar/api.pem" "key" "/etc/busbar/api.key") -}}
+{{- $api := dict "host" .layout.anyHost "port" 8443 "tls" (dict "certificate" "/etc/busbar/api.pem" "key" "/etc/busbar/api.key") -}}
 {{- if $cell.index -}}
   {{- $api = dict "host" "127.0.0.1" "port" (add 8081 $cell.index) -}}
 {{- end -}}
 {{- $c := dict "cell" $cell.name "node" .node.name "data" $data "listeners" (list $api) "log" (dict "format" "json")
       "admin" (dict "host" "127.0.0.1" "port" $cell.admin "users" (list $user))
-      "monitoring" (dict "host" "0.0.0.0" "port" $cell.monitoring) -}}
+      "monitoring" (dict "host" .layout.anyHost "port" $cell.monitoring) -}}
 {{- if not (dig "encryption" "rootKey" "" $own) -}}
   {{- $_ := set $c "encryption" (dict "rootKey" (dict "file" "/etc/busbar/root.key")) -}}
 {{- end -}}
@@ -24,7 +24,7 @@
   {{- $members := dict -}}
   {{- range $cell.nodes }}{{ $_ := set $members .name .address }}{{ end -}}
   {{- $_ := set $c "cell" (dict "name" $cell.name "members" $members) -}}
-  {{- $_ = merge $c.peers (dict "host" "0.0.0.0" "port" $cell.peers) -}}
+  {{- $_ = merge $c.peers (dict "host" .layout.anyHost "port" $cell.peers) -}}
   {{- $_ = set $c "identities" (dict "file" (printf "%s/identities.json" $data) "sealingKeyFile" "/etc/busbar/identities.key") -}}
 {{- else -}}
   {{- $_ := set $c "endpoints" (dict "sealingKeyFile" "/etc/busbar/sealing.key") -}}

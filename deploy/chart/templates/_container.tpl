@@ -3,9 +3,8 @@
 {{- $v := .root.Values -}}
 {{- $cell := .cell -}}
 {{- $file := printf "/etc/busbar/$(POD_NAME)%s.yaml" $cell.suffix -}}
-{{- $version := printf ":%s" ($v.image.tag | default .root.Chart.AppVersion) -}}
 - name: {{ $cell.container | quote }}
-  image: {{ $v.image.repository }}{{ ternary $version (printf "@%s" $v.image.digest) (empty $v.image.digest) }}
+  image: {{ include "busbar.image" .root }}
   imagePullPolicy: {{ $v.image.pullPolicy }}
   {{- if .layout.replicated }}
   args: [serve, --config, {{ $file }}]
@@ -62,4 +61,22 @@
   volumeMounts:
     - {name: files, mountPath: /etc/busbar, readOnly: true}
     - {name: data, mountPath: /var/lib/busbar}
+{{- end -}}
+
+{{- define "busbar.image" -}}
+{{- $image := .Values.image -}}
+{{ $image.repository }}{{ ternary (printf ":%s" ($image.tag | default .Chart.AppVersion)) (printf "@%s" $image.digest) (empty $image.digest) }}
+{{- end -}}
+
+{{/* The security context of a pod. */}}
+{{- define "busbar.podSecurity" -}}
+{{- $user := .Values.user | default 65532 -}}
+runAsNonRoot: true
+{{- if ne (toString $user) "platform" }}
+runAsUser: {{ int64 $user }}
+runAsGroup: {{ int64 $user }}
+fsGroup: {{ int64 $user }}
+{{- end }}
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile: {type: RuntimeDefault}
 {{- end -}}

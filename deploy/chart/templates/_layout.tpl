@@ -22,7 +22,10 @@
   {{- end -}}
   {{- $cells = append $cells (set $cell "nodes" $nodes) -}}
 {{- end -}}
-{{- toJson (dict "replicated" $replicated "pods" $pods "cells" $cells) -}}
+{{- /* With `helm upgrade --reuse-values`, the values that an earlier chart lacked have no defaults. */ -}}
+{{- $updater := and $replicated (dig "enabled" true ($v.updater | default dict)) -}}
+{{- $anyHost := ternary "0.0.0.0" "::" (eq ($v.ipFamily | default "IPv4") "IPv4") -}}
+{{- toJson (dict "replicated" $replicated "pods" $pods "cells" $cells "updater" $updater "anyHost" $anyHost) -}}
 {{- end -}}
 
 {{- define "busbar.apiSecret" -}}

@@ -1,5 +1,6 @@
 {{- $v := .Values -}}
 {{- $layout := include "busbar.layout" . | fromJson -}}
+{{- $isDualStack := eq (toString $v.ipFamily) "DualStack" -}}
 {{- if $layout.replicated -}}
 # For clients: leads to all pods that can serve.
 {{- else -}}
@@ -15,6 +16,9 @@ metadata:
 spec:
   {{- if ne $v.service.type "ClusterIP" }}
   type: {{ $v.service.type }}
+  {{- end }}
+  {{- if $isDualStack }}
+  ipFamilyPolicy: PreferDualStack
   {{- end }}
   selector: {app: {{ $v.name }}}
   {{- if not $layout.replicated }}
@@ -53,6 +57,9 @@ metadata:
   {{- end }}
 spec:
   type: {{ $v.peerServices.type }}
+  {{- if $isDualStack }}
+  ipFamilyPolicy: PreferDualStack
+  {{- end }}
   selector: {statefulset.kubernetes.io/pod-name: {{ . }}}
   publishNotReadyAddresses: true
   ports:

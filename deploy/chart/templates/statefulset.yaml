@@ -17,6 +17,10 @@ spec:
   # In an update, a node has this long to catch up before the next one is restarted.
   minReadySeconds: {{ $v.minReadySeconds }}
   {{- end }}
+  {{- if $layout.updater }}
+  # The controller replaces no pod: {{ $v.name }}-updater does. A change to OnDelete would fail with server-side apply.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ len $layout.pods }}}}
+  {{- end }}
   selector:
     matchLabels: {app: {{ $v.name }}}
   template:
@@ -59,12 +63,7 @@ spec:
       {{- range prepend (values $v.cellConfig) $v.config }}{{ $stop = max $stop (.stopTimeoutSeconds | default 0) }}{{ end }}
       terminationGracePeriodSeconds: {{ max 60 (add 20 (mul 2 $stop)) }}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        {{- include "busbar.podSecurity" . | nindent 8 }}
       containers:
         {{- range $layout.cells }}
         {{- include "busbar.container" (dict "root" $ "layout" $layout "cell" .) | nindent 8 }}
