@@ -148,6 +148,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/sources.js")
 #embed "web/pages/sources.js"
     END
+    BEGIN("pages/subscribers.js")
+#embed "web/pages/subscribers.js"
+    END
     BEGIN("pages/targets.js")
 #embed "web/pages/targets.js"
     END

@@ -229,7 +229,12 @@ struct BusMap {
                 let link = links.link(to: end.account)
                 guard filter.matches(bus, and: end.account, end), isWanted(link, links) else { continue }
                 var route: Route?
-                if link == .local, end.account != bus.account {
+                if let subscription = target.subscription, link == .local || subscription.isVoid {
+                    // The target's bus needs no statement for a role of its own account.
+                    let terms: [String] = ["the subscription of \(end.account) is active"]
+                    let verdict: Verdict = subscription.isVoid ? .denied : .conditional(terms)
+                    route = Route(account: bus.account, bus: end, verdict: verdict, link: link)
+                } else if link == .local, end.account != bus.account {
                     route = decidedRoute(bus.account, to: end, over: link, explain)
                 } else {
                     let verdict: Verdict =
