@@ -1,0 +1,142 @@
+"""Account A keeps a rule on the bus of account B, with its own role."""
+
+import json
+import os
+import subprocess
+
+import harness
+import pytest
+import session_tools as tools
+from browser import Browser
+from cell_members import Cell
+from cluster import BUSBAR, issue
+from console_scene import Tenant, policy, start_node
+from harness import A, B, bus_arn, receive, until
+from operator_commands import busbar, run
+from prerequisites import earlier_releases
+from upgrade_scene import store_format, upgrade
+
+CENTRAL = bus_arn(B, "central")
+RULE = CENTRAL.replace(":event-bus/", ":rule/") + "/orders"
+TARGET = {"Id": "t", "Arn": bus_arn(A, "default"), "RoleArn": f"arn:aws:iam::{A}:role/receive"}
+
+
+def open_bus(events):
+    """The owner's policy from AWS's reference design."""
+    names = ("PutRule", "DeleteRule", "DescribeRule", "DisableRule", "EnableRule", "PutTargets", "RemoveTargets")
+    creator = {"events:creatorAccount": "${aws:PrincipalAccount}", "events:source": "shop"}
+    statement = {
+        "Sid": "rules", "Effect": "Allow", "Principal": {"AWS": A}, "Action": [f"events:{name}" for name in names],
+        "Resource": RULE.replace("/orders", "/*"), "Condition": {"StringEqualsIfExists": creator},
+    }
+    events.create_event_bus(Name="central")
+    events.put_permission(EventBusName="central", Policy=policy(statement))
+
+
+def make_rule(events, iam):
+    tools.make_role(iam, "receive", {"Principal": {"Service": "events.amazonaws.com"}})
+    assert events.put_rule(Name="orders", EventBusName=CENTRAL, EventPattern='{"source": ["shop"]}')["RuleArn"] == RULE
+
+
+def subscribe(events):
+    assert events.put_targets(Rule="orders", EventBusName=CENTRAL, Targets=[TARGET])["FailedEntries"] == []
+
+
+def command(tenant, *words, status=0):
+    environment = dict(os.environ, AWS_REGION=harness.REGION, AWS_ACCESS_KEY_ID=tenant.key[0], AWS_SECRET_ACCESS_KEY=tenant.key[1])
+    result = subprocess.run([BUSBAR, *words, "--endpoint", tenant.origin], env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == status, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
+def test_a_subscriber_in_another_cell_finds_and_repairs_its_failures(cluster):
+    west, east = cluster
+    team, owner = Tenant(west, A), Tenant(east, B)
+    events = team.client("events")
+    open_bus(owner.client("events"))
+    make_rule(events, team.client("iam"))
+    subscribe(events)
+    team.rule("all", {"source": ["shop"]}, team.queue("orders"))
+
+    def arrived():
+        return json.loads(receive(team.client("sqs"), "orders")["Body"])["id"]
+
+    def fail(cause, count):
+        event = owner.put("shop", bus="central")
+        until("the letter", lambda: len(team("PeekSubscriptionLetters", rule=RULE).get("letters", [])) == count)
+        until("the story", lambda: cause in json.dumps(owner("ExplainEvent", id=event)))
+        assert "repeat" in json.dumps(owner("ExplainEvent", id=event)["cause"])
+        return event
+
+    assert owner.put("shop", bus="central") == arrived()
+    assert A in command(owner, "subscription", "subscribers", "central")
+    assert RULE in command(team, "subscription", "list")
+
+    assert "1 role binding deleted" in command(team, "subscription", "cancel", RULE)
+    assert "has no role binding" in command(team, "subscription", "cancel", RULE, status=1)
+    missed = {fail("The role binding is missing", 1)}
+    assert "target t: unbound" in command(team, "subscription", "show", RULE)
+    subscribe(events)
+    owner("events:PutRule", Name="orders", EventBusName="central", EventPattern='{"source": ["shop", "payroll"]}')
+    missed.add(fail("The role binding is void", 2))
+    shown = json.loads(command(team, "subscription", "show", RULE, "--json"))
+    assert (shown["targets"][0]["state"], shown["letters"][0]["count"]) == ("void", 2)
+
+    subscribe(events)
+    assert "do not apply" in command(team, "dlq", "purge", RULE, "--yes", status=64)
+    assert "2 letters written" in command(team, "dlq", "export", RULE, f"{harness.WORK}/letters.jsonl")
+    assert "only that account can redrive" in command(owner, "dlq", "redrive", "kept:bus/central", status=1)
+    assert "2 letters sent" in command(team, "dlq", "redrive", RULE)
+    assert {arrived(), arrived()} == missed
+
+    events.remove_targets(Rule="orders", EventBusName=CENTRAL, Ids=["t"])
+    events.delete_rule(Name="orders", EventBusName=CENTRAL)
+    assert owner("ListSubscribers", bus="central")["rules"] == []
+
+
+@pytest.mark.long
+def test_chromium_shows_the_subscribers_of_a_bus():
+    node = start_node()
+    team, owner = Tenant(node, A), Tenant(node, B)
+    open_bus(owner.client("events"))
+    make_rule(team.client("events"), team.client("iam"))
+    subscribe(team.client("events"))
+    assert f"subscription of {A}" in run(node, "map").stdout
+    owner("events:RemovePermission", EventBusName="central", RemoveAllPermissions=True)
+    browser = Browser()
+    owner.sign_in(browser)
+    browser.go("buses/central")
+    browser.see("Withdrawn")
+    browser.see(TARGET["Arn"])
+    browser.close()
+
+
+@pytest.mark.long
+@pytest.mark.former_release
+def test_a_subscription_needs_every_member_upgraded():
+    cell = Cell()
+    for member in cell.members:
+        member.accounts, member.program = [A, B], earlier_releases()[0]
+    issue(cell.members)
+    last = cell.start().await_active()
+    first, second = cell.others(last)
+    upgrade(first)
+    upgrade(second)
+    busbar(first, "cell", "hand-over", first.name)
+    cell.await_active([first])
+    team, owner = Tenant(first, A), Tenant(first, B)
+    open_bus(owner.client("events"))
+    make_rule(team.client("events"), team.client("iam"))
+    team("events:PutTargets", error="upgrade all members of the cell", Rule="orders", EventBusName=CENTRAL, Targets=[TARGET])
+    assert owner("events:ListTargetsByRule", Rule="orders", EventBusName="central")["Targets"] == []
+    assert max(map(store_format, cell.members)) < 5
+
+    upgrade(last)
+    leader = cell.await_whole()
+    team = Tenant(leader, A)
+    subscribe(team.client("events"))
+    team.rule("all", {"source": ["shop"]}, team.queue("orders"))
+    leader.kill()
+    leader = cell.await_active()
+    event = Tenant(leader, B).put("shop", bus="central")
+    assert json.loads(receive(Tenant(leader, A).client("sqs"), "orders")["Body"])["id"] == event
