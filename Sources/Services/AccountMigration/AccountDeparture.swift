@@ -81,7 +81,8 @@ final class AccountDeparture {
         switch step {
         case .offer: offer()
         case .proceed: proceed()
-        case .commit: send(.commit, .commit(pieces: pieces, source?.totals ?? MoveTotals()))
+        case .commit:
+            moves.awaitBackup { [self] in send(.commit, .commit(pieces: pieces, source?.totals ?? MoveTotals())) }
         case .cancel: store { [self] in send(.cancel, .cancel) }
         case .release: release()
         case .leave: leave()
@@ -181,7 +182,9 @@ final class AccountDeparture {
             case .success(let reply):
                 guard AccountScope(reply.identity, trustDomain: trustDomain).covers(account) else {
                     let text = "the certificate of cell \(cell) does not cover account \(account)"
-                    return hear(MoveAnswer(.refused, text), to: sent)
+                    guard isCommitting else { return hear(MoveAnswer(.refused, text), to: sent) }
+                    // Only that cell can end the move, and an issuing cell that was recovered may have forgotten its grant.
+                    return moves.cover(account, in: cell) { [self] _ in hear(MoveAnswer(.refused, text), to: sent) }
                 }
                 guard let answer = try? MoveAnswer(decoding: reply.body) else {
                     guard sent == .offer else { return lose(sent, "cell \(cell) responds with status \(reply.status)") }
@@ -266,7 +269,7 @@ final class AccountDeparture {
                 if let fault { return retryLeaving(fault) }
                 moves.removeIdentities(of: account) { [self] fault in
                     if let fault { return retryLeaving(fault) }
-                    forget()
+                    moves.awaitBackup { [self] in forget() }
                 }
             }
         }

@@ -72,6 +72,11 @@ public final class AccountMoves: MigrationPort {
     private(set) var requirements: [CellRequirement]
     /// Whether this cell has a continuous backup.
     package var hasOffsiteBackup: () -> Bool = { false }
+    /// Completes when that backup has all that is stored, or is not expected to get it soon.
+    ///
+    /// A cell calls it before it tells the other one of a decisive step. The backups of the two are then a state that crashes could
+    /// have left, so that exactly one cell hosts the account after a recovery.
+    package var awaitBackup: (@escaping () -> Void) -> Void = { $0() }
 
     /// Deletes the data of removed accounts.
     package private(set) lazy var purges: AccountPurges = AccountPurges(self)
@@ -237,8 +242,20 @@ extension AccountMoves {
         receive(frame, from: node, completion: send)
     }
 
-    private func receive(_ frame: MoveFrame, from node: NodeIdentity, completion: @escaping (MoveAnswer) -> Void) {
+    /// Whether the sender removes the account, or its note of the move, when it gets this answer.
+    private static func isDecisive(_ answer: MoveAnswer, to request: MoveFrame.Request) -> Bool {
+        switch request {
+        case .commit, .forget: answer.status == .done || answer.status == .committed
+        case .offer, .piece, .cancel: answer.status == .committed
+        }
+    }
+
+    private func receive(_ frame: MoveFrame, from node: NodeIdentity, completion send: @escaping (MoveAnswer) -> Void) {
         let account = frame.account
+        let completion: (MoveAnswer) -> Void = { [self] answer in
+            guard Self.isDecisive(answer, to: frame.request) else { return send(answer) }
+            awaitBackup { send(answer) }
+        }
         if let text = obstacle(toReceiving: account) { return completion(MoveAnswer(.refused, text)) }
         if let reception = receptions[account] {
             return reception.receive(frame, from: node, completion: completion)

@@ -49,13 +49,16 @@ struct ChangeShipper: Sendable {
         }
         // Before the read, which then has all that the closed store has acknowledged.
         let isDraining: Bool = context.current.drain != nil
+        let isHurried: Bool = context.current.isHurried
+        if isHurried { context.update { $0.isHurried = false } }
         let isCurrent = try !stream.hasEnded && read()
         let isFull = batchBytes >= context.policy.batchBytes
         let isDue =
             if batch.changes.isEmpty {
                 isCurrent && !isLast && context.hasPassed(Self.heartbeatInterval, since: lastUpload)
             } else {
-                isFull || isLast || isDraining || stream.hasEnded || context.current.awaitedIndex > batch.after
+                isFull || isLast || isDraining || isHurried || stream.hasEnded
+                    || context.current.awaitedIndex > batch.after
                     || context.hasPassed(context.policy.interval, since: lastUpload)
             }
         if isDue { try upload() }

@@ -24,6 +24,8 @@ struct UploadState: Sendable {
     private(set) var stream: Stream?
     /// A checkpoint waits for the changes up to this one.
     var awaitedIndex: UInt64 = 0
+    /// Whether the next step uploads the changes before the interval ends.
+    var isHurried: Bool = false
     /// The size of the newest checkpoint, and that of the changes since.
     private(set) var sizes: (checkpoint: Int, changes: Int) = (0, 0)
     /// What the bucket is known to have.

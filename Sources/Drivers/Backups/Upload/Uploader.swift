@@ -34,6 +34,9 @@ package final class Uploader: Sendable {
     @discardableResult package func stepCheckpoints() -> Duration { keeper.withLock { $0.step() } }
     @discardableResult package func stepWatch() -> Duration { watch.withLock { $0.step() } }
 
+    /// Has the present changes uploaded without waiting for the interval.
+    package func hurry() { context.update { $0.isHurried = true } }
+
     /// Cancels long work.
     package func stop() { context.update { $0.isStopping = true } }
 

@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import NodeSettings
 import NodeSupport
+import Offsite
 import Router
 import SansIO
 
@@ -22,6 +23,11 @@ final class OffsiteControl {
     private let start: Start
     private let log: Logger
 
+    /// A move waits for the backup at most this often, because its account is frozen meanwhile.
+    private static let movePolls: Int = 100
+    private static let pollPause: Duration = .milliseconds(50)
+    private static let mostLag: Duration = .seconds(10)
+
     /// `started` are the settings with which the uploader runs already.
     init(_ core: NodeCore, started: OffsiteSettings?, log: Logger, start: @escaping Start) {
         self.core = core
@@ -31,6 +37,26 @@ final class OffsiteControl {
         running = Self.ofUploader(started)
         ConsoleFront.show(offsite: started != nil)
         core.parts.moves.hasOffsiteBackup = { [weak self] in self?.settings != nil }
+        core.parts.moves.awaitBackup = { [weak self] completion in
+            guard let self else { return completion() }
+            awaitUpload(of: .system, polls: Self.movePolls, completion: completion)
+        }
+    }
+
+    /// Completes when the bucket has the changes up to a time. A bucket that fails or is far behind delays nothing.
+    private func awaitUpload(of time: Timestamp, polls: Int, completion: @escaping () -> Void) {
+        guard let uploader: Uploader = core.uploader?.uploader, let settings else { return completion() }
+        let status: UploadStatus = uploader.status
+        guard status.currentAt <= time else { return completion() }
+        guard polls > 0, status.failures[.changes] == nil, status.lag(at: time) <= settings.interval + Self.mostLag
+        else {
+            log.warning("an account moves on, although the offsite backup lacks the last step of the move")
+            return completion()
+        }
+        uploader.hurry()
+        _ = core.router.clock.schedule(after: Self.pollPause, for: .node) { [weak self] in
+            self?.awaitUpload(of: time, polls: polls - 1, completion: completion)
+        }
     }
 
     private static func ofUploader(_ settings: OffsiteSettings?) -> OffsiteSettings? {

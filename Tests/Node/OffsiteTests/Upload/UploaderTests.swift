@@ -40,6 +40,18 @@ import Testing
         #expect(scene.status.checkpoints == 1 && scene.status.gaps == 0)
     }
 
+    @Test func aHurriedUploadSkipsOneInterval() throws {
+        let scene = try running()
+        for isHurried in [true, true, false] {
+            try scene.write()
+            let written = scene.now
+            scene.pass(.milliseconds(1))
+            if isHurried { scene.uploader.hurry() }
+            scene.uploader.stepChanges()
+            #expect((scene.status.currentAt > written) == isHurried)
+        }
+    }
+
     @Test(arguments: [false, true]) func changesFlowWhileAPeriodicCheckpointUploads(isInCell: Bool) throws {
         let scene = try running(isInCell: isInCell) { $0.checkpointFloorBytes = 0 }
         let size = try #require(try scene.repository.tail(of: .first)).checkpointBytes
