@@ -5,11 +5,12 @@ import NodeSettings
 import NodeSupport
 
 extension BackupCommand {
-    struct Enable: AsyncParsableCommand {
+    struct Enable: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "enable",
             abstract: "Turn on the offsite backup, or change it, and wait until it is current.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 Every member first checks that it can use the bucket. The cell then stores the location and the sealed \
                 credentials, and no file is edited. What you leave out stays as it is. After an interruption, the backup \
@@ -20,8 +21,10 @@ extension BackupCommand {
 
         /// How long the backup may fail, or the node be away, before the command gives up.
         private static let patience: Duration = .seconds(60)
+        static let advice: String =
+            "Keep a recovery kit and the bucket's credentials at another site, and rehearse a recovery."
 
-        @Argument(help: "s3://BUCKET/PREFIX or file:///DIRECTORY. Give each cell its own.")
+        @Argument(help: "s3://BUCKET/PREFIX or file:///DIRECTORY. Give each cell or cell group its own.")
         var url: String
 
         @OptionGroup var bucket: BucketOptions
@@ -41,6 +44,16 @@ extension BackupCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
+            try configure()
+            try await awaitCurrent()
+            StandardStreams.say(Self.advice)
+        }
+
+        func awaitCurrent() async throws {
+            try OffsiteStatus.show(try await Self.awaitBackup(to: "\(BucketURL(url))", node.client()), asJSON: false)
+        }
+
+        func configure() throws {
             let location: BucketURL = try BucketURL(url)
             let client: AdminClient = try node.client()
             let former: String? = try client.ifAvailable(\.offsite)?.url
@@ -61,10 +74,6 @@ extension BackupCommand {
                     "The backup in \(former) is no longer continued or pruned. Delete it when you do not need it."
                 )
             }
-            try OffsiteStatus.show(try await Self.awaitBackup(to: "\(location)", client), asJSON: false)
-            StandardStreams.say(
-                "Keep a recovery kit and the bucket's credentials at another site, and rehearse a recovery."
-            )
         }
 
         /// The environment may have the key of a tenant, so it replaces no credentials of the present bucket.
@@ -97,7 +106,7 @@ extension BackupCommand {
         }
 
         /// Returns when the backup has all changes up to this call, or has failed for a while. A first checkpoint may take hours.
-        private static func awaitBackup(to url: String, _ client: AdminClient) async throws -> OffsiteView {
+        static func awaitBackup(to url: String, _ client: AdminClient) async throws -> OffsiteView {
             let start: ContinuousClock.Instant = .now
             var deadline: ContinuousClock.Instant = .now + patience
             var nextReport: ContinuousClock.Instant = .now + .seconds(2)
@@ -128,11 +137,12 @@ extension BackupCommand {
         }
     }
 
-    struct Disable: AsyncParsableCommand {
+    struct Disable: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "disable",
             abstract: "Turn off the offsite backup.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 "The cell forgets the bucket's credentials. Nothing in the bucket is deleted."
             )
         )

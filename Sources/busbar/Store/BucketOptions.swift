@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import NodeSettings
+import Synchronization
 
 /// How a command reaches an S3 bucket. No option takes the secret itself, because other users can read command lines.
 struct BucketOptions: ParsableArguments {
@@ -32,7 +33,7 @@ struct BucketOptions: ParsableArguments {
         let environment: [String: String] = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         guard let id = accessKeyId ?? (usesEnvironment ? environment["AWS_ACCESS_KEY_ID"] : nil) else { return nil }
         if let secretFile {
-            do { return ClientKey(id: id, secret: try SecretFile(secretFile).secret) } catch {
+            do { return ClientKey(id: id, secret: try Self.secret(in: secretFile)) } catch {
                 throw BackupCommand.Failure(description: "The file of --secret-file cannot be read: \(error)")
             }
         }
@@ -40,6 +41,16 @@ struct BucketOptions: ParsableArguments {
             throw ValidationError("The access key needs its secret: give --secret-file, or set AWS_SECRET_ACCESS_KEY.")
         }
         return ClientKey(id: id, secret: secret, sessionToken: environment["AWS_SESSION_TOKEN"])
+    }
+
+    /// A pipe can be read only once, and a command opens a bucket for each cell of a group.
+    private static let pipedSecrets: Mutex<[String: String]> = Mutex([:])
+
+    private static func secret(in file: String) throws -> String {
+        if let known: String = pipedSecrets.withLock({ $0[file] }) { return known }
+        let secret: String = try SecretFile(file).secret
+        if !TextFile.isRegular(file) { pipedSecrets.withLock { $0[file] = secret } }
+        return secret
     }
 
     /// The bucket at a URL. The options override `base`, which overrides the environment: that may have the key of a tenant.

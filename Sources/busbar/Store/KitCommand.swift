@@ -56,10 +56,11 @@ struct KitCommand: ParsableCommand {
         throw RecoveryKit.Failure("Nothing was written, because \(kit.data) is not empty; move it away")
     }
 
-    struct Write: ParsableCommand {
+    struct Write: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Write a further kit for the node on this machine, and its cell.",
-            discussion: CommandScope.node.help(
+            discussion: scope.help(
                 "The cell seals its present files to the kit in every backup, so it needs no renewal. The node may be stopped."
             )
         )
@@ -73,29 +74,49 @@ struct KitCommand: ParsableCommand {
         @Option(help: "The node's configuration file; by default BUSBAR_CONFIG, or the only one in /etc/busbar.")
         var config: String?
 
+        var node: NodeFile {
+            get { NodeFile(config: config) }
+            set { config = newValue.config }
+        }
+
         func run() throws {
-            let kit: RecoveryKit = try KitCommand.collect(TenantFiles.path(config), authorityFrom: from)
+            let kit: RecoveryKit = try write(of: TenantFiles.path(config))
+            offer(kit, to: KitHolder(cell: kit.cell, file: kit.configuration.path))
+        }
+
+        func run(in group: LocalGroup) async throws {
+            let holders: [KitHolder] = try KitHolder.all(in: group)
+            let kit: RecoveryKit = try write(of: holders[0].file)
+            for holder in holders { offer(kit, to: holder) }
+            print("It opens the backups of \(group.names.joined(separator: ", ")).")
+        }
+
+        private func write(of path: String) throws -> RecoveryKit {
+            let kit: RecoveryKit = try KitCommand.collect(path, authorityFrom: from)
             try kit.write(to: file)
             print("Wrote the kit of \(kit.cell)/\(kit.node), with \(kit.files.count + 1) files.")
             print(KitCommand.advice(for: file))
             if from == nil { print("It has no key of a root CA: if an earlier kit has one, keep that too.") }
+            return kit
+        }
+
+        private func offer(_ kit: RecoveryKit, to holder: KitHolder) {
             do {
-                try kit.record()
+                try holder.record(kit)
             } catch {
                 StandardStreams.say("Warning: the node cannot learn of this kit by itself, because \(error)")
             }
-            do { try register(kit) } catch {
+            do { try register(kit, with: holder) } catch {
                 let advice: String = "The node tries by itself; `busbar kit list` shows the result."
                 StandardStreams.say("Warning: the cell does not know this kit yet: \(error). \(advice)")
             }
         }
 
-        private func register(_ kit: RecoveryKit) throws {
-            let config: String = kit.configuration.path
-            guard let secret: KitSecret = kit.secret, try LocalNode(file: config).url != nil,
-                case let client = try AdminOptions.parse(["--config", config]).client(nil), client.isListening
+        private func register(_ kit: RecoveryKit, with holder: KitHolder) throws {
+            guard let secret: KitSecret = kit.secret, try LocalNode(file: holder.file).url != nil,
+                case let client = try holder.client(nil), client.isListening
             else { return print("The node registers the kit with its cell when it runs.") }
-            try KitCommand.send(secret, of: kit.cell, to: client, replacing: false)
+            try KitCommand.send(secret.recipient, of: holder.cell, to: client, replacing: false)
             for line in try KitCommand.awaitPending(at: client, within: .seconds(10)) {
                 StandardStreams.say("Note: the cell is still \(line)")
             }

@@ -10,12 +10,15 @@ import StorePorts
 struct RecoverCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Bring a cell, an edge or a single node back on this machine, from a backup and a recovery kit.",
+        abstract:
+            "Bring a cell, a cell group, an edge or a single node back on this machine, from a backup and a recovery kit.",
         discussion: CommandScope.node.help(
             """
             It installs the configuration and keys that the backup carries, restores the data, gives the node a new identity, \
             checks that it will serve, and supersedes the original. The node then revokes the lost ones. After an \
             interruption, run the command again.
+
+            The backup and the kit of a cell group bring back all its cells, one after the other.
 
             With --rehearse, it does the same in a temporary directory, up to a node that serves in isolation. That only reads the \
             backup.
@@ -39,6 +42,12 @@ struct RecoverCommand: AsyncParsableCommand {
             "For a URL: recover the data of this time, such as 2026-12-22T10:04:00Z. Keys and revocations stay the latest."
     )
     var until: String?
+
+    @Option(
+        help:
+            "In a cell group: a cell to recover, by default all. NAME=BACKUP names a backup in another place. Repeatable."
+    )
+    var cell: [String] = []
 
     @Flag(help: "For a URL: the original still serves. It stops and hands over, so that nothing is lost.")
     var planned: Bool = false
@@ -96,47 +105,84 @@ struct RecoverCommand: AsyncParsableCommand {
             "--address takes a host name or an IP address, without a port"
         )
         try require(issuer.map { NodeEndpoint(text: $0) != nil } ?? true, "--issuer must be like 10.0.0.1:7410")
+        try require(
+            Set(choices.map(\.cell)).count == cell.count,
+            "--cell takes NAME or NAME=BACKUP, and each cell only once"
+        )
+        try require(
+            choices.compactMap(\.backup).allSatisfy { BucketURL.isURL($0) == isURL },
+            "The backups of all cells must be URLs, or all must be directories"
+        )
         try require(scratch == nil || rehearse, "--scratch needs --rehearse")
         let changesMachine: Bool =
             planned || setAside || start || withoutBucket || [config, data, issuer].contains { $0 != nil }
         try require(
             !rehearse || !changesMachine && (isURL || !bucket.isGiven),
-            "--rehearse takes only --kit, --address, --until, --scratch, --key-holder and, with a URL, the options of the bucket"
+            "--rehearse takes only --kit, --cell, --address, --until, --scratch, --key-holder and, with a URL, the options of the bucket"
         )
     }
+
+    private var choices: [GroupSources.Choice] { cell.compactMap { GroupSources.Choice($0) } }
 
     func run() async throws {
         do {
             let kit: RecoveryKit = try RecoveryKit(file: kit)
-            let source: RecoverySource = try RecoverySource(
-                backup,
-                kit: kit,
-                options: bucket,
-                keyHolders: keyHolder,
-                isReadOnly: rehearse
-            )
+            let group: GroupSources = try GroupSources(backup, kit: kit, choosing: choices) {
+                try RecoverySource($0, kit: $1, options: bucket, keyHolders: keyHolder, isReadOnly: rehearse)
+            }
+            guard group.names.count == 1 else {
+                let recovery: GroupRecovery = GroupRecovery(self, of: group, kit: kit)
+                if rehearse { try recovery.rehearse() } else { try await recovery.run() }
+                return
+            }
+            let source: RecoverySource = group.sources[0]
             guard !rehearse else {
                 return try Rehearsal(source, address: address, until: until, scratch: scratch).run(reportingTo: nil)
             }
-            let layout: JoinLayout = try layout(for: source)
-            let request: RecoveryProgress.Request = RecoveryProgress.Request(
-                source: source.name,
-                purpose: planned ? .plannedSwitch : .disaster,
-                address: address,
-                until: until
-            )
-            let progress: RecoveryProgress = try source.begin(request)
-            let isEnrolled: Bool = [.nodeAuthority, .edgeAuthority].contains(progress.recovery.subject.issuer)
-            guard issuer == nil || isEnrolled else {
-                throw ValidationError("--issuer needs a node that another cell has enrolled")
-            }
-            try await RecoveryRun(self, source: source, layout: layout, progress: progress).run()
-        } catch let damage as RepositoryDamage {
-            let advice: String? = damage.lastRestorable.map { ". To accept that, add --until \(CivilTime($0).iso8601)" }
-            throw RecoveryFailure("\(damage)\(advice ?? "")")
-        } catch let error as StoreError {
-            throw RecoveryFailure(error.message)
+            try await makeRun(of: source, named: nil).run()
+        } catch {
+            throw Self.explained(error)
         }
+    }
+
+    /// An error of a restore, as the operator should read it.
+    static func explained(_ error: any Error) -> any Error {
+        if let damage = error as? RepositoryDamage {
+            let advice: String? = damage.lastRestorable.map { ". To accept that, add --until \(CivilTime($0).iso8601)" }
+            return RecoveryFailure("\(damage)\(advice ?? "")")
+        }
+        guard let failure = error as? StoreError else { return error }
+        return RecoveryFailure(failure.message)
+    }
+
+    func request(for source: RecoverySource) -> RecoveryProgress.Request {
+        RecoveryProgress.Request(
+            source: source.name,
+            purpose: planned ? .plannedSwitch : .disaster,
+            address: address,
+            until: until
+        )
+    }
+
+    /// `name` is for the new node; nil for a random one.
+    func makeRun(of source: RecoverySource, named name: String?) throws -> RecoveryRun {
+        let layout: JoinLayout = try layout(for: source)
+        var progress: RecoveryProgress = try source.begin(request(for: source))
+        let subject: Recovery.Subject = progress.recovery.subject
+        guard issuer == nil || [.nodeAuthority, .edgeAuthority].contains(subject.issuer) else {
+            throw ValidationError("--issuer needs a node that another cell has enrolled")
+        }
+        if let name {
+            let purpose: Recovery.Purpose = progress.recovery.purpose
+            progress.recovery = Recovery(
+                purpose,
+                of: subject,
+                now: .system,
+                random: .random(in: 1 ... .max),
+                name: name
+            )
+        }
+        return RecoveryRun(self, source: source, layout: layout, progress: progress)
     }
 
     private func layout(for source: RecoverySource) throws -> JoinLayout {

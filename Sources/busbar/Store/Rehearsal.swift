@@ -44,6 +44,8 @@ final class Rehearsal {
         node = try IsolatedNode(layout, log: "\(scratch.path)/node.log")
     }
 
+    func join(_ group: GroupPart) { steps.group = group }
+
     /// `config` is the configuration of a node that records the result; by default that of this machine's node of the cell.
     func run(reportingTo config: String?) throws {
         let start: ContinuousClock.Instant = .now

@@ -7,6 +7,10 @@ import SansIO
 /// The admin routes and the doctor's checks of a `KitKeeper`. Belongs to the shard.
 package final class NodeKits {
     package let keeper: KitKeeper
+    /// Seals what a further cell of the group needs, given the kits.
+    package var handOver: ([KitRecipient], @escaping (Result<String, any Error>) -> Void) -> Void = {
+        $1(.failure(RecoveryFailure("this node has no configuration file")))
+    }
     private let cell: String
     private let clock: any ClockPort
     /// Whether the bucket has the present keys and escrow; nil without an offsite backup.
@@ -32,6 +36,14 @@ package final class NodeKits {
             )
             guard input.replace != true else { return keeper.replace(by: recipient, completion: respond(reply)) }
             keeper.register(recipient, isFromFile: false, completion: respond(reply))
+        }
+        routes.serve(\.backupHandover) { [unowned self] _, reply in
+            handOver(keeper.table.kits.map(\.recipient)) { result in
+                switch result {
+                case .success(let sealed): reply.send(HandoverView(sealed: sealed))
+                case .failure(let error): reply.refuse("\(error)", status: 409)
+                }
+            }
         }
         routes.serve(\.noteRehearsal) { [unowned self] input, reply in
             guard let time: Timestamp = input.time.map({ Timestamp(rfc3339: $0) }) ?? clock.wall else {

@@ -45,3 +45,8 @@ package struct KitsView: AdminView {
     /// When a rehearsal last passed.
     package var rehearsal: String?
 }
+
+package struct HandoverView: AdminView {
+    /// A `BackupHandover`, which only the cell's sealing key opens.
+    package var sealed: String
+}

@@ -51,6 +51,13 @@ extension NodeCore {
                 admin.kits = NodeKits(keeper, cell: configuration.cell, clock: router.clock) { [weak self] in
                     self?.uploader?.hasStoredKeys
                 }
+                admin.kits?.handOver = { [weak self] kits, done in
+                    guard let self else { return done(.failure(RecoveryFailure("the node is stopping"))) }
+                    side.run(
+                        { [offsite] in Result { try BackupHandover(kits: kits, offsite: offsite).sealed(for: file) } },
+                        then: done
+                    )
+                }
                 admin.rotation?.rotator.safeguard = { [weak keeper] done in keeper?.refreshEscrow(completion: done) }
                 escrowFiles = files
                 files.watch(for: keeper)

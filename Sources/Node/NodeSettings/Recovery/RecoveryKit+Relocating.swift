@@ -167,6 +167,7 @@ extension RecoveryKit {
         try editConfiguration { root in
             let user: Node = ["name": "rehearsal", "role": "operator", "tokenFile": Self.quoted(tokenFile)]
             let adminPort: Node = root["admin"]?["port"] ?? "0"
+            if root["group"] != nil { root["group"]?["port"] = Node(String(try freePort())) }
             root["admin"] = ["host": loopback, "port": adminPort, "users": Node([user])]
             guard root["cell"]?["members"] != nil, let port: String = root["peers"]?["port"]?.string else { return }
             root["cell"]?["members"] = Node([(Self.quoted(name), Self.quoted("127.0.0.1:\(port)"))])

@@ -23,6 +23,8 @@ package struct RecoveryProgress: JSONRecord, Equatable, Sendable {
     package var recovery: Recovery
     /// The node's new keys, from before the issuer is asked until they are installed.
     package var keys: NodeKeys?
+    /// How late the backup's knowledge of accounts is, in milliseconds since 1970; nil before the restore.
+    package var backupTime: Int64?
 
     package init(_ request: Request, recovery: Recovery) {
         self.request = request
