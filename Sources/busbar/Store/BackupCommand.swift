@@ -20,15 +20,18 @@ struct BackupCommand: AsyncParsableCommand {
         let description: String
     }
 
-    struct Make: AsyncParsableCommand {
+    struct Make: ScopedCommand {
+        static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             commandName: "make",
             abstract: "Copy the data of a running node to a new directory, or show its offsite backup.",
-            discussion: CommandScope.cell.help(
+            discussion: scope.help(
                 """
                 The node keeps serving. It writes the directory on its own host, and renames it into place when \
                 complete. In a cell, the leader writes it, on its own machine. The backup of an encrypted store is \
                 useless without its root key. With --status, the exit status is 1 unless the offsite backup is current.
+
+                In a cell group, each further cell writes DIRECTORY.CELL.
                 """
             )
         )
@@ -52,6 +55,7 @@ struct BackupCommand: AsyncParsableCommand {
         func run() async throws {
             let client = try node.client()
             guard let directory else { return try OffsiteStatus.show(client.call(\.offsite), asJSON: json) }
+            try warnOfOtherCells()
             let path = URL(fileURLWithPath: directory).standardizedFileURL.path
             var view = try client.call(\.backup, .with { $0.directory = path })
             let id = view.id
@@ -104,6 +108,11 @@ struct BackupCommand: AsyncParsableCommand {
         func validate() throws { try offsite.validate(backup, config: config) }
 
         func run() async throws {
+            let places: [String] = try groupPlaces()
+            if places.count > 1 { try verify(all: places) } else { try verify() }
+        }
+
+        func verify() throws {
             guard !BucketURL.isURL(backup) else { return try offsite.run(BucketURL(backup), config: config) }
             let found = try BackupCommand.attempt { () throws(StoreError) in
                 let found = try Backup(at: backup)

@@ -39,7 +39,8 @@ struct OffsiteVerification: ParsableArguments {
         guard rehearse || kit != nil else {
             return try verify(OffsiteBackup(url, config: config ?? "", options: bucket, isReadOnly: true))
         }
-        let given: RecoveryKit = try kit.map { try RecoveryKit(file: $0) } ?? RecoveryKit.installed(at: config ?? "")
+        let given: RecoveryKit =
+            try kit.map { try RecoveryKit(file: $0, opening: "\(url)") } ?? RecoveryKit.installed(at: config ?? "")
         let source: RecoverySource = try RecoverySource("\(url)", kit: given, options: bucket, isReadOnly: true)
         if case .bucket(let backup) = source.place { try verify(backup) }
         guard rehearse else { return }

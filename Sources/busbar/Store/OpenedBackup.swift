@@ -67,7 +67,7 @@ struct OpenedBackup {
             )
         }
         do {
-            let kit: RecoveryKit? = try file.map { try RecoveryKit(file: $0) }
+            let kit: RecoveryKit? = try file.map { try RecoveryKit(file: $0, opening: found.path) }
             let opened: OpenedBackup = try OpenedBackup(at: found.path, kit: kit, config: config)
             if found.manifest.isSealed { try opened.backup.verify() }
             if let file, let kit {

@@ -31,6 +31,22 @@ final class RecoveryRun {
         directory = RecoveryDirectory(path: layout.data)
     }
 
+    /// Makes it part of the recovery of a group, which asks the operator once for all cells.
+    func join(_ group: GroupPart) { steps.group = group }
+
+    /// Whether an earlier run has completed this recovery.
+    var isFinished: Bool { get throws { try resumable().map { $0.recovery.next == nil } ?? false } }
+
+    /// What the operator must agree to. It throws if this machine cannot take the cell, and changes nothing.
+    func consequences() throws -> [String] {
+        guard let stored: RecoveryProgress = try resumable() else {
+            return consequences(with: try inspect().consequences)
+        }
+        guard try !isCommitted(stored) else { return [] }
+        try directory.requireStopped()
+        return consequences(with: [])
+    }
+
     func run() async throws {
         let lock: FileHandle = try layout.lockFolder(against: "another `busbar recover` or `busbar init` is running")
         defer { withExtendedLifetime(lock) {} }
@@ -53,7 +69,8 @@ final class RecoveryRun {
         if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
         try steps.progress.write(in: layout.data)
         try serve()
-        print(try await completeAddressChange() ?? nextSteps)
+        if let left: String = try await completeAddressChange() { return print(left) }
+        if steps.group == nil { print(nextSteps) }
     }
 
     /// When the state is from that has supplied keys and revocations.
@@ -81,15 +98,20 @@ final class RecoveryRun {
         return try Unpromoted(in: layout.data).map { $0.promotingTo != nil } ?? true
     }
 
+    /// The progress of an earlier run that this one continues.
+    private func resumable() throws -> RecoveryProgress? {
+        guard let stored: RecoveryProgress = try RecoveryProgress(in: layout.data), !command.setAside,
+            stored.request == steps.progress.request, try Superseded(in: layout.data) == nil
+        else { return nil }
+        // A directory cannot be restored on top of an interrupted restore.
+        if case .directory = steps.source.place, stored.recovery.next == .restore { return nil }
+        return stored.recovery.next == .install ? nil : stored
+    }
+
     /// False if there is no recovery to continue.
     private func resume() throws -> Bool {
-        guard var stored: RecoveryProgress = try RecoveryProgress(in: layout.data), !command.setAside,
-            stored.request == steps.progress.request, try Superseded(in: layout.data) == nil
-        else { return false }
+        guard var stored: RecoveryProgress = try resumable() else { return false }
         let isCommitted: Bool = try isCommitted(stored)
-        // A directory cannot be restored on top of an interrupted restore.
-        if case .directory = steps.source.place, [.install, .restore].contains(stored.recovery.next) { return false }
-        guard stored.recovery.next != .install else { return false }
         if !isCommitted {
             try directory.requireStopped()
             try confirm([])
@@ -103,8 +125,15 @@ final class RecoveryRun {
         return true
     }
 
-    /// Checks the machine, asks the operator, and clears the data directory.
-    private func begin() throws {
+    /// What a new recovery does with the machine before its first step.
+    private struct Clearing {
+        let files: RecoveryKit
+        let stopsUnit: Bool
+        let keepsCopy: Bool
+        let consequences: [String]
+    }
+
+    private func inspect() throws -> Clearing {
         let content: RecoveryDirectory.Content = try directory.content(for: steps.source.name)
         let isOwnAttempt: Bool = try RecoveryProgress(in: layout.data).map { !$0.recovery.isPrepared } ?? false
         guard content != .store || command.setAside || isOwnAttempt else {
@@ -123,20 +152,33 @@ final class RecoveryRun {
                 "The data in \(layout.data) is set aside. `busbar export` saves its unsent events before that."
             )
         }
-        try confirm(local)
-        if stopsUnit {
+        return Clearing(files: files, stopsUnit: stopsUnit, keepsCopy: keepsCopy, consequences: local)
+    }
+
+    /// Checks the machine, asks the operator, and clears the data directory.
+    private func begin() throws {
+        let clearing: Clearing = try inspect()
+        try confirm(clearing.consequences)
+        if clearing.stopsUnit {
             guard ChildCommand.succeeds(["systemctl", "stop", unit]) else {
                 throw RecoveryFailure("`systemctl stop \(unit)` failed; stop the node, and run this command again")
             }
-            try requireFreePorts(of: files)
+            try requireFreePorts(of: clearing.files)
         }
         if try Unpromoted(in: layout.data) != nil { try directory.endFollower() }
-        if !keepsCopy, let place: String = try directory.setAside() { print("Moved the former data to \(place).") }
+        if !clearing.keepsCopy, let place: String = try directory.setAside() {
+            print("Moved the former data to \(place).")
+        }
         print(steps.source.summary)
     }
 
     private func requireFreePorts(of files: RecoveryKit) throws {
-        let problems: [String] = AddressCheck.takenPorts(of: try files.reading().configuration.allListeners)
+        // The kernel lets only the user of the other cells share their ports.
+        let hasOthers: Bool = try files.groupCells().contains {
+            $0 != files.cell && RecoveryKit.exists("\(layout.folder)/\($0).yaml")
+        }
+        let listeners: [NodeConfiguration.Listener] = try files.reading().configuration.allListeners
+        let problems: [String] = AddressCheck.takenPorts(of: listeners.filter { !$0.isShared || !hasOthers })
         guard let taken: String = problems.first(where: { $0.contains(String(cString: strerror(EADDRINUSE))) }) else {
             return
         }
@@ -144,6 +186,12 @@ final class RecoveryRun {
     }
 
     private func confirm(_ local: [String]) throws {
+        guard steps.group == nil else { return }
+        let question: String = "Recover \(recovery.subject.cell) here?"
+        try Confirmation.ask(consequences: consequences(with: local), question: question, yes: command.yes)
+    }
+
+    private func consequences(with local: [String]) -> [String] {
         let cell: String = recovery.subject.cell
         var lines: [String] = ["This machine becomes \(cell), and the original stops for good."]
         if recovery.purpose == .plannedSwitch {
@@ -159,7 +207,7 @@ final class RecoveryRun {
             )
         }
         if recovery.hasLostNodes { lines.append("All other nodes of \(cell) are revoked.") }
-        try Confirmation.ask(consequences: lines + local, question: "Recover \(cell) here?", yes: command.yes)
+        return lines + local
     }
 
     private func perform(_ step: Recovery.Step) async throws -> Recovery.Outcome {

@@ -31,6 +31,8 @@ final class RecoverySteps {
     var progress: RecoveryProgress
     /// An enrollment listener that the operator has named.
     var issuer: NodeEndpoint?
+    /// Nil for a cell that is recovered without a group.
+    var group: GroupPart?
     /// Nil until this run has restored.
     private(set) var report: RestoreReport?
     private(set) var acquaintances: Acquaintances?
@@ -50,6 +52,8 @@ final class RecoverySteps {
         let kit: RecoveryKit = source.kit
         try files.relocate(to: layout, trusting: kit)
         try files.standAlone()
+        if let group { try files.setGroup(group.names) }
+        if let seed: NodeEndpoint = group?.seed { try files.addSeed(seed) }
         if let address: String = progress.request.address {
             if try files.setting(["peers", "port"]) != nil { _ = try files.move(to: address, now: .system) }
             if !isRehearsal { try files.rebindListeners(to: address) }
@@ -85,6 +89,7 @@ final class RecoverySteps {
         pipeline.kit = source.kit
         pipeline.until = progress.request.until.flatMap { Timestamp(rfc3339: $0) }
         report = try pipeline.run()
+        progress.backupTime = report?.accessTime.milliseconds
         // Only the caller may be able to read a directory's backup.
         if case .directory = source.place {
             try RecoveryDirectory(path: layout.data).giveToOwner()
@@ -199,7 +204,8 @@ final class RecoverySteps {
         let resolving: [String] =
             own.map { ip in [ip] + acquaintances.announcedHosts.filter { CellFounding.ipAddress(of: $0) == ip } } ?? []
         let place: String = address.map { "at \($0)" } ?? "at a new address"
-        return acquaintances.lostPeers(at: address, resolving: resolving).map { peer in
+        return acquaintances.lostPeers(at: address, resolving: resolving).compactMap { peer in
+            guard group?.companions.contains(peer.name) != true else { return nil }
             let remedy: String =
                 peer.names.isEmpty ? "" : ". It does once \(peer.names.joined(separator: " or ")) points there"
             return "\(peer.name) would not find the cell \(place): \(peer.reason)\(remedy)"

@@ -97,8 +97,8 @@ package struct Recovery: JSONRecord, Equatable, Sendable {
 
     private static let longestName: Int = 64
 
-    /// `random` is any random number.
-    package init(_ purpose: Purpose, of subject: Subject, now: Timestamp, random: UInt64) {
+    /// `random` is any random number. `name` is the fresh name of another cell on the same machine, which this cell has never used.
+    package init(_ purpose: Purpose, of subject: Subject, now: Timestamp, random: UInt64, name: String? = nil) {
         self.purpose = purpose
         self.subject = subject
         time = now.milliseconds
@@ -106,7 +106,8 @@ package struct Recovery: JSONRecord, Equatable, Sendable {
         // The backup may be older than members and revocations that peers know, so no counter would be safe.
         let suffix: String = "-" + String(Hexadecimal.text(random).suffix(6))
         let isRenamable: Bool = subject.issuer == .own || subject.issuer == .nodeAuthority && subject.hasCredential
-        freshName = isRenamable ? String(subject.cell.prefix(Self.longestName - suffix.count)) + suffix : subject.node
+        let own: String = String(subject.cell.prefix(Self.longestName - suffix.count)) + suffix
+        freshName = isRenamable ? name ?? own : subject.node
     }
 
     /// The name under which the node serves.

@@ -80,6 +80,7 @@ package struct AdminRoutes: Sendable {
         .init("POST /backup/enable", .operator, audit: .init(hide: { $0.hideSecrets() }))
     package let disableOffsite: Route<DisableOffsiteInput, SettingsChangeView> =
         .init("POST /backup/disable", .operator, audit: .change)
+    package let backupHandover: Page<HandoverView> = .init("GET /backup/handover", .operator, audit: .never)
     package let kits: Page<KitsView> = .init("GET /kits", .viewer, audit: .never)
     package let addKit: Route<KitInput, KitsView> =
         .init("POST /kits", .operator, audit: .init(hide: { $0.hideKeys() }))
