@@ -3,8 +3,9 @@ import ArgumentParser
 import EventModel
 
 extension LocalGroup {
-    /// The cells whose targets send letters to a queue. Only these can redrive them.
-    func cells(withLettersIn queue: String) throws -> [GroupCell] {
+    /// The cells whose targets send letters to a queue. Only these can redrive them. With `isComplete`, those that do not
+    /// respond count too, so that the command fails for them.
+    func cells(withLettersIn queue: String, isComplete: Bool) throws -> [GroupCell] {
         let account: String? = ARN(queue)?.account
         if let account, LetterWalk.isKept(queue) { return [try host(of: account)] }
         let answers: GroupAnswers<[String]> = ask { cell in
@@ -19,14 +20,14 @@ extension LocalGroup {
             let found: [GroupCell] = try cells(withOne: "dead-letter queue", named: queue, in: answers)
             return found.isEmpty ? [try anyCell()] : found
         }
-        let found: [GroupCell] = answers.found.filter { !$0.value.isEmpty }.map(\.cell)
-        for fault in answers.failed where !found.isEmpty { StandardStreams.say("Warning: \(fault)") }
+        let silent: [GroupCell] = isComplete ? try answers.failed.map { try cell(named: $0.cell) } : []
+        let found: [GroupCell] = answers.found.filter { !$0.value.isEmpty }.map(\.cell) + silent
         return found.isEmpty ? [try host(of: account)] : found
     }
 
     /// One cell that reads all letters of a queue.
     func cell(readingLettersIn queue: String) throws -> GroupCell {
-        let senders: [GroupCell] = try cells(withLettersIn: queue)
+        let senders: [GroupCell] = try cells(withLettersIn: queue, isComplete: false)
         guard senders.count > 1 else { return senders[0] }
         let arn: String = try LetterWalk.queue(queue, in: LetterClient.admin(senders[0].client()).queues())
         return try ARN(arn).flatMap { try hostIfAny(of: $0.account) } ?? senders[0]

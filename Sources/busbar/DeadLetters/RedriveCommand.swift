@@ -48,7 +48,8 @@ extension DeadLetterCommand {
         var needsNode: Bool { !tenant.isGiven }
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
-            to == nil ? try group.cells(withLettersIn: queue) : [try group.cell(readingLettersIn: queue)]
+            to == nil
+                ? try group.cells(withLettersIn: queue, isComplete: true) : [try group.cell(readingLettersIn: queue)]
         }
 
         func run() async throws {

@@ -77,7 +77,8 @@ class Release:
         until(f"the update waits for {name}", has_stalled, 60)
         # Long enough for the pods to become available, and for two more checks.
         end = time.monotonic() + 4
-        until("nothing more happens", lambda: equal(self.replaced, after) or self.step() and time.monotonic() > end, 60)
+        until("nothing more happens", lambda: self.step() and time.monotonic() > end, 60)
+        equal(self.replaced, after)
 
     def completes(self, order):
         def is_complete():
