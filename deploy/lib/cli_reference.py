@@ -97,7 +97,9 @@ def description(name: str, command: Record) -> Iterator[str]:
     yield command.get("abstract", "") + (f" See {GUIDES[name]}." if name in GUIDES else "")
     for text in command.get("discussion", "").split("\n\n"):
         if name not in GUIDES or text.startswith("Scope: "):
-            yield SCOPES.get(text, text)
+            for scope, short in SCOPES.items():
+                text = text.replace(scope, short).strip() if text.startswith(scope) else text
+            yield text
 
 
 class Reference:
