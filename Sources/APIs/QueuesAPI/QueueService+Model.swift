@@ -24,9 +24,10 @@ extension QueueService {
     public var model: ServiceModel {
         var model: ServiceModel = Self.outline
         model.protocols = Self.protocols(isStrict: isStrict)
+        model = model.serving(sendOperations, decider: access)
         let operations = [
-            catalogOperations, listOperations, attributeOperations, permissionOperations, tagOperations, moveOperations,
-            sendOperations, receiveOperations, settleOperations,
+            catalogOperations, listOperations, attributeOperations, permissionOperations, tagOperations,
+            moveOperations(RemoteMoveDestination.Sender(model)), receiveOperations, settleOperations,
         ]
         return model.serving(operations.flatMap { $0 }, decider: access)
     }

@@ -11,9 +11,12 @@ import StorePorts
 extension QueueService {
     private typealias Move = (destination: String?, rate: Int?)
 
-    var moveOperations: [DeclaredOperation] {
+    func moveOperations(_ sender: RemoteMoveDestination.Sender) -> [DeclaredOperation] {
         let source = Resolver<QueueKey>(["queue"]) { [self] call throws(AWSError) in
-            try queue(QueueInput(call.input).required("SourceArn"), in: "SourceArn", call)
+            let arn: String = try QueueInput(call.input).required("SourceArn")
+            // No policy opens the tasks of a queue to another account, so it need not matter where that queue is.
+            if let key = Self.key(arn, call), key.account != call.caller.account { return Resolved(key, in: driver) }
+            return try queue(arn, in: "SourceArn", call)
         }
         let start = AWSOperation(
             "StartMessageMoveTask",
@@ -40,7 +43,17 @@ extension QueueService {
         return [
             start.requiring("sqs:ReceiveMessage", on: "queue", needsAllow: false) { $0.resource }
                 .requiring("sqs:DeleteMessage", on: "queue", needsAllow: false) { $0.resource }
-                .checking(.send).returning(startMove),
+                .checking(.send)
+                .inCallerCell(alsoIf: { Self.remoteDestination(of: $0, sender) != nil }) { request, send, respond in
+                    guard let destination = Self.remoteDestination(of: request, sender) else {
+                        return send(nil, respond)
+                    }
+                    destination.check { error in
+                        guard let error else { return send([:], respond) }
+                        respond(.failure(error.kind == .queueDoesNotExist ? Self.error(.noSuchDestination) : error))
+                    }
+                }
+                .returning { [self] request throws(AWSError) in try startMove(request, sender) },
             list.returning { [driver] in
                 ["Results": .array(driver.moves(from: $0.address, limit: $0.fields).map { .object(Self.json($0)) })]
             },
@@ -52,11 +65,27 @@ extension QueueService {
         ]
     }
 
-    private func startMove(_ request: Request<QueueKey, Move>) throws(AWSError) -> JSONObject {
+    private static func remoteDestination(of request: Request<QueueKey, Move>, _ sender: RemoteMoveDestination.Sender)
+        -> RemoteMoveDestination?
+    {
+        guard let key = request.fields.destination.flatMap({ Self.key($0, request.call) }),
+            request.isInAnotherCell(key.account)
+        else { return nil }
+        return RemoteMoveDestination(key: key, call: request.call, sender: sender)
+    }
+
+    private func startMove(_ request: Request<QueueKey, Move>, _ sender: RemoteMoveDestination.Sender) throws(AWSError)
+        -> JSONObject
+    {
         let (call, access, send) = (request.call, request.access, DeclaredAction.send.name)
         try checkKey(of: request.address, .receive, call)
         var target: QueueKey?
-        if let arn = request.fields.destination {
+        var outlet: QueueMoveOutlet?
+        // The note says that the other cell has checked the destination.
+        if call.note != nil, let remote = Self.remoteDestination(of: request, sender) {
+            target = remote.key
+            outlet = remote.send
+        } else if let arn = request.fields.destination {
             let destination = try queue(arn, in: "DestinationArn", call)
             try access.require(send, on: destination.resource)
             try checkKey(of: destination.address, .send, call)
@@ -70,7 +99,8 @@ extension QueueService {
             return access.denial(of: CausedAction(send, on: Resolved(home).resource, for: nil))
                 ?? keys?.fault(of: home.key, .send, by: user)?.detail
         }
-        switch driver.startMove(from: request.address, to: target, rate: request.fields.rate, refusal: refusal) {
+        let rate: Int? = request.fields.rate
+        switch driver.startMove(from: request.address, to: target, rate: rate, outlet: outlet, refusal: refusal) {
         case .success(let task): return ["TaskHandle": .string(QueueTaskHandle.text(of: task))]
         case .failure(let fault): throw Self.error(fault)
         }
@@ -82,6 +112,9 @@ extension QueueService {
             throw AWSError(.invalidParameterValue, "Value for parameter TaskHandle is invalid.")
         }
         let named = handle.sourceARN.flatMap { ARN($0) }.flatMap { QueueKey($0) }
+        if let named, named.account != call.caller.account {
+            return Resolved<QueueKey>(named, in: driver).map { _ in handle.id }
+        }
         if handle.sourceARN != nil, named.flatMap(driver.queue) == nil { throw Self.noSuchResource("SourceArn") }
         guard let task = driver.move(id: handle.id), let source = QueueKey(task.source), named ?? source == source
         else { throw Self.noSuchTask }
@@ -90,10 +123,15 @@ extension QueueService {
 
     /// The queue with an ARN in the region of the call.
     private func queue(_ arn: String, in member: String, _ call: APICall) throws(AWSError) -> Resolved<QueueKey> {
-        guard let key = ARN(arn).flatMap({ QueueKey($0) }), key.region.utf8.elementsEqual(call.region.utf8),
-            let queue = driver.queue(key)
-        else { throw Self.noSuchResource(member) }
+        guard let queue = Self.key(arn, call).flatMap(driver.queue) else { throw Self.noSuchResource(member) }
         return Resolved(queue)
+    }
+
+    private static func key(_ arn: String, _ call: APICall) -> QueueKey? {
+        guard let key = ARN(arn).flatMap({ QueueKey($0) }), key.region.utf8.elementsEqual(call.region.utf8) else {
+            return nil
+        }
+        return key
     }
 
     private static let noSuchTask: AWSError = AWSError(.queueResourceNotFound, "Task does not exist.")

@@ -10,16 +10,22 @@ extension QueueDriver {
     private static let moveHiding = Duration.seconds(60)
 
     /// Starts to move the messages of a dead-letter queue to `destination`, or to the queues that they came from.
-    /// The task fails at the first of the latter for which `refusal` gives a reason.
+    /// The task fails at the first of the latter for which `refusal` gives a reason. With an `outlet`, the destination is in
+    /// another cell.
     public func startMove(
         from source: QueueKey,
         to destination: QueueKey?,
         rate: Int?,
+        outlet: QueueMoveOutlet? = nil,
         refusal: @escaping (Queue) -> String? = { _ in nil }
     ) -> Result<QueueMoveTask, QueueMoveFault> {
         guard let state = queues[source] else { return .failure(.noSuchSource) }
         var target: QueueState?
-        if let destination {
+        if let destination, outlet != nil {
+            guard destination.name.hasSuffix(".fifo") == state.queue.attributes.isFIFO else {
+                return .failure(.otherType)
+            }
+        } else if let destination {
             guard let found = queues[destination] else { return .failure(.noSuchDestination) }
             guard found !== state else { return .failure(.sameQueue) }
             guard found.queue.attributes.isFIFO == state.queue.attributes.isFIFO else { return .failure(.otherType) }
@@ -45,6 +51,7 @@ extension QueueDriver {
         )
         let move = QueueMove(task, from: state, to: target)
         move.refusal = refusal
+        move.outlet = outlet
         known.append(move)
         moves[state.queue.number] = known.suffix(limits.rememberedMoveTasks)
         store.counts(queue: state.queue.number, now: clock.now) { result in
@@ -130,6 +137,10 @@ extension QueueDriver {
                 } else if move.task.status != .running {
                     handBack(receipt.messages.map { $0.key }, to: state)
                     end(move, .cancelled)
+                } else if let outlet = move.outlet {
+                    send(receipt.messages[...], through: outlet, of: move) { [self] failure in
+                        proceed(move, after: receipt.messages.count, in: memory, failure: failure)
+                    }
                 } else {
                     forward(receipt.messages, of: move, in: memory)
                 }
@@ -170,13 +181,46 @@ extension QueueDriver {
         }
         handBack(left, to: move.state)
         write(groups[...], of: move) { [self] failure in
-            memory.resize(to: 0)
-            if let failure = failure ?? fault { return end(move, .failed, failure: failure) }
-            guard move.task.status == .running else { return end(move, .cancelled) }
-            let pause = move.task.rate.map { Duration.milliseconds(messages.count * 1000 / $0) } ?? .zero
-            move.timer = clock.schedule(after: pause, for: .account(move.state.queue.key.account)) { [weak self] in
-                move.timer = nil
-                self?.step(move)
+            proceed(move, after: messages.count, in: memory, failure: failure ?? fault)
+        }
+    }
+
+    private func proceed(_ move: QueueMove, after count: Int, in memory: MemoryReservation, failure: String?) {
+        memory.resize(to: 0)
+        if let failure { return end(move, .failed, failure: failure) }
+        guard move.task.status == .running else { return end(move, .cancelled) }
+        let pause = move.task.rate.map { Duration.milliseconds(count * 1000 / $0) } ?? .zero
+        move.timer = clock.schedule(after: pause, for: .account(move.state.queue.key.account)) { [weak self] in
+            move.timer = nil
+            self?.step(move)
+        }
+    }
+
+    /// Deletes each message once the other cell has it. One at a time, so that they keep their order.
+    private func send(
+        _ messages: ArraySlice<ReceivedMessage>,
+        through outlet: @escaping QueueMoveOutlet,
+        of move: QueueMove,
+        _ done: @escaping (String?) -> Void
+    ) {
+        let stop: (ArraySlice<ReceivedMessage>, String?) -> Void = { [self] rest, failure in
+            handBack(rest.map { $0.key }, to: move.state)
+            done(failure)
+        }
+        guard let message = messages.first, move.task.status == .running else { return stop(messages, nil) }
+        guard let content = QueueMessageContent(encoded: message.content) else {
+            return stop(messages, "CouldNotReadMessage")
+        }
+        outlet(content) { [self] failure in
+            if let failure { return stop(messages, failure) }
+            store.delete(queue: move.state.queue.number, keys: [message.key]) { [self] result in
+                if case .failure(let error) = result { return stop(messages.dropFirst(), error.reason) }
+                move.state.inFlight = max(0, move.state.inFlight - 1)
+                move.task.moved += 1
+                statistics.moved += 1
+                let destination: String = move.task.destination?.description ?? ""
+                onConsumption?(QueueConsumption(.moved(to: destination), [message.key], in: move.state.arn))
+                send(messages.dropFirst(), through: outlet, of: move, done)
             }
         }
     }

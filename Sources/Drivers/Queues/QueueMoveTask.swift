@@ -63,6 +63,8 @@ final class QueueMove {
     var timer: TimerToken?
     /// Why the task may not send to a queue; nil if it may.
     var refusal: (Queue) -> String? = { _ in nil }
+    /// Takes the messages instead of ``destination``.
+    var outlet: QueueMoveOutlet?
 
     init(_ task: QueueMoveTask, from state: QueueState, to destination: QueueState?) {
         self.task = task
@@ -72,6 +74,9 @@ final class QueueMove {
 
     var isActive: Bool { task.status == .running || task.status == .cancelling }
 }
+
+/// Sends a message of a move task to a queue of another cell, and completes with the reason of a failure.
+public typealias QueueMoveOutlet = (QueueMessageContent, @escaping (_ failure: String?) -> Void) -> Void
 
 /// Messages of one step that go to the same queue.
 struct QueueMoveGroup {
