@@ -1,0 +1,152 @@
+import AWSWire
+import EventModel
+import Simulation
+import Testing
+
+/// Where two accounts are changes no result. The calls are the rows of ``DenyTable``, which has every operation.
+@Suite struct PlacementTests {
+    /// A call of alice that names something of the owner. `KEY0` and `BLOB0` are the owner's, `KEY1` and `BLOB1` her own.
+    private struct Call: Hashable {
+        var operation: String
+        var fields: String
+        /// The fields of a Deny that concerns it.
+        var deny: String
+    }
+
+    /// The leaves of an output, or the error, by their path.
+    private typealias Outcome = [String: String]
+
+    private static func calls() -> [Call] {
+        let scene = DenyScene()
+        let table = DenyTable(scene).rows
+        let key = String(table.first { $0.operation == "kms:Encrypt" }?.resource.arn.suffix(36) ?? "")
+        var seen: Set<Call> = []
+        return (table + furtherRows(scene)).flatMap { row in
+            let spellings = row.resource.spellings + (row.fields.contains("'@'") ? [row.resource.arn] : [])
+            return spellings.filter { !$0.contains("arn:aws-") }.map { spelling in
+                let fields = row.fields.replacing("@", with: spelling).replacing(key, with: "KEY0")
+                    .replacing(/'CiphertextBlob':'[^']{6,}'/, with: "'CiphertextBlob':'BLOB0'")
+                    .replacing(
+                        "'FunctionName':'deployed'",
+                        with: "'FunctionName':'\(scene.arn("lambda", "function:deployed"))'"
+                    )
+                    .replacing("'QueueUrl':'keyed'", with: "'QueueUrl':'/\(DenyScene.account)/keyed'")
+                let deny = "'Action':'\(row.action)','Resource':'\(row.resource.arn.replacing(key, with: "KEY0"))'"
+                return Call(operation: row.operation, fields: fields, deny: deny)
+            }
+        }
+        .filter { $0.fields.contains(DenyScene.account) || $0.fields.contains("BLOB0") }
+        // The key of a resource must be one of its own account. Only a cell that has another account's key can refuse it.
+        .filter { !$0.fields.lowercased().contains(/'kmskey\w+':/) && seen.insert($0).inserted }
+    }
+
+    /// Calls that name resources of both accounts, or the owner in a field of its own.
+    private static func furtherRows(_ scene: DenyScene) -> [DenyRow] {
+        let own = { scene.arn($0, $1, of: "444455556666") }
+        let (queue, key) = (scene.arn("sqs", "K"), scene.arn("kms", "key/KEY0"))
+        let target = "'Targets':[{'Id':'t','Arn':'\(own("events", "event-bus/default"))'}]"
+        let rule = "'Rule':'r','EventBusName':'\(scene.arn("events", "event-bus/b"))'"
+        let outwards = "'CiphertextBlob':'BLOB1','DestinationKeyId':'\(key)'"
+        let inwards = "'CiphertextBlob':'BLOB0','DestinationKeyId':'KEY1'"
+        return [
+            (
+                "sqs:GetQueueUrl", "sqs:GetQueueUrl", queue,
+                "'QueueName':'K','QueueOwnerAWSAccountId':'\(DenyScene.account)'"
+            ),
+            (
+                "sqs:StartMessageMoveTask", "sqs:SendMessage", queue,
+                "'SourceArn':'\(own("sqs", "K"))','DestinationArn':'\(queue)'"
+            ),
+            ("events:PutTargets", "events:PutEvents", own("events", "event-bus/default"), "\(rule),\(target)"),
+            ("events:PutTargets", "events:PutTargets", "*", "\(rule),\(target)"),
+            ("kms:ReEncrypt", "kms:ReEncryptFrom", "*", outwards), ("kms:ReEncrypt", "kms:ReEncryptTo", key, outwards),
+            ("kms:ReEncrypt", "kms:ReEncryptFrom", key, inwards), ("kms:ReEncrypt", "kms:ReEncryptTo", "*", inwards),
+            (
+                "lambda:GetFunction", "lambda:ListTags", "*",
+                "'FunctionName':'\(scene.arn("lambda", "function:deployed"))'"
+            ),
+        ].map { DenyRow(operation: $0, action: $1, resource: .init(arn: $2), fields: $3) }
+    }
+
+    private func outcome(of call: Call, in scene: PlacementScene, isDenied: Bool = false) -> Outcome {
+        let fill = { (text: String) in
+            scene.keys.enumerated().reduce(text) {
+                $0.replacing("KEY\($1.offset)", with: $1.element.id).replacing(
+                    "BLOB\($1.offset)",
+                    with: $1.element.blob
+                )
+            }
+        }
+        scene.deny(isDenied ? fill(call.deny) : nil)
+        var leaves: Outcome = [:]
+        func add(_ value: JSONValue, at path: String) {
+            if let members = value.object?.members, !members.isEmpty {
+                for member in members { add(member.value, at: "\(path).\(member.key)") }
+            } else if let elements = value.array, !elements.isEmpty {
+                for (index, element) in elements.enumerated() { add(element, at: "\(path).\(index)") }
+            } else {
+                leaves[path] = scene.keys.reduce(value.text) { $0.replacing($1.id, with: "KEY") }
+            }
+        }
+        switch scene.call(call.operation, fill(call.fields)) {
+        case .success(let output):
+            add(.object(output ?? [:]), at: "output")
+            if call.operation.contains(":Delete") { scene.restore() }
+            // Lets a move task end.
+            if call.operation.contains(":Start") { scene.world.run(for: .seconds(1)) }
+        case .failure(let error):
+            add(.object(["code": .string(error.kind.code), "message": .string(error.message)]), at: "error")
+        }
+        return leaves
+    }
+
+    /// Makes all calls with the owner's permission. Those that work are made without it too, and under their Deny.
+    private func outcomes(of calls: [Call], working: Set<Call>, in scene: PlacementScene) throws -> [(String, Outcome)]
+    {
+        let label = { (call: Call) in "\(call.operation) {\(call.fields)}" }
+        var all = calls.filter(working.contains).map { ("\(label($0)) without permission", outcome(of: $0, in: scene)) }
+        try scene.open()
+        for call in calls {
+            if working.contains(call) {
+                all.append(("\(label(call)) under a Deny \(call.deny)", outcome(of: call, in: scene, isDenied: true)))
+            }
+            all.append((label(call), outcome(of: call, in: scene)))
+        }
+        return all
+    }
+
+    @Test func everyOperationGivesTheSameResultInEachPlacement() throws {
+        let calls = Self.calls()
+        let first = try outcomes(of: calls, working: [], in: PlacementScene(.oneCell))
+        let working = Set(zip(calls, first).filter { $1.1["error.code"] == nil }.map(\.0))
+        let operations = Set(working.map(\.operation))
+        let expected = """
+            events:PutRule events:PutTargets events:DeleteRule events:TagResource events:DescribeEventBus events:TailEvents \
+            events:PutEvents sqs:SendMessage sqs:ReceiveMessage sqs:StartMessageMoveTask lambda:Invoke lambda:UpdateFunctionCode \
+            lambda:CreateAlias lambda:TagResource kms:Encrypt kms:Decrypt kms:ReEncrypt kms:DescribeKey sts:AssumeRole
+            """
+        for name in expected.split(separator: " ").map(String.init) where !operations.contains(name) {
+            Issue.record("\(name) works in no form: \(first.filter { $0.0.hasPrefix("\(name) ") })")
+        }
+
+        // What differs between two runs in one cell is an ID or a time.
+        let reference = try outcomes(of: calls, working: working, in: PlacementScene(.oneCell))
+        let later = try PlacementScene(.oneCell, seed: 2)
+        later.world.run(for: .seconds(61))
+        let variable = try zip(reference, outcomes(of: calls, working: working, in: later)).map { one, other in
+            one.1.keys.filter { $0.hasPrefix("output") && one.1[$0] != other.1[$0] }
+        }
+        for placement in PlacementScene.Placement.allCases where placement != .oneCell {
+            let found = try outcomes(of: calls, working: working, in: PlacementScene(placement))
+            for (index, (label, wanted)) in reference.enumerated() {
+                let got = found[index].1
+                let paths = Set(wanted.keys).union(got.keys).sorted().filter { path in
+                    variable[index].contains(path) ? got[path] == nil : got[path] != wanted[path]
+                }
+                guard !paths.isEmpty else { continue }
+                let lines = paths.prefix(4).map { "\($0): \(got[$0] ?? "absent") instead of \(wanted[$0] ?? "absent")" }
+                Issue.record("\(placement): \(label): \(lines.joined(separator: "; "))")
+            }
+        }
+    }
+}
