@@ -241,7 +241,7 @@ let testTargets: [Target] = [
     support("ExampleService", ["ServiceHosting"]),
     support("RouterTestSupport", ["MemoryNode"]),
     support("TestSupport", []),
-    tests(.apis, "AWSAPITests", ["Gateway", "MemoryNode", "TestSupport"]),
+    tests(.apis, "AWSAPITests", ["Simulation", "TestSupport"]),
     tests(.cores, "AccessPolicyTests", ["AccessPolicy"]),
     tests(.cores, "AccountingTests", ["Accounting", "MemoryPorts"]),
     tests(.services, "ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
