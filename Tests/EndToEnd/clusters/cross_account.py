@@ -3,10 +3,12 @@
 The argument is the placement: `one-cell`, `two-cells` or `two-edges`. No case knows it. Account A sends, and B owns the targets.
 """
 
+import io
 import json
 import os
 import subprocess
 import sys
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 
 import boto3
@@ -300,6 +302,47 @@ def a_deny_holds_although_its_key_does_not_cross_cells():
     equal(put(events, entry(1, source="address")), [json.loads(receive(their_sqs, url)["Body"])["id"]])
 
 
+def callers_keep_rules_on_a_shared_bus():
+    bus = their_events.create_event_bus(Name="shared")["EventBusArn"]
+    their_events.put_rule(Name="theirs", EventBusName="shared", EventPattern='{"source": ["b"]}')
+    mine = {"Name": "mine", "EventBusName": bus}
+    fails("AccessDeniedException", "no resource-based policy", events.put_rule, **mine, EventPattern='{"source": ["a"]}')
+    rules = bus.replace("event-bus/", "rule/") + "/*"
+    own = allow({"AWS": A}, "events:*", Sid="own", Resource=rules, Condition={"StringEquals": {"events:creatorAccount": A}})
+    their_events.put_permission(EventBusName="shared", Policy=policy(own))
+    arn = events.put_rule(**mine, EventPattern='{"source": ["a"]}', Tags=[{"Key": "team", "Value": "a"}])["RuleArn"]
+    equal(events.describe_rule(**mine)["CreatedBy"], A)
+    equal(events.list_tags_for_resource(ResourceARN=arn)["Tags"], [{"Key": "team", "Value": "a"}])
+    west.run("policy", "explain", "--principal", A, "--action", "events:DeleteRule", "--resource", arn)
+    fails("AccessDeniedException", "", events.delete_rule, Name="theirs", EventBusName=bus)
+    events.delete_rule(**mine)
+    equal([found["Name"] for found in their_events.list_rules(EventBusName="shared")["Rules"]], ["theirs"])
+
+
+def callers_use_a_key():
+    kms, their_kms = west.client("kms", A), east.client("kms", B)
+    key = their_kms.create_key(Policy=policy(allow({"AWS": [A, B]}, "kms:*")))["KeyMetadata"]["Arn"]
+    their_kms.create_alias(AliasName="alias/shared", TargetKeyId=key)
+    sealed = kms.encrypt(KeyId=f"arn:aws:kms:{REGION}:{B}:alias/shared", Plaintext=b"secret")
+    equal((sealed["KeyId"], their_kms.decrypt(CiphertextBlob=sealed["CiphertextBlob"])["Plaintext"]), (key, b"secret"))
+    moved = kms.re_encrypt(CiphertextBlob=sealed["CiphertextBlob"], DestinationKeyId=kms.create_key()["KeyMetadata"]["Arn"])
+    equal(kms.decrypt(CiphertextBlob=moved["CiphertextBlob"])["Plaintext"], b"secret")
+
+
+def callers_deploy_code_that_exceeds_a_frame():
+    def code(size):
+        with zipfile.ZipFile(data := io.BytesIO(), "w") as archive:
+            archive.writestr("bootstrap", bytes(size))
+        return data.getvalue()
+
+    arn = their_functions.create_function(
+        FunctionName="deployed", Role=f"arn:aws:iam::{B}:role/any", Runtime="provided", Handler="h", Code={"ZipFile": code(1)}
+    )["FunctionArn"]
+    their_functions.add_permission(FunctionName="deployed", StatementId="a", Action="lambda:UpdateFunctionCode", Principal=A)
+    large = code(5_000_000)
+    equal(functions.update_function_code(FunctionName=arn, ZipFile=large)["CodeSize"], len(large))
+
+
 def the_doctor_lists_open_policies():
     listed = json.dumps([finding for finding in east.get("/doctor")["findings"] if finding["check"] == "openPolicy"])
     equal([arn in listed for arn in (queue_arn(B, "small"), FUNCTION, queue_arn(B, "orders"), queue_arn(B, "shared"))], [True, True, False, False])
@@ -325,6 +368,9 @@ for case in (
     callers_use_a_queue,
     rules_and_callers_use_a_function,
     a_deny_holds_although_its_key_does_not_cross_cells,
+    callers_keep_rules_on_a_shared_bus,
+    callers_use_a_key,
+    callers_deploy_code_that_exceeds_a_frame,
     the_doctor_lists_open_policies,
     an_unknown_account_has_no_queues,
 ):
