@@ -26,6 +26,12 @@ def gateways():
     return code == 0 and [entry["name"] for entry in json.loads(listing)["entries"] if entry["isGateway"]]
 
 
+def accepting(host):
+    """The number of sockets that listen on port 443."""
+    with host.place, open("/proc/thread-self/net/tcp") as table:
+        return sum(fields[1].endswith(":01BB") and fields[3] == "0A" for fields in map(str.split, table))
+
+
 until("the issuing cell has adopted both cells", lambda: gateways() == ["hub", "hub-b"], 30)
 until("both cells serve", lambda: all(status(first, cell).get("serving") for cell in ("hub", "hub-b")), 30)
 
@@ -45,6 +51,10 @@ second.run(f"busbar join {token} --start")
 for cell in ("hub", "hub-b"):
     equal([(member["name"], member["votes"]) for member in status(second, cell)["members"]], [("hub-1", True), ("hub-2", True)])
 
-part("the common port serves while one cell of the machine is down")
+part("a cell without a quorum leaves the common port to the other, until it has one again")
 second.kill("hub-b")
-equal(client("sts", tenants[A], first, f"https://{second.place.host}", attempts=10).get_caller_identity()["Account"], A)
+until("hub-b has left the port", lambda: accepting(first) == 1, 30)
+for host in (first, second):
+    equal(client("sts", tenants[A], first, f"https://{host.place.host}", attempts=10).get_caller_identity()["Account"], A)
+second.run("systemctl start busbar@hub-b")
+until("hub-b is back on the port", lambda: accepting(first) == 2, 30)

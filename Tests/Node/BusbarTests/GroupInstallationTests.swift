@@ -3,11 +3,13 @@ import ArgumentParser
 import Enrollment
 import EventModel
 import Foundation
+import MemoryPorts
 import Replication
 import SansIO
 import TestSupport
 import Testing
 
+@testable import CellMember
 @testable import NodeSettings
 @testable import Trust
 @testable import busbar
@@ -157,6 +159,18 @@ import Testing
             "cell: hub\ndata: /data\nlisteners: [{port: 8080}]\nadmin: {port: 9090}\nidentities: {file: /data/i.json}\n"
         let reading = try ConfigurationFile.read(base + "group: \(section)\n", file: file, environment: [:])
         #expect(reading.problems.contains { $0.path.isWithin("group") })
+    }
+
+    @Test func aMemberLeavesTheSharedPortsOnlyWhenNoElectionSucceeds() {
+        let shard = VirtualShard()
+        var hasLeader = false
+        var isWithdrawn = false
+        SharedPortWatch(clock: shard, hasLeader: { hasLeader }, withdraw: { isWithdrawn = $0 }).start()
+        for (leader, seconds, expected) in [(false, 4, false), (true, 1, false), (false, 4, false), (false, 3, true), (true, 1, false)] {
+            hasLeader = leader
+            shard.advance(by: .seconds(seconds))
+            #expect(isWithdrawn == expected)
+        }
     }
 
     @Test func theTokenOfAGroupIsShortAndDetectsEveryCopyingError() throws {
