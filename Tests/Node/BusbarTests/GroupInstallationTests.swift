@@ -166,7 +166,9 @@ import Testing
         var hasLeader = false
         var isWithdrawn = false
         SharedPortWatch(clock: shard, hasLeader: { hasLeader }, withdraw: { isWithdrawn = $0 }).start()
-        for (leader, seconds, expected) in [(false, 4, false), (true, 1, false), (false, 4, false), (false, 3, true), (true, 1, false)] {
+        for (leader, seconds, expected) in [
+            (false, 4, false), (true, 1, false), (false, 4, false), (false, 3, true), (true, 1, false),
+        ] {
             hasLeader = leader
             shard.advance(by: .seconds(seconds))
             #expect(isWithdrawn == expected)

@@ -142,6 +142,10 @@ struct GroupFounder {
         for setting in wanted where !present.contains(where: { $0.name == setting.name && $0.value == setting.value }) {
             try await set(setting.name, to: setting.value, in: name)
         }
+        guard let group = try CellGroup.around(machine.first.configuration), let source = group.first,
+            let cell = group[name]
+        else { throw JoinFailure("the files of \(machine.name) and \(name) do not list each other") }
+        try await GroupBackups.adopt(cell: cell, from: source)
         NodeInstaller.cleanUp(try machine.layout(of: name))
         try machine.noteFounded(name)
     }
