@@ -125,7 +125,7 @@ second.run(join[1].replace("TOKEN", installed_group.tokens(printed)[second.place
 await_traffic()
 
 part("and filled")
-print(first.run("busbar cluster balance --apply --seconds 5 --minimum-rate 1 --tolerance 10"))
+print(first.run("busbar cluster balance --apply --seconds 5 --min-load 1 --tolerance 10"))
 check(accounts("hub-d") & {account for flow in flows for account in flow.queues}, "no busy account has moved")
 await_traffic()
 
