@@ -1,5 +1,6 @@
 import AdminAPI
 import Foundation
+import Logging
 import NIOCore
 import NodeSettings
 import NodeSupport
@@ -12,6 +13,8 @@ final class MachineDrain {
     private let marker: String
     private var servers: [HTTPServer] = []
     private var isChanging: Bool = false
+    /// Whether ``withdraw(_:log:)`` has closed the listeners.
+    private var isWithdrawn: Bool = false
     private(set) var isSet: Bool
 
     init(_ setup: CellSetup) {
@@ -25,6 +28,27 @@ final class MachineDrain {
         self.servers = servers
         return shard.makeFutureWithTask { [isSet] in
             for server in servers where isSet { try await server.setAccepting(false) }
+        }
+    }
+
+    /// Closes the same listeners for a ``SharedPortWatch``, or opens them again. A drain prevails, and a later call repeats a failed one.
+    func withdraw(_ isWanted: Bool, log: Logger) {
+        guard isWanted != isWithdrawn, !isSet, !isChanging, !servers.isEmpty else { return }
+        isChanging = true
+        let change: EventLoopFuture<Void> = shard.makeFutureWithTask { [servers] in
+            for server in servers { try await server.setAccepting(!isWanted) }
+        }
+        change.assumeIsolated().whenComplete { [self] result in
+            isChanging = false
+            if case .failure(let error) = result {
+                return log.error("the shared ports cannot be changed", metadata: ["error": "\(error)"])
+            }
+            isWithdrawn = isWanted
+            log.notice(
+                isWanted
+                    ? "the cell has no leader, and leaves the shared ports to the others"
+                    : "accepting on the shared ports again"
+            )
         }
     }
 
@@ -45,6 +69,7 @@ final class MachineDrain {
         }
         change.assumeIsolated().whenComplete { [self] result in
             isChanging = false
+            isWithdrawn = false
             isSet = FileManager.default.fileExists(atPath: marker)
             completion(result.mapError { AdminRefusal("the drain cannot be changed: \($0)", status: 500) })
         }

@@ -10,6 +10,7 @@ import NodeSupport
 import Replication
 import SansIO
 import StorePorts
+import Transport
 
 /// Routes draining, joining and the doctor on a member. Belongs to the shard.
 ///
@@ -41,6 +42,14 @@ final class MemberOperations: HTTPRequestHandler {
         (self.setup, self.front, self.control) = (setup, front, control)
         (self.doctor, self.file) = (doctor, file)
         machineDrain = MachineDrain(setup)
+        if setup.configuration.group != nil {
+            SharedPortWatch(
+                clock: EventLoopClock(eventLoop: setup.shard),
+                hasLeader: { setup.board.status.active != nil }
+            ) {
+                [machineDrain] in machineDrain.withdraw($0, log: setup.log)
+            }.start()
+        }
         routes.audit = { [weak self] in self?.leading?.core.admin.changes }
         routes.serve(\.doctor, doctor.answer)
         MemberDrain(setup, driver, machine: machineDrain).serve(routes) { control.status.isActive && !front.isHolding }
