@@ -72,7 +72,7 @@ extension RevocationList {
 }
 
 extension [UInt8] {
-    fileprivate init(asn1 value: UnsafePointer<ASN1_STRING>?) {
+    init(asn1 value: UnsafePointer<ASN1_STRING>?) {
         self.init(UnsafeBufferPointer(start: ASN1_STRING_get0_data(value), count: Int(ASN1_STRING_length(value))))
     }
 }

@@ -297,6 +297,14 @@ struct IssuancePolicy {
         return revocations.entries(revoking: node, cutoff: latest)
     }
 
+    /// The entries for the certificates that a revoked key has got while a restored cell had forgotten the revocation. Earlier
+    /// releases and other programs need them.
+    func entries(escapedBy record: Enrollee) -> [EdgeSerial] {
+        guard record.revoked != nil, revocations.lists(key: record.peer.key) else { return [] }
+        return (record.serials + [record.peer, record.api].compactMap { $0?.serial })
+            .filter { $0.end >= now.seconds && !revocations.lists(serial: $0) }
+    }
+
     /// The entries that revoke the keys of a record, which earlier releases and other programs understand too.
     func entries(revokingKeysOf record: Enrollee) -> [EdgeSerial] {
         guard !revocations.lists(key: record.peer.key) else { return [] }

@@ -18,6 +18,7 @@ package final class ModelCertificates: CertificatePort, @unchecked Sendable {
         let serials: [[UInt8]]
         let revoked: Set<[UInt8]>
         let names: NameRevocation.Index
+        let keys: RevokedKeys
     }
 
     /// Every certificate of the world, in the order of their issue.
@@ -156,7 +157,8 @@ package final class ModelCertificates: CertificatePort, @unchecked Sendable {
                     issuerKey: certificate.keyID,
                     serials: sorted,
                     revoked: Set(sorted),
-                    names: NameRevocation.Index(serials: sorted)
+                    names: NameRevocation.Index(serials: sorted),
+                    keys: RevokedKeys(serials: sorted)
                 )
             )
             port.signedLists.append(list)

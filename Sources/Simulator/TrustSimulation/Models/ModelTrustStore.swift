@@ -146,7 +146,7 @@ extension CRL {
     fileprivate var version: [Int64] { [thisUpdate.milliseconds, number, Int64(entries.serials.count)] }
 
     fileprivate func revokes(_ certificate: Certificate) -> Bool {
-        entries.revoked.contains(certificate.serial)
+        entries.revoked.contains(certificate.serial) || entries.keys.covers(serial: certificate.serial)
             || certificate.identity.uris.compactMap(entries.names.cutoff).contains { certificate.notBefore <= $0 }
     }
 }
