@@ -57,19 +57,35 @@ extension FactKeeper {
     func announce(_ members: [PeerNode], isEdge: Bool) {
         let place: Whereabouts = isEdge ? Whereabouts() : whereabouts(of: members)
         let isNeeded: Bool = successions.set.own != nil || !isEdge && (!place.standby.isEmpty || listenerHosts != nil)
-        guard isNeeded, !successions.isBehind, isEdge || !members.isEmpty,
-            announcement.isDue(every: Self.longestRest, now: ports.clock.now) || place != announced
+        guard isNeeded, !successions.isBehind, isEdge || !members.isEmpty else { return }
+        let now: Timestamp = ports.clock.wall
+        let lost: Timestamp? = lostVersions.takeLatest(after: successions.set.own, now: now)
+        // Until it is signed with a renewed certificate, a new peer could not learn the incarnation.
+        let reloads: UInt64 = ports.trust.reloads
+        guard
+            announcement.isDue(every: Self.longestRest, now: ports.clock.now) || place != announced || lost != nil
+                || reloads != announcedReloads
         else { return }
         announced = place
-        successions.update { [context = successions.context, now = ports.clock.wall, listenerHosts] rows in
+        announcedReloads = reloads
+        successions.update { [context = successions.context, listenerHosts] rows in
             do {
-                try rows.announce(place, listenerHosts: listenerHosts.map { $0() } ?? [], in: context, now: now)
+                let hosts: [String]? = listenerHosts.map { $0() } ?? []
+                try rows.announce(place, listenerHosts: hosts, after: lost, in: context, now: now)
             } catch {
                 context.log.error("the cell cannot sign its succession", ["error": "\(error)"])
             }
         } completion: { _ in
             // A failed write is repeated, and the doctor reports it meanwhile.
         }
+    }
+
+    func noteOwnVersion(in message: SuccessionRows.Message) {
+        guard let own = successions.set.own, let theirs = message.versions[own.cell],
+            theirs.incarnation == own.incarnation, theirs.time > own.time
+        else { return }
+        lostVersions.note(theirs)
+        wake()
     }
 
     /// Stores what the links have learned, and forgets retired cells.

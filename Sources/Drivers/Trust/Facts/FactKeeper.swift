@@ -82,7 +82,10 @@ package final class FactKeeper {
     /// The digest in the last response of each cell to this edge's report, once the edge has exchanged successions with it.
     var heardDigests: [CellIdentity: String] = [:]
     var announced: Whereabouts?
+    /// The trust store's number of reloads at the last ``announcement``.
+    var announcedReloads: UInt64?
     var announcement: Recurrence = Recurrence()
+    var lostVersions: LostVersions = LostVersions()
     var listRound: Recurrence = Recurrence()
     var inquiryRound: Recurrence = Recurrence()
 
@@ -130,6 +133,7 @@ package final class FactKeeper {
         self.generator = generator
         revocations.onChange = { [weak self] _, hasNewDigest in self?.revocationsChanged(hasNewDigest) }
         successions.onChange = { [weak self] in self?.successionsChanged(since: $0, hasNewDigest: $1) }
+        successions.onMessage = { [weak self] in self?.noteOwnVersion(in: $0) }
         successions.onStored = { [weak self] former in
             guard let self, let successor = successions.set.successor, successor != former.successor else { return }
             onSuperseded(successor)

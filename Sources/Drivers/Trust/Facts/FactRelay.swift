@@ -30,6 +30,8 @@ package final class FactRelay<Facts: FactSet> {
     var onChange: (_ former: Facts, _ hasNewDigest: Bool) -> Void = { _, _ in }
     /// Called after each update, once the store has taken it or failed to.
     var onStored: (_ former: Facts) -> Void = { _ in }
+    /// Called with each request and response of another node.
+    var onMessage: (Facts.Message) -> Void = { _ in }
     var context: FactContext
 
     private let store: any StorePort
@@ -203,6 +205,7 @@ package final class FactRelay<Facts: FactSet> {
     }
 
     private func take(_ message: Facts.Message, completion: @escaping () -> Void) {
+        onMessage(message)
         let news: [Facts.Offer] = set.news(in: message, in: context)
         guard !news.isEmpty, changes.waitingCount < Self.maximumWaiting else { return completion() }
         apply { [context, now = clock.wall] facts -> String? in
