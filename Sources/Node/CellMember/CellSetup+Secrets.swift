@@ -21,7 +21,8 @@ extension CellSetup {
         // Links of its own, so that its attempts do not delay the reconnects of others.
         let cell: SecretKeeper.Cell = SecretKeeper.Cell(links: try makeLinks(on: shard, .cell)) {
             guard board.hasMember(configuration.node) else { return nil }
-            return others.map { SecretKeeper.Member(name: $0.name, address: $0.address) }
+            let leader: String? = board.status.active
+            return others.map { SecretKeeper.Member(name: $0.name, address: $0.address, isLeader: $0.name == leader) }
         }
         let keeper: SecretKeeper = SecretKeeper(
             name: configuration.node,

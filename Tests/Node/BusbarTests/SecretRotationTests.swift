@@ -81,6 +81,18 @@ import Testing
         #expect(scene.disks[1].accepted == ["a"])
     }
 
+    @Test func aNewMemberThatLeadsBeforeAVersionNamesItGetsTheSecrets() throws {
+        scene.kill(1)
+        scene.lists = [[0, 2], [0, 1, 2], [0, 2]]
+        try scene.ask { $0.begin(token("a"), completion: $1) }
+        scene.lists = Array(repeating: [0, 1, 2], count: 3)
+        scene.start(1)
+        scene.lead(1)
+        scene.shard.advance(by: .seconds(5))
+        try scene.ask { $0.begin(token("b"), completion: $1) }
+        #expect(accepted == [["b"], ["b"], ["b"]])
+    }
+
     @Test func aCancelledRootKeyOfAKitBeginsAgain() throws {
         var outcome: Result<RootKeyOutcome, RotationRefusal>?
         scene.rotator?.safeguard = { $0(JoinFailure("no bucket")) }

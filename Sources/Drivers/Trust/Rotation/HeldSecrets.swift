@@ -11,7 +11,7 @@ package struct HeldSecrets: JSONRecord, Equatable, Sendable {
     package var rotations: [Rotation] = []
     /// Latest first.
     package var finished: [FinishedRotation] = []
-    /// The members when the leader made this version. Only they are sent it, because the sender's own list may be older.
+    /// The members when the leader made this version. Only they and a leader are sent it, because the sender's own list may be older.
     var members: [String]?
 
     package static let maximumRootKeys: Int = 100

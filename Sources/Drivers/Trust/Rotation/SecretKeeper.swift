@@ -3,16 +3,19 @@ import SansIO
 
 /// Keeps a member's ``HeldSecrets`` on its disk, and exchanges them with the other members, in every role. Belongs to the shard.
 ///
-/// Secrets travel only in requests, so they reach only the addresses of the members that they name. A member that hears from
+/// Secrets travel only in requests, so they reach only the addresses of the members that they name, and of the leader. A member that hears from
 /// one with an earlier version calls it back.
 package final class SecretKeeper {
     package struct Member {
         let name: String
         let address: PeerAddress
+        /// Whether this member follows it as the leader.
+        let isLeader: Bool
 
-        package init(name: String, address: PeerAddress) {
+        package init(name: String, address: PeerAddress, isLeader: Bool = false) {
             self.name = name
             self.address = address
+            self.isLeader = isLeader
         }
     }
 
@@ -124,7 +127,7 @@ package final class SecretKeeper {
         }
     }
 
-    /// Sends this member's copy to the others that it names, and completes with what each member has then.
+    /// Sends this member's copy to the leader and the others that it names, and completes with what each member has then.
     func survey(completion: @escaping (SecretSurvey) -> Void) {
         store(nil) { [self] own in
             var survey: SecretSurvey = SecretSurvey(held: held, own: .init(name: name, outcome: .report(own)))
@@ -137,8 +140,10 @@ package final class SecretKeeper {
             let sent: HeldSecrets = held
             let secrets: [UInt8] = sent.jsonBytes
             for other in others {
+                // A member may lead before a version names it, and only a leader can make that version.
                 let body: [UInt8] =
-                    sent.isMeant(for: other.name) ? secrets : Inquiry(heldVersion: sent.version).jsonBytes
+                    sent.isMeant(for: other.name) || other.isLeader
+                    ? secrets : Inquiry(heldVersion: sent.version).jsonBytes
                 cell.links.exchange(body, path: Self.path, with: other.address, timeout: Self.timeout) { result in
                     survey.others.append(SecretSurvey.Entry(name: other.name, outcome: .init(result)))
                     guard survey.others.count == others.count else { return }

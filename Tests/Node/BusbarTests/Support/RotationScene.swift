@@ -141,18 +141,18 @@ final class RotationScene {
 
     func start(_ index: Int) {
         let own = Links(self, from: index)
-        let others = (0..<3).filter { $0 != index }.map {
-            SecretKeeper.Member(
-                name: "m\($0)",
-                address: PeerAddress(endpoint: .init(host: "h", port: UInt16($0)), uri: nil)
-            )
-        }
         links[index] = own
         keepers[index] = SecretKeeper(
             name: "m\(index)",
             files: disks[index],
             cell: .init(links: own) { [unowned self] in
-                zip((0..<3).filter { $0 != index }, others).filter { lists[index].contains($0.0) }.map(\.1)
+                lists[index].filter { $0 != index }.map {
+                    SecretKeeper.Member(
+                        name: "m\($0)",
+                        address: PeerAddress(endpoint: .init(host: "h", port: UInt16($0)), uri: nil),
+                        isLeader: $0 == leader
+                    )
+                }
             },
             clock: shard,
             side: InlineWork(),
