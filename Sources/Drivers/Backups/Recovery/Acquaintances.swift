@@ -13,15 +13,18 @@ package struct Acquaintances: Sendable {
     private let edges: [String]
     /// The latest certificates of those nodes, as PEM text.
     private let issued: [String]
+    private let lacksEnrollments: Bool
 
     /// It must be read before the restored node announces its own address. `own` is nil for a node without peers.
-    package init(in store: any OfflineStore, own: CellIdentity?) throws {
+    /// `lacksEnrollments` is true for a directory's backup of a cell that enrolls others.
+    package init(in store: any OfflineStore, own: CellIdentity?, lacksEnrollments: Bool = false) throws {
         func names(below prefix: String) throws -> [String] {
             try store.configuration(prefix: prefix)
                 .filter { try JSONValue(parsing: $0.value).object?["revoked"] == nil }
                 .map { String($0.key.dropFirst(prefix.count).prefix { $0 != "/" }) }
         }
         self.own = own
+        self.lacksEnrollments = lacksEnrollments
         rows = try SuccessionRows(store.configuration(prefix: SuccessionRows.prefix))
         let authority: String = own?.authority ?? ""
         cells = Set(try names(below: "enrolled-node/")).sorted().map { CellIdentity(authority: authority, cell: $0) }
@@ -55,7 +58,8 @@ package struct Acquaintances: Sendable {
             own: own,
             rows: rows,
             cells: cells,
-            edges: edges
+            edges: edges,
+            lacksEnrollments: lacksEnrollments
         )
     }
 }

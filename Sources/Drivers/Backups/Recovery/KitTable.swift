@@ -32,6 +32,8 @@ package struct KitTable: JSONRecord, Equatable, Sendable {
     var recovered: Int64?
     /// Whether the nodes from before that recovery must still be revoked.
     package internal(set) var hasLostNodes: Bool = false
+    /// The name that this recovery has asked for and does not use. The issuer may have enrolled it, and its response was lost.
+    var unusedName: String?
     /// When a rehearsal last passed, in milliseconds since 1970.
     package internal(set) var rehearsed: Int64?
 

@@ -15,13 +15,15 @@ package enum Findability {
     /// The peers that would not find the cell at `host`, cells before edges.
     ///
     /// `resolving` are the names that resolve to `host` now. `cells` and `edges` are the peers that the registry knows.
+    /// `lacksEnrollments` says that the cell enrolls others, and may have done so since the backup.
     package static func lostPeers(
         at host: String,
         resolving: [String] = [],
         own: CellIdentity?,
         rows: SuccessionRows,
         cells: [CellIdentity],
-        edges: [String]
+        edges: [String],
+        lacksEnrollments: Bool = false
     ) -> [LostPeer] {
         let former: [String] = own.map { rows.book.members(of: $0).map(\.endpoint.host) } ?? []
         let tried: [String] = Set(rows.announcedHosts + former).sorted()
@@ -32,12 +34,17 @@ package enum Findability {
         let ofEdges: String = "this edge tries \(known), unless its uplink.seeds has this address"
         // The promoted cell dials those in its address book. Nobody can dial an edge.
         let unknown: [CellIdentity] = cells.filter { $0 != own && rows.book.members(of: $0).isEmpty }.sorted()
+        let later: LostPeer = LostPeer(
+            name: "a peer that has enrolled or moved since the backup",
+            reason: "a directory does not tell of later changes",
+            names: names
+        )
         return unknown.map {
             LostPeer(
                 name: $0.cell,
                 reason: "the backup has no address of this cell, which tries \(known)",
                 names: names
             )
-        } + edges.sorted().map { LostPeer(name: $0, reason: ofEdges, names: names) }
+        } + edges.sorted().map { LostPeer(name: $0, reason: ofEdges, names: names) } + (lacksEnrollments ? [later] : [])
     }
 }

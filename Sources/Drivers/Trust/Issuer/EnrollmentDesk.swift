@@ -90,11 +90,22 @@ final class EnrollmentDesk {
         let token: JoinToken = try JoinToken(text: body.token)
         audit.parameters["node"] = issuer.tokens.invitations[token.id]?.node.map(JSONValue.string)
         describe(token, in: &audit)
+        if let time = body.time { try checkClock(against: time, .node) }
         try issuer.enrollNode(
             body,
             token,
             callerHost: request.connection.callerHost,
             completion: respond(.node, audit, reply)
+        )
+    }
+
+    /// A machine that joins again or recovers gives up its former key. By a clock that is ahead, it would get a certificate that
+    /// begins in the future, and its name would be revoked until then. `time` is the machine's, in milliseconds since 1970.
+    private func checkClock(against time: Int64, _ role: AuthorityKind) throws {
+        let start: Timestamp = try issuer.signer(role).start(at: issuer.now)
+        guard time < start.milliseconds - OwnCredentials.toleratedSkew.milliseconds else { return }
+        throw TrustRefusal.unavailable(
+            "it is \(CivilTime(issuer.now).iso8601) there, so a new certificate would not be valid here yet; check the clocks"
         )
     }
 
@@ -113,6 +124,8 @@ final class EnrollmentDesk {
         audit.parameters = [
             "cell": .string(String(body.order.cell.prefix(64))), "node": .string(String(body.order.node.prefix(64))),
         ]
+        let holder: [Certificate] = try issuer.ports.certificates.certificates(in: body.holder, name: "the credential")
+        try checkClock(against: holder[0].notBefore.milliseconds, role)
         try issuer.recover(body, completion: respond(role, audit, reply))
     }
 

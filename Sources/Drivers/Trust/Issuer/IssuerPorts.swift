@@ -42,6 +42,16 @@ package struct IssuanceSettings: Sendable {
     }
 
     package var kinds: [AuthorityKind] { issuesNodes ? [.node, .edge] : [.edge] }
+
+    /// Where others reach the enrollment listener of a member.
+    package func address(of member: AdvertisedMember) -> NodeEndpoint {
+        addresses[member.name] ?? NodeEndpoint(host: member.endpoint.host, port: listener.port)
+    }
+
+    /// What the enrollment listener of a standby responds.
+    package func referral(to members: [AdvertisedMember]) -> MemberReferral {
+        MemberReferral(members.map { MemberReferral.Member(name: $0.name, listener: address(of: $0)) })
+    }
 }
 
 /// The cell that renews the certificates of an edge or a node.

@@ -7,10 +7,12 @@ package enum JoinError: Error, Equatable, CustomStringConvertible {
     case refused(String)
     /// No leader has responded. The request can be repeated with the same keys.
     case unavailable(String)
+    /// The same in a recovery, with the listeners whose handshake has failed. The root CA may have changed since the backup.
+    case unverified(String, [NodeEndpoint])
 
     package var description: String {
         switch self {
-        case .refused(let text), .unavailable(let text): text
+        case .refused(let text), .unavailable(let text), .unverified(let text, _): text
         }
     }
 }
@@ -27,6 +29,14 @@ package struct Joiner {
         let peers: [PeerAddress]
         /// For peers whose names are unknown.
         var registrar: Registrar?
+    }
+
+    /// One pass through the members.
+    private struct Round {
+        var walk: MemberWalk
+        var reasons: [String] = []
+        var unverified: [NodeEndpoint] = []
+        var isAnyReached: Bool = false
     }
 
     private let certificates: any CertificatePort
@@ -59,7 +69,8 @@ package struct Joiner {
                 peer: try certificates.request(forKey: peerKey).pem,
                 api: try certificates.request(forKey: apiKey).pem,
                 host: host,
-                isInPlace: isInPlace ? true : nil
+                isInPlace: isInPlace ? true : nil,
+                time: isInPlace ? clock.wall.milliseconds : nil
             )
             return Request(
                 path: NodeEnrollmentRequest.path,
@@ -128,24 +139,39 @@ package struct Joiner {
         }
     }
 
+    /// Fetches the present roots after ``JoinError/unverified(_:_:)``, as PEM text; nil unless the CA in the backup's chain has
+    /// signed them. Only for this call, the links must accept any server.
+    package func fetchRoots(
+        for role: AuthorityKind,
+        signedBy authority: Certificate,
+        at listeners: [NodeEndpoint],
+        random: @escaping () -> UInt64,
+        completion: @escaping (String?) -> Void
+    ) {
+        RootsInquiry(role: role, authority: authority, links: links, certificates: certificates, random: random)
+            .ask(listeners.map { PeerAddress(endpoint: $0, uri: nil) }) { outcome in
+                if case .proven(let roots) = outcome { completion(roots) } else { completion(nil) }
+            }
+    }
+
     /// Completes with whether the leader counts this node as a voting member within a limit.
     package func awaitVote(of peers: [PeerAddress], within limit: Duration, completion: @escaping (Bool) -> Void) {
         let deadline: Int64 = clock.uptime.milliseconds + limit.milliseconds
-        func ask(_ rest: ArraySlice<PeerAddress>) {
-            guard let peer = rest.first else {
+        func ask(_ begun: MemberWalk) {
+            var walk: MemberWalk = begun
+            guard let peer = walk.next() else {
                 guard clock.uptime.milliseconds < deadline else { return completion(false) }
-                _ = clock.schedule(after: .milliseconds(500), for: .node) { ask(peers[...]) }
+                _ = clock.schedule(after: .milliseconds(500), for: .node) { ask(MemberWalk(peers)) }
                 return
             }
             links.exchange([], path: JoinRequest.progressPath, with: peer, timeout: Self.patience) { result in
-                if case .success(let reply) = result, reply.status == 200 {
-                    completion(true)
-                } else {
-                    ask(rest.dropFirst())
-                }
+                guard case .success(let reply) = result else { return ask(walk) }
+                guard reply.status != 200 else { return completion(true) }
+                _ = walk.follow(reply)
+                ask(walk)
             }
         }
-        ask(peers[...])
+        ask(MemberWalk(peers))
     }
 
     private func call<Response: JSONRecord>(_ completion: @escaping Completion<Response>, _ make: () throws -> Request)
@@ -166,38 +192,41 @@ package struct Joiner {
 
     private func ask(_ request: Request, _ completion: @escaping Completion<[UInt8]>) {
         let deadline: Int64 = clock.uptime.milliseconds + Self.patience.milliseconds
-        func ask(_ peers: ArraySlice<PeerAddress>, _ reasons: [String], isAnyReached: Bool) {
-            guard let peer = peers.first else {
-                guard isAnyReached, clock.uptime.milliseconds < deadline else {
+        func ask(_ begun: Round) {
+            var round: Round = begun
+            guard let peer = round.walk.next() else {
+                guard round.isAnyReached, clock.uptime.milliseconds < deadline else {
                     let text: String =
-                        "no member of cell \(request.cell) accepts the request: \(reasons.joined(separator: "; "))"
-                    return completion(.failure(.unavailable(text)))
+                        "no member of cell \(request.cell) accepts the request: \(round.reasons.joined(separator: "; "))"
+                    let isUnverified: Bool = request.registrar != nil && !round.unverified.isEmpty
+                    return completion(.failure(isUnverified ? .unverified(text, round.unverified) : .unavailable(text)))
                 }
                 _ = clock.schedule(after: .milliseconds(500), for: .node) {
-                    ask(request.peers[...], [], isAnyReached: false)
+                    ask(Round(walk: MemberWalk(request.peers)))
                 }
                 return
             }
             links.exchange(request.body, path: request.path, with: peer, timeout: Self.patience) { result in
-                func next(_ reason: String, isReached: Bool) {
-                    ask(
-                        peers.dropFirst(),
-                        reasons + ["\(peer.endpoint): \(reason)"],
-                        isAnyReached: isAnyReached || isReached
-                    )
-                }
+                let reason: String
                 switch result {
-                case .failure(let error): next(error.message, isReached: false)
+                case .failure(let error):
+                    reason = error.message
+                    if error.code == .handshake { round.unverified.append(peer.endpoint) }
+                    // A recovery goes on without the issuer, so it must not give up over one lost response.
+                    if error.mayHaveArrived, request.registrar != nil { round.isAnyReached = true }
                 case .success(let reply) where request.registrar?.has(reply.identity) == false:
-                    next("it is not one of its nodes", isReached: false)
-                case .success(let reply) where reply.status == 200: completion(.success(reply.body))
+                    reason = "it is not one of its nodes"
+                case .success(let reply) where reply.status == 200: return completion(.success(reply.body))
                 case .success(let reply) where reply.status == JoinRequest.refusedStatus:
-                    completion(.failure(.refused(reply.body.line(limit: 4_096))))
+                    return completion(.failure(.refused(reply.body.line(limit: 4_096))))
                 case .success(let reply):
-                    next(reply.status == 503 ? reply.body.line() : "its version has no join", isReached: true)
+                    reason = reply.status == 503 ? round.walk.follow(reply) : "its version has no join"
+                    round.isAnyReached = true
                 }
+                round.reasons.append("\(peer.endpoint): \(reason)")
+                ask(round)
             }
         }
-        ask(request.peers[...], [], isAnyReached: false)
+        ask(Round(walk: MemberWalk(request.peers)))
     }
 }

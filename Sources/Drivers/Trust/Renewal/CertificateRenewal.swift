@@ -28,6 +28,7 @@ package final class CertificateRenewal {
     /// The listeners that are being asked in turn.
     private struct Round {
         let links: any PeerLinkPort
+        var walk: MemberWalk
         var body: [UInt8] = []
         var failures: [String] = []
         /// Those with which the handshake has failed, perhaps because the cell has a new root.
@@ -130,7 +131,8 @@ package final class CertificateRenewal {
             }
             return Preparation(reissued: reissued, body: body, announced: credentials.issuerListeners())
         } then: { [self] prepared in
-            var round: Round = Round(links: uplink ?? links.verified)
+            let peers: [PeerAddress] = peer.map { [$0] } ?? listeners(announced: prepared.announced)
+            var round: Round = Round(links: uplink ?? links.verified, walk: MemberWalk(peers))
             do {
                 if try prepared.reissued.get() {
                     ports.log.notice("the member has reissued its own certificates, because no leader has renewed them")
@@ -140,7 +142,7 @@ package final class CertificateRenewal {
                 round.failures.append("it cannot reissue them itself: \(error)")
             }
             do { round.body = try prepared.body.get() } catch { return fail("\(error)", isLasting: true) }
-            ask((peer.map { [$0] } ?? listeners(announced: prepared.announced))[...], round)
+            ask(round)
         }
     }
 
@@ -163,14 +165,14 @@ package final class CertificateRenewal {
         return all.filter { seen.insert($0).inserted }.map { PeerAddress(endpoint: $0, uri: nil) }
     }
 
-    private func ask(_ peers: ArraySlice<PeerAddress>, _ begun: Round) {
+    private func ask(_ begun: Round) {
         guard !isStopped else { return }
-        guard let peer = peers.first else { return recoverRoots(at: begun.unverified[...], after: begun) }
+        var round: Round = begun
+        guard let peer = round.walk.next() else { return recoverRoots(after: round) }
         let path: String = role == .edge ? EnrollmentRequest.path : RenewalRequest.path
         let timeout: Duration = role == .edge ? .seconds(120) : RenewalRequest.longestWait + .seconds(5)
         begun.links.exchange(begun.body, path: path, with: peer, timeout: timeout) { [self] result in
             guard !isStopped else { return }
-            var round: Round = begun
             switch result {
             case .failure(let error):
                 round.failures.append("\(peer.endpoint): \(error.message)")
@@ -181,12 +183,12 @@ package final class CertificateRenewal {
                 round.failures.append("\(peer.endpoint): it is not a node of \(registrar.cell)")
             case .success(let reply):
                 if take(reply, from: peer.endpoint) { return }
-                let text: String = reply.body.line()
+                let text: String = round.walk.follow(reply)
                 round.failures.append("\(peer.endpoint): \(text.isEmpty ? "status \(reply.status)" : text)")
             }
             // Another leader may have been restored from a backup, and then needs the chains.
             guard leader == nil else { return fail(round.failures.joined(separator: "; "), isLasting: false) }
-            ask(peers.dropFirst(), round)
+            ask(round)
         }
     }
 
@@ -229,30 +231,30 @@ package final class CertificateRenewal {
 
     /// Fetches ``SignedRoots``, and adds them to its own. The renewal that follows runs over a verified connection, and removes the
     /// former ones.
-    private func recoverRoots(at peers: ArraySlice<PeerAddress>, after round: Round, isUnproven: Bool = false) {
+    private func recoverRoots(after round: Round) {
         let failure: String = round.failures.joined(separator: "; ")
-        guard let peer = peers.first, let authority = ports.trust.ownChain.dropFirst().first else {
-            guard isUnproven else { return fail(failure, isLasting: false) }
-            let noun: String = role.rawValue
-            let obstacle: Obstacle = Obstacle(
-                problem: "\(registrar.cell) seems to have replaced both its root CA and the key of its \(noun) CA, "
-                    + "so this \(noun) cannot verify it",
-                remedy: role == .edge ? "enroll the edge again" : "join again with `busbar cell invite --again`"
-            )
-            return fail("\(obstacle.problem); \(obstacle.remedy) (\(failure))", isLasting: false, obstacle)
-        }
-        let request: SignedRoots.Request = SignedRoots.Request(nonce: ports.generator.next() >> 1, key: authority.keyID)
-        let path: String = role == .edge ? SignedRoots.path : SignedRoots.nodePath
-        links.unverified.exchange(request.jsonBytes, path: path, with: peer, timeout: .seconds(120)) { [self] result in
+        guard let authority = ports.trust.ownChain.dropFirst().first else { return fail(failure, isLasting: false) }
+        let inquiry: RootsInquiry = RootsInquiry(
+            role: role,
+            authority: authority,
+            links: links.unverified,
+            certificates: ports.certificates,
+            random: { [ports] in ports.generator.next() }
+        )
+        inquiry.ask(round.unverified) { [self] outcome in
             guard !isStopped else { return }
-            var offered: SignedRoots?
-            if case .success(let reply) = result, reply.status == 200 {
-                offered = SignedRoots(untrustedJSON: reply.body)
+            switch outcome {
+            case .proven(let roots): add(roots: roots, after: failure)
+            case .unanswered: fail(failure, isLasting: false)
+            case .unproven:
+                let noun: String = role.rawValue
+                let obstacle: Obstacle = Obstacle(
+                    problem: "\(registrar.cell) seems to have replaced both its root CA and the key of its \(noun) CA, "
+                        + "so this \(noun) cannot verify it",
+                    remedy: role == .edge ? "enroll the edge again" : "join again with `busbar cell invite --again`"
+                )
+                fail("\(obstacle.problem); \(obstacle.remedy) (\(failure))", isLasting: false, obstacle)
             }
-            guard let offered, offered.isSigned(by: authority, for: request, using: ports.certificates) else {
-                return recoverRoots(at: peers.dropFirst(), after: round, isUnproven: isUnproven || offered != nil)
-            }
-            add(roots: offered.roots, after: failure)
         }
     }
 

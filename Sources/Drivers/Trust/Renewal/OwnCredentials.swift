@@ -35,6 +35,9 @@ package struct OwnCredentials: Sendable {
     let trust: any TrustStorePort
     let certificates: any CertificatePort
 
+    /// As in a handshake.
+    static let toleratedSkew: Duration = .seconds(60)
+
     package init(
         own: NodeIdentity,
         trustDomain: String,
@@ -94,7 +97,7 @@ package struct OwnCredentials: Sendable {
         if let issuers, files.issuers() != issuers { try files.keep(issuers) }
         let before: [Certificate?] = leaves
         var next: NodeCredentialSet = received
-        next.peers.revocationLists = try keepingRevocations(in: received.peers.revocationLists)
+        next.peers.revocationLists = try keepingRevocations(in: received.peers.revocationLists, now: now)
         // The issuing cell is the source of the roots, so they change there, one member after the other.
         try files.install(next, keepingRoots: authority != nil, now: now)
         return leaves != before
@@ -102,10 +105,14 @@ package struct OwnCredentials: Sendable {
 
     /// An issuer that was restored from a directory signs lists that lack revocations, until its peers have passed the former lists
     /// back. In a file, such a list would displace the one in force, so that one takes its place.
-    private func keepingRevocations(in text: String) throws -> String {
+    private func keepingRevocations(in text: String, now: Timestamp) throws -> String {
         guard !text.isEmpty else { return text }
         let received: [CRL] = try certificates.lists(in: text, name: "the revocation lists")
         let present: [CRL] = trust.lists
+        // With a list of the node CA from the future, an edge would refuse the only nodes that could replace it.
+        if let early = received.first(where: { $0.thisUpdate > now + Self.toleratedSkew && !present.contains($0) }) {
+            throw JoinFailure("the revocation list of \(early.issuer) is not valid yet; check the clocks")
+        }
         let kept: [CRL] = received.map { new in
             present.first { $0.id == new.id && $0 != new && takesBack(new, revocationsOf: $0) } ?? new
         }
@@ -136,10 +143,11 @@ package struct OwnCredentials: Sendable {
         guard let authority, let peer = trust.ownChain.first else { return false }
         func isFailing(_ leaf: Certificate) -> Bool {
             leaf.notAfter <= now + min(authority.lifetime, leaf.notAfter - leaf.notBefore) / 5
-                || leaf.notBefore > now + .seconds(60)
+                || leaf.notBefore > now + Self.toleratedSkew
         }
         let api: Certificate? = files.listenerChain?.first.flatMap { isFailing($0) ? $0 : nil }
-        guard isFailing(peer) || api != nil || isRevoked(now: now) else { return false }
+        let early: [CRL] = trust.ownLists.filter { $0.thisUpdate > now + Self.toleratedSkew }
+        guard isFailing(peer) || api != nil || !early.isEmpty || isRevoked(now: now) else { return false }
         let signer: Signer = try Signer(
             loading: .node,
             authority,
@@ -158,6 +166,7 @@ package struct OwnCredentials: Sendable {
         }
         let present: NodeCredentialSet = NodeCredentialSet(peers: try files.present(), api: nil)
         var credentials: NodeCredentialSet = present
+        if let lists = try redating(early, by: signer, now: now) { credentials.peers.revocationLists = lists }
         if isFailing(peer) || cutoff != nil || !signer.hasIssued(peer), isOurs(peer) {
             // With the earliest possible start, a revocation that this member has missed applies to the new certificate too.
             let leaf: Certificate = try signer.peer(
@@ -177,6 +186,18 @@ package struct OwnCredentials: Sendable {
         guard credentials != present else { return false }
         try files.install(credentials, keepingRoots: true, now: now)
         return true
+    }
+
+    /// The lists in the node's file, with that of the node CA signed anew; nil unless it is among the `early` ones. Such a list was
+    /// signed while the clock was ahead, and makes the member refuse every node, also itself. The new one has the same entries.
+    private func redating(_ early: [CRL], by signer: Signer, now: Timestamp) throws -> String? {
+        guard let list = early.first(where: { certificates.isSigned($0, by: signer.key.certificate) }) else {
+            return nil
+        }
+        var set: RevocationSet = RevocationSet(using: certificates)
+        set.insert(try EdgeRevocations(signer.key.certificate.pem + list.pem, using: certificates))
+        try set.sign(adding: [], by: signer.key, now: now)
+        return (set.inForce + trust.ownLists.filter { $0 != list }).map(\.pem).joined()
     }
 
     private func isRevoked(now: Timestamp) -> Bool {

@@ -49,8 +49,9 @@ package enum InvitationOrder: JSONRecord, Sendable {
     case revokeTokens(String)
     /// `force` revokes a name that the issuing cell does not know. Unless it is `confirmed`, no other cell is stopped by it.
     case revoke(cell: String, node: String, force: Bool, confirmed: Bool?)
-    /// Revokes the nodes of the caller's cell, apart from the caller, these, and those that have enrolled since a time.
-    case revokeOthers(keeping: [String], before: Int64? = nil)
+    /// Revokes the nodes of the caller's cell, apart from the caller, these, and those that have enrolled since a time. The node
+    /// `unused` is revoked whenever it has enrolled.
+    case revokeOthers(keeping: [String], before: Int64? = nil, unused: String? = nil)
     /// Changes the hosts of a node of the caller's cell, or of all its nodes.
     case changeHosts(node: String?, adding: [String], removing: [String])
 
@@ -83,6 +84,8 @@ package struct NodeEnrollmentRequest: JSONRecord, Sendable {
     var host: String?
     /// True if the machine has been this node, and keeps its configuration and data.
     var isInPlace: Bool?
+    /// The machine's clock, in milliseconds since 1970. Release 0.3.0 omits it.
+    var time: Int64?
 
     static let path: String = "/peer/v1/enroll-node"
 }

@@ -17,11 +17,15 @@ package final class EnrollmentListener: HTTPRequestHandler {
 
     /// Nil on a standby.
     private let fleet: () -> FleetNode?
+    private let referral: () -> MemberReferral?
 
-    package init(fleet: @escaping () -> FleetNode?) { self.fleet = fleet }
+    package init(fleet: @escaping () -> FleetNode?, referral: @escaping () -> MemberReferral? = { nil }) {
+        self.fleet = fleet
+        self.referral = referral
+    }
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        guard let plane = fleet()?.plane else { return reply.send(AdminResponse.text(503, "it is not the leader")) }
+        guard let plane = fleet()?.plane else { return reply.send((referral() ?? MemberReferral([])).response) }
         plane.answerEnrollment(request, reply)
     }
 }

@@ -117,12 +117,30 @@ package struct JoinClient {
         }
     }
 
+    /// Fetches the present roots of the issuing cell; nil unless `authority` has signed them.
+    package func roots(for role: AuthorityKind, signedBy authority: Certificate, at listeners: [NodeEndpoint])
+        async throws -> String?
+    {
+        try await run(isVerified: false) { joiner, finish in
+            joiner.fetchRoots(
+                for: role,
+                signedBy: authority,
+                at: listeners,
+                random: { UInt64.random(in: .min ... .max) },
+                completion: { finish(.success($0)) }
+            )
+        }
+    }
+
     /// Waits until the leader counts this node as a voting member.
     package func hasCaughtUp(within limit: Duration) async throws -> Bool {
         try await run { [peers] joiner, finish in joiner.awaitVote(of: peers, within: limit) { finish(.success($0)) } }
     }
 
-    private func run<Value: Sendable>(_ call: @escaping @Sendable (Joiner, @escaping Joiner.Completion<Value>) -> Void)
+    private func run<Value: Sendable>(
+        isVerified: Bool = true,
+        _ call: @escaping @Sendable (Joiner, @escaping Joiner.Completion<Value>) -> Void
+    )
         async throws -> Value
     {
         let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
@@ -130,7 +148,7 @@ package struct JoinClient {
             loop.execute {
                 let joiner: Joiner = Joiner(
                     certificates: OpenSSLCertificates(),
-                    links: SingleUseLinks(eventLoop: loop, tls: tls, proxy: proxy),
+                    links: SingleUseLinks(eventLoop: loop, tls: isVerified ? tls : nil, proxy: proxy),
                     clock: EventLoopClock(eventLoop: loop)
                 )
                 call(joiner) { continuation.resume(with: $0) }

@@ -9,10 +9,11 @@ import Transport
 /// Makes a connection for each request, so that a command leaves none open and waits for no reconnect. Belongs to an event loop.
 final class SingleUseLinks: PeerLinkPort {
     private let eventLoop: any EventLoop
-    private let tls: TLSContext
+    /// Nil for links that accept any server.
+    private let tls: TLSContext?
     private let proxy: ProxySelector?
 
-    init(eventLoop: any EventLoop, tls: TLSContext, proxy: ProxySelector?) {
+    init(eventLoop: any EventLoop, tls: TLSContext?, proxy: ProxySelector?) {
         self.eventLoop = eventLoop
         self.tls = tls
         self.proxy = proxy
@@ -29,7 +30,14 @@ final class SingleUseLinks: PeerLinkPort {
         var settings: PeerLinkSettings = path.hasPrefix(JoinRequest.path) ? .cell : .init()
         settings.http2.maximumBodyBytes = 4 * JoinBundle.maximumBytes
         settings.http2.maximumBufferedBytes = 8 * JoinBundle.maximumBytes
-        let links: PeerLinks = PeerLinks(eventLoop: eventLoop, tls: tls, settings: settings, seed: 0, proxy: proxy)
+        let links: PeerLinks
+        do {
+            links =
+                try tls.map { PeerLinks(eventLoop: eventLoop, tls: $0, settings: settings, seed: 0, proxy: proxy) }
+                ?? PeerLinks.unverified(eventLoop: eventLoop, settings: settings, proxy: proxy)
+        } catch {
+            return completion(.failure(PeerLinkError(.handshake, "\(error)")))
+        }
         links.exchange(body, path: path, with: peer, timeout: timeout) { [eventLoop] result in
             links.close(within: .zero).hop(to: eventLoop).assumeIsolated().whenComplete { _ in completion(result) }
         }

@@ -91,6 +91,19 @@ extension RecoveryKit {
         try change("peers.revocationLists") { _ in credentials.peers.revocationLists }
     }
 
+    /// Adds the roots that the issuing cell has got since these files were copied.
+    package mutating func add(roots: String) throws {
+        let new: [String] = try Self.certificates.certificates(in: roots, name: "the roots").map(\.pem)
+        try change("peers.roots") { present in new.filter { !present.contains($0) }.joined() + present }
+    }
+
+    /// The CA in the chain of the certificate for peers.
+    package func peerAuthority() throws -> Certificate? {
+        try pair(in: "peers").flatMap {
+            try Self.certificates.certificates(in: text($0.certificate), name: "the chain").dropFirst().first
+        }
+    }
+
     /// Gives the node of a rehearsal what an enrollment would, but from a CA that no other node trusts.
     package mutating func standIn(as name: String, now: Timestamp) throws {
         guard let former: Certificate = try peerCertificate(),

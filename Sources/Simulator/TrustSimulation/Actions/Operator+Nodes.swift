@@ -252,13 +252,6 @@ extension Operator {
         }
     }
 
-    /// Revokes a node that the issuing cell has forgotten in a restore.
-    func revokeForgotten(_ node: String) throws {
-        try command("cell revoke \(node) --force", at: hub) {
-            _ = try ask(hub) { try $0.requireAdmissions().revoke(node, force: true, isConfirmed: true, completion: $1) }
-        }
-    }
-
     private func requireConfirmation(ofRevoking id: String) throws {
         try command("cell revoke \(id)", at: hub) {
             do {

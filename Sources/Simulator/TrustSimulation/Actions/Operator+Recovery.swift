@@ -25,7 +25,6 @@ extension Operator {
         let contents: Ledger.Contents
         /// That of the site.
         let incarnation: Incarnation
-        let unknownMembers: [String]
     }
 
     func bucket(of site: Site) -> MemoryBucket? {
@@ -36,7 +35,6 @@ extension Operator {
         var contents: Ledger.Contents = ledger[site.name]
         var place: RecoverySource.Place? = bucket(of: site).map { .bucket($0) }
         var until: Timestamp?
-        var unknown: [String] = []
         switch origin {
         case .bucket: break
         case .moment(let moment):
@@ -45,7 +43,6 @@ extension Operator {
         case .directory(let backup):
             place = .directory(backup.place, backup.time)
             contents = backup.contents
-            if site === hub { unknown = site.hosts.map(\.name).filter { !backup.members.contains($0) } }
         }
         guard let place, let kit = generator.pick(contents.kits) else {
             preconditionFailure("it has a backup and a kit")
@@ -56,8 +53,7 @@ extension Operator {
             kit: kit,
             until: until,
             contents: contents,
-            incarnation: site.hosts[0].incarnations.own,
-            unknownMembers: unknown
+            incarnation: site.hosts[0].incarnations.own
         )
     }
 
@@ -183,8 +179,6 @@ extension Operator {
         do {
             // Without the issuer, the node has the certificate for the address of the lost one.
             if !done.recovery.isRenamed, site.role == .node { try keepAddress(of: recovered) }
-            // A directory of the issuing cell does not know the members that have joined since.
-            for name in plan.unknownMembers { try revokeForgotten(name) }
             try settle()
         } catch let breach as Breach {
             throw Breach(.recovery, "after the recovery of \(site.name): \(breach.text)")

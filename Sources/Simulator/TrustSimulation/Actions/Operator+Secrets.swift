@@ -130,8 +130,7 @@ extension Operator {
             place: site.place,
             time: now,
             contents: ledger[site.name],
-            names: ledger.names[site.name] ?? [],
-            members: site.hosts.map(\.name)
+            names: ledger.names[site.name] ?? []
         )
     }
 }

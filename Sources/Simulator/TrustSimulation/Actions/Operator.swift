@@ -11,7 +11,6 @@ final class Operator {
         let time: Timestamp
         let contents: Ledger.Contents
         let names: [String]
-        let members: [String]
     }
 
     /// A time to which a cell's bucket can go back.
@@ -149,6 +148,7 @@ final class Operator {
         on host: Host,
         roots: String,
         chain: String = "",
+        kind: CertifiedLinks.Kind = .verified,
         _ call: (Joiner, @escaping Joiner.Completion<Value>) -> Void
     )
         throws -> Value
@@ -158,7 +158,7 @@ final class Operator {
         defer { clock.end() }
         let trust: ModelTrustStore = ModelTrustStore(certificates)
         try trust.load(chain: chain, roots: roots, lists: "", now: clock.now)
-        let links: CertifiedLinks = CertifiedLinks(installation.network, clock: clock, trust: trust)
+        let links: CertifiedLinks = CertifiedLinks(installation.network, clock: clock, trust: trust, kind: kind)
         var result: Result<Value, JoinError>?
         call(Joiner(certificates: certificates, links: links, clock: clock)) { result = $0 }
         try wait(for: "the issuing cell", limit: .seconds(120)) { result != nil || !clock.isActive }

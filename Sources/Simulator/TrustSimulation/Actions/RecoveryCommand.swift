@@ -100,7 +100,7 @@ final class RecoveryCommand {
         return .done
     }
 
-    private func enroll() throws -> Recovery.Outcome {
+    private func enroll(followsRoots: Bool = true) throws -> Recovery.Outcome {
         let files: NodeFiles = copy.files
         let isEdge: Bool = files.role == .edge
         var order: RecoveryOrder = RecoveryOrder(
@@ -132,6 +132,24 @@ final class RecoveryCommand {
             return .issuerRefused(reason)
         } catch JoinError.unavailable(let reason) {
             return .issuerAway(reason)
+        } catch JoinError.unverified(let reason, let listeners) {
+            guard followsRoots, let roots = try fetchRoots(at: listeners) else { return .issuerAway(reason) }
+            copy.files.credentials.peers.roots += roots
+            return try enroll(followsRoots: false)
+        }
+    }
+
+    private func fetchRoots(at listeners: [NodeEndpoint]) throws -> String? {
+        let peers: EdgeCredentials = copy.files.credentials.peers
+        let authority: Certificate = try user.certificates.certificates(in: peers.chain, name: "the chain")[1]
+        return try user.join(on: host, roots: peers.roots, kind: .unverified) { [user, copy] joiner, done in
+            joiner.fetchRoots(
+                for: copy.files.role,
+                signedBy: authority,
+                at: listeners,
+                random: { user.generator.next() },
+                completion: { done(.success($0)) }
+            )
         }
     }
 

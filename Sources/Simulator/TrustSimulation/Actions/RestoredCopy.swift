@@ -17,6 +17,7 @@ final class RestoredCopy: PromotionSite {
     /// The place of the image that the store was restored from.
     private(set) var origin: [UInt8] = []
     private var unpromoted: Unpromoted?
+    private var isOfDirectory: Bool = false
 
     private var installation: Installation { host.installation }
     private var now: Timestamp { host.machine.now }
@@ -34,6 +35,7 @@ final class RestoredCopy: PromotionSite {
         case .directory(let place, let time):
             open(place)
             unpromoted = nil
+            isOfDirectory = true
             let row: ConfigurationChange = RestoredBackup(of: time, restoredAt: now).change
             if installation.planted != .reusedOrigin {
                 try StoreRenewal.renew(store, origin: host.machine.generator.next() | 1, with: [row])
@@ -73,7 +75,13 @@ final class RestoredCopy: PromotionSite {
     }
 
     var acquaintances: Acquaintances {
-        get throws { try Acquaintances(in: store, own: CellIdentity(of: files.identity)) }
+        get throws {
+            try Acquaintances(
+                in: store,
+                own: CellIdentity(of: files.identity),
+                lacksEnrollments: isOfDirectory && files.isIssuing
+            )
+        }
     }
 
     /// Starts the node, as the only member of a new site.

@@ -50,8 +50,11 @@ final class MemberProcess: SimulatedNode, Listening {
         )
         let cell: SecretKeeper.Cell = SecretKeeper.Cell(links: links) { [unowned host] in
             guard let site = host.site, site.hosts.contains(where: { $0 === host }) else { return nil }
+            let leader: NodeIdentity? = site.leader?.process.identity
             return site.nodes.filter { $0.identity != contents.identity }
-                .map { SecretKeeper.Member(name: $0.identity.node, address: $0.address) }
+                .map {
+                    SecretKeeper.Member(name: $0.identity.node, address: $0.address, isLeader: $0.identity == leader)
+                }
         }
         secrets = SecretKeeper(
             name: host.name,
@@ -105,7 +108,14 @@ final class MemberProcess: SimulatedNode, Listening {
             }
             return secrets.answer(request.body) { reply.send($0) }
         }
-        guard let leadership, leadership.acceptsPeers else { return reply.send(HTTPResponse(status: 503)) }
+        guard let leadership, leadership.acceptsPeers else {
+            let members: [AdvertisedMember] = host.site?.members ?? []
+            if port == HostNetwork.enrollmentPort, let issuer {
+                return reply.send(issuer.referral(to: members).response)
+            }
+            let isJoin: Bool = request.target == JoinRequest.path
+            return reply.send(isJoin ? MemberReferral(toPeersOf: members).response : HTTPResponse(status: 503))
+        }
         leadership.handle(request, on: port, reply)
     }
 }

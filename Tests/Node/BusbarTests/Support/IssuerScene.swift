@@ -90,6 +90,10 @@ final class IssuerScene: PeerLinkPort {
     /// The only enrollment listener that responds, and the node behind it.
     var listener = (host: "first", uri: "spiffe://example.com/cell/hub/node/hub-1")
     var members = ["first"]
+    /// What the listener of a standby responds, by its host.
+    var standbys: [String: MemberReferral] = [:]
+    /// How the next requests for a recovery fail.
+    var recoveryFailures: [PeerLinkError] = []
     /// Whether the TLS handshake of a request fails.
     var failsHandshake: (RenewalRequest) -> Bool = { _ in false }
     private var random = SeededGenerator(seed: 71)
@@ -341,6 +345,13 @@ final class IssuerScene: PeerLinkPort {
         completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
     ) {
         shard.post { [self] in
+            if let body = standbys[peer.endpoint.host]?.response.body {
+                let identity = CertificateIdentity(uris: ["spiffe://example.com/cell/hub/node/hub-1"], dnsNames: [])
+                return completion(.success(PeerReply(status: 503, body: body, identity: identity)))
+            }
+            if path == RecoveryRequest.path, let failure = recoveryFailures.popLast() {
+                return completion(.failure(failure))
+            }
             guard let plane, peer.endpoint.host == listener.host else {
                 return completion(.failure(PeerLinkError(.unreachable, "connection refused")))
             }
