@@ -78,7 +78,7 @@ final class CellNode: Sendable {
             case .api: entrance.value.api
             case .admin: entrance.value.operations
             case .monitoring: MonitoringEndpoints(entrance.value.operations)
-            case .enrollment: EnrollmentListener { entrance.value.core?.fleet }
+            case .enrollment: entrance.value.operations.makeEnrollmentListener { entrance.value.core?.fleet }
             case .peers: entrance.value.peers
             }
         }

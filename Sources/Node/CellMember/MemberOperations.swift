@@ -60,6 +60,12 @@ final class MemberOperations: HTTPRequestHandler {
         if !routes.answer(request, reply) { front.handle(request, reply) }
     }
 
+    /// On a standby, the listener names the other members.
+    func makeEnrollmentListener(fleet: @escaping () -> FleetNode?) -> EnrollmentListener {
+        let issuer: IssuanceSettings? = setup.configuration.cluster?.enrollment?.issuerSettings
+        return EnrollmentListener(fleet: fleet) { [self] in issuer?.referral(to: members()) }
+    }
+
     /// Answers a request for one of the paths of ``JoinRequest``.
     func join(_ request: HTTPRequest, _ reply: any HTTPReply) {
         // The leader's own name passes, so that the refusal can say that it is taken.
@@ -69,7 +75,7 @@ final class MemberOperations: HTTPRequestHandler {
                 AdminResponse.text(JoinRequest.refusedStatus, "the certificate names no node of this cell")
             )
         }
-        guard let leading, front.isServing else { return reply.send(AdminResponse.text(503, "it is not the leader")) }
+        guard let leading, front.isServing else { return reply.send(MemberReferral(toPeersOf: members()).response) }
         guard request.target == JoinRequest.progressPath else {
             return leading.joins.redeem(request, from: node, reply)
         }

@@ -115,7 +115,9 @@ final class RecoverySteps {
         let store: StandbyStore = try StandbyStore.open(configuration: node.store)
         defer { store.close() }
         let own: CellIdentity? = node.cluster.map { CellIdentity(authority: $0.trustDomain, cell: node.cell) }
-        acquaintances = try Acquaintances(in: store, own: own)
+        let isOfDirectory: Bool = if case .directory = source.place { true } else { false }
+        let lacksEnrollments: Bool = isOfDirectory && node.cluster?.enrollment != nil
+        acquaintances = try Acquaintances(in: store, own: own, lacksEnrollments: lacksEnrollments)
     }
 
     /// Changes the installed files.
@@ -215,7 +217,7 @@ final class RecoverySteps {
 
 /// The enrollment with the kit's recovery credential.
 extension RecoverySteps {
-    func enroll() async throws -> Recovery.Outcome {
+    func enroll(followsRoots: Bool = true) async throws -> Recovery.Outcome {
         let files: RecoveryKit = try RecoveryKit.installed(at: config)
         let node: NodeConfiguration = try files.reading().configuration
         guard let secret: KitSecret = source.kit.secret, let cluster = node.cluster,
@@ -246,13 +248,13 @@ extension RecoverySteps {
             privateKeyFile: nil,
             authorityFiles: cluster.peers.certificateFiles.authorityFiles
         )
+        let client: JoinClient = try JoinClient(
+            trusting: CertificateStore(files: roots),
+            proxy: isEdge ? node.proxy : nil
+        )
         let credentials: NodeCredentialSet
         do {
-            credentials = try await JoinClient(
-                trusting: CertificateStore(files: roots),
-                proxy: isEdge ? node.proxy : nil
-            )
-            .recover(
+            credentials = try await client.recover(
                 order,
                 key: secret.credentialKey,
                 peerKey: keys.peer,
@@ -264,6 +266,12 @@ extension RecoverySteps {
             return .issuerRefused(reason)
         } catch JoinError.unavailable(let reason) {
             return .issuerAway(reason)
+        } catch JoinError.unverified(let reason, let listeners) {
+            guard followsRoots, let authority = try files.peerAuthority(),
+                let present = try await client.roots(for: order.role, signedBy: authority, at: listeners)
+            else { return .issuerAway(reason) }
+            try changeFiles { try $0.add(roots: present) }
+            return try await enroll(followsRoots: false)
         }
         try changeFiles { try $0.take(credentials, for: keys, as: name) }
         progress.keys = nil

@@ -21,6 +21,7 @@ import Testing
     private var revoked: [String] = []
     private var withdrawn: [String] = []
     private var revocations: [Timestamp] = []
+    private var unusedName: String?
     /// The escrow at each rotation of the root key.
     private var rotations: [[UInt8]] = []
 
@@ -36,7 +37,8 @@ import Testing
             (active, withdrawn) = (present, former)
             done(.success(present.map { self.revoked.contains($0) ? "" : "certificate of \($0)" }))
         }
-        duties.revokeOthers = { [unowned self] time, done in
+        duties.revokeOthers = { [unowned self] time, unused, done in
+            unusedName = unused
             if !isIssuerAway { revocations.append(time) }
             done(isIssuerAway ? away : nil)
         }
@@ -164,6 +166,7 @@ import Testing
         isIssuerAway = false
         shard.advance(by: .seconds(5))
         #expect(other.pending.isEmpty && revocations == [Timestamp(milliseconds: recovery.time)])
+        #expect(unusedName == recovery.freshName)
         try lead(after: recovery)
         try lead(after: RecoveryTests.make(.rehearsal, .own))
         #expect(revocations.count == 1)

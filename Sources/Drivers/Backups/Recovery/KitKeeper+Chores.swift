@@ -97,7 +97,7 @@ extension KitKeeper {
         guard table.hasLostNodes, let time: Int64 = table.recovered else { return done(nil) }
         let stored: Completion = { [self] error in
             if let error { return done(error) }
-            duties.revokeOthers(Timestamp(milliseconds: time)) { [self] error in
+            duties.revokeOthers(Timestamp(milliseconds: time), table.unusedName) { [self] error in
                 if let error { return done(error) }
                 ports.log.notice("the nodes from before the recovery are revoked")
                 change(done) { $0.hasLostNodes = false }

@@ -10,8 +10,8 @@ extension KitKeeper.Duties {
                 done(result.mapError { $0 })
             }
         }
-        revokeOthers = { time, done in
-            plane.link.send(.revokeOthers(keeping: members(), before: time.milliseconds)) { result in
+        revokeOthers = { time, unused, done in
+            plane.link.send(.revokeOthers(keeping: members(), before: time.milliseconds, unused: unused)) { result in
                 if case .failure(let refusal) = result { done(refusal) } else { done(nil) }
             }
         }

@@ -17,8 +17,8 @@ package final class KitKeeper {
                 {
                     $3(.success([]))
                 }
-        /// Revokes the nodes of this cell that are no members, and were enrolled before a time.
-        package var revokeOthers: (Timestamp, @escaping Completion) -> Void = { $1(nil) }
+        /// Revokes the nodes of this cell that are no members, and were enrolled before a time or have a name.
+        package var revokeOthers: (Timestamp, String?, @escaping Completion) -> Void = { $2(nil) }
         /// Completes when the store is wrapped with a root key that was made for an ID, or if the node holds no root key itself.
         package var rotateRootKey: (String, @escaping Completion) -> Void = { $1(nil) }
 
@@ -124,6 +124,7 @@ package final class KitKeeper {
         if let recovery, recovery.hasLostNodes, table.recovered != recovery.time {
             table.recovered = recovery.time
             table.hasLostNodes = true
+            table.unusedName = recovery.freshName == recovery.node ? nil : recovery.freshName
             isUnsaved = true
         }
         for chore in chores { chore.run() }

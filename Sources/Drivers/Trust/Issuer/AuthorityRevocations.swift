@@ -4,6 +4,7 @@ import SansIO
 /// What the lists of one CA say. Usually there is one, but see ``RevocationSet``. The lists of other CAs do not count.
 struct AuthorityRevocations {
     private struct Entries {
+        let serials: Set<EdgeSerial>
         let keys: Set<String>
         let names: NameRevocation.Index
     }
@@ -14,7 +15,7 @@ struct AuthorityRevocations {
     init(_ set: RevocationSet, of signer: Signer) {
         kind = signer.kind
         lists = set.lists.filter { $0.issuerKey == signer.key.certificate.keyID }.map {
-            Entries(keys: $0.keys, names: $0.names)
+            Entries(serials: $0.serials, keys: $0.keys, names: $0.names)
         }
     }
 
@@ -22,7 +23,8 @@ struct AuthorityRevocations {
         kind = signer.kind
         lists = all.filter { signer.certificates.isSigned($0, by: signer.key.certificate) }.map {
             let serials: [[UInt8]] = signer.certificates.serials(of: $0)
-            return Entries(keys: Set(serials.compactMap { EdgeSerial($0)?.key }), names: .init(serials: serials))
+            let parsed: Set<EdgeSerial> = Set(serials.compactMap { EdgeSerial($0) })
+            return Entries(serials: parsed, keys: Set(parsed.map(\.key)), names: .init(serials: serials))
         }
     }
 
@@ -42,6 +44,8 @@ struct AuthorityRevocations {
     private func mark(_ node: NodeIdentity) -> String { kind == .edge ? node.uri : node.uri + "#revoked" }
 
     func lists(key: String) -> Bool { lists.contains { $0.keys.contains(key) } }
+
+    func lists(serial: EdgeSerial) -> Bool { lists.contains { $0.serials.contains(serial) } }
 
     /// Certificates that begin at this time or earlier are revoked.
     func cutoff(of uri: String) -> Timestamp? { lists.compactMap { $0.names.cutoff(for: uri) }.max() }

@@ -42,10 +42,10 @@ extension Issuer {
                     return completion(.success(outcome))
                 }
                 try revokeNode(node, of: cell, force: force, context, completion)
-            case .revokeOthers(let kept, let time):
+            case .revokeOthers(let kept, let time, let unused):
                 let lost: [String] = registry.records(of: caller.cell).filter {
                     $0.revoked == nil && $0.identity != caller && !kept.contains($0.node)
-                        && $0.enrolled ?? 0 < time ?? .max
+                        && ($0.enrolled ?? 0 < time ?? .max || $0.node == unused)
                 }.map(\.node)
                 let finish: ((any Error)?) -> Void = {
                     completion($0.map { .failure($0) } ?? .success(.init(enrolled: lost)))

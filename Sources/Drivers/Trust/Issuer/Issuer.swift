@@ -100,10 +100,7 @@ package final class Issuer {
 
     /// `HOST:PORT` of the enrollment listener of each member, by its name.
     package var addresses: [String: String] {
-        view.members.reduce(into: [:]) { addresses, member in
-            let usual: NodeEndpoint = NodeEndpoint(host: member.endpoint.host, port: settings.listener.port)
-            addresses[member.name] = "\(settings.addresses[member.name] ?? usual)"
-        }
+        view.members.reduce(into: [:]) { $0[$1.name] = "\(settings.address(of: $1))" }
     }
 
     /// The names that a node's cell gives it; nil for an edge.
@@ -357,6 +354,7 @@ package final class Issuer {
                 if record.revoked == nil, policy.revocations.bars(record.peer, of: record.identity) {
                     record.revoked = policy.now.milliseconds
                 }
+                entries += policy.entries(escapedBy: record)
                 if kind == .node {
                     granted[record.cell] = granted[record.cell] ?? registry.names(of: record.cell)
                     followCoverage(&record, names: granted[record.cell] ?? [], policy)

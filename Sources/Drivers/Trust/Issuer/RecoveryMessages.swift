@@ -29,7 +29,7 @@ struct RecoveryRequest: JSONRecord, Sendable {
     /// The signing requests for the new keys, as PEM text.
     var peer: String
     var api: String?
-    /// A self-signed certificate, which only carries the public half of the credential.
+    /// A self-signed certificate, which carries the public half of the credential, and begins at the machine's time.
     var holder: String
     /// Of ``message``, hexadecimal. The public half is no secret, so a signing request would prove nothing.
     var signature: String = ""
