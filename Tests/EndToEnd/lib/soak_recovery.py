@@ -251,6 +251,9 @@ def run(options):
                 print(f"{time.strftime('%T')} {card}")
                 operator.perform(card)
         operator.finish()
+        # It writes into the directory that a clean run removes.
+        world.end()
+        bucket.stop()
     except (Exception, KeyboardInterrupt):  # noqa: BLE001 (whatever ends the run, the report must follow)
         traceback.print_exc()
         print(f"\nThe soak test failed with seed {options.seed}, in the last of these: {' '.join(done)}", file=sys.stderr)

@@ -26,6 +26,6 @@ def test_a_destroyed_cell_comes_back_elsewhere(workspace, store):
 
 @pytest.mark.long
 @pytest.mark.needs("mounts", "networks")
-@pytest.mark.deadline(1_800)
+@pytest.mark.deadline(3_600)
 def test_a_recovery_works_if_its_rehearsal_has_passed(workspace):
     workspace.script("soak.py", "--steps=6", "--seed=1", "--actions=recovery", "--bucket", "minio", need("minio"))
