@@ -99,7 +99,7 @@ package struct EdgeInstaller {
         let present = try tenants.tenants().map(\.account)
         for account in edge.accounts.compactMap({ AccountID($0) }) where !present.contains(account) {
             let organization = edge.organization.map { IdentityFile.Organization(id: $0, paths: []) }
-            let key = try tenants.add(account, name: nil, organization: organization)
+            let key = try tenants.add([.init(account: account, name: nil)], organization: organization)[0]
             report("The access key of account \(account), which is not shown again:")
             report("  export AWS_ACCESS_KEY_ID=\(key.id) AWS_SECRET_ACCESS_KEY=\(key.secret)")
         }
