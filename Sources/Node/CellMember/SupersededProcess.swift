@@ -24,7 +24,11 @@ package struct SupersededProcess: Service {
     static let path: String = "/cell/superseded"
     private static let interval: Duration = .seconds(1)
 
-    package static func run(_ configuration: NodeConfiguration, _ record: Superseded) async throws {
+    package static func run(_ given: NodeConfiguration, _ record: Superseded) async throws {
+        // It would take a share of the connections from the other cells of its group, and refuse them.
+        var configuration: NodeConfiguration = given
+        configuration.listeners.removeAll(where: \.isShared)
+        if configuration.webhooks.listener?.isShared == true { configuration.webhooks.listener = nil }
         let log = NodeProcess.logger(configuration, LogSettings(configuration))
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
         let process = SupersededProcess(configuration: configuration, record: record, log: log, hangUps: hangUps)

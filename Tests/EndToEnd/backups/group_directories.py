@@ -3,12 +3,13 @@
 import json
 import os
 import shutil
+import socket
 
 import harness
 import installed_group
 from harness import A, B, check, equal, part
 from installed_hosts import USER, WORK
-from recovery_scene import output, refused
+from recovery_scene import eventually, output, refused
 
 PLACES = {A: "hub", B: "hub-b"}
 NIGHTLY = "/var/lib/busbar-backups/hub/nightly"
@@ -54,6 +55,10 @@ part("a planned switch loses nothing")
 keep(first, "before the switch")
 printed = second.run(f"busbar recover file://{mount} --kit {kit} --address {second.place.host} --planned --start --yes 2>&1", 400)
 check("keeps the name" not in printed, printed)
+for cell in PLACES.values():
+    eventually(first, f"busbar doctor --config /etc/busbar/{cell}.yaml", "superseded")
+with first.place, socket.socket() as probe:
+    check(probe.connect_ex((first.place.host, 443)) != 0, "a superseded node leaves the shared port")
 first.kill()
 equal(kept(second), [{"before the switch"}] * 2)
 

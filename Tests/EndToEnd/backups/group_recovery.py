@@ -20,11 +20,11 @@ blocks = {title: re.findall(r"^```sh\n(.*?)^```", text, re.MULTILINE | re.DOTALL
 executed = set()
 
 
-def block(title, host, kit="hub.kit"):
+def block(title, host, index=0, kit="hub.kit"):
     """A block with this scenario's names, which agrees where it would ask."""
     part(f"{title}, on {host.place.host}")
-    executed.add(title)
-    [text] = blocks[title]
+    executed.add((title, index))
+    text = blocks[title][index]
     for old, new in {
         "$BUCKET": options, "s3://backups/hub": bucket.url, "10.1.0.1": host.place.host, "hub-2.kit": f"{WORK}/hub-2.kit --yes",
         "hub.kit": f"{WORK}/{kit}", "--start": "--start --yes",
@@ -152,17 +152,23 @@ keep(second, B, "hub-b", "before its own loss")
 await_uploads(second)
 refused(third, recover(third, "--rehearse --cell hub-c"), "hub-c, in ")
 
+part("the recovered machine is a group that another one joins")
+third.run(f"busbar join {second.run('busbar cell invite').strip()} --start", 180)
+equal([len(installed_group.status(third, cell)["members"]) for cell in CELLS], [2] * 3)
+
 part("a move with working backups, and the loss of its source at once")
 second.run(f"busbar account move {MOVED} --to hub-b")
 second.run(f"busbar account move {MOVED} --to hub")
 second.kill("hub-b")
+third.kill("hub-b")
 printed = second.run(block("Recover one cell", second, kit="hub-2.kit"), 180)
 check("has left" not in printed and "keeps the name" not in printed, printed)
 equal(hosted(second), {"hub": {A, MOVED}, "hub-b": {B}, "hub-c": {C}})
 equal(kept(second, B, "hub-b"), {"before its own loss"})
 check_forwarding(second)
 
-part("the recovered machine is a group that another one joins")
-third.run(f"busbar join {second.run('busbar cell invite').strip()} --start", 180)
-equal([len(installed_group.status(third, cell)["members"]) for cell in CELLS], [2] * 3)
-equal({title for title, found in blocks.items() if found}, executed)
+invite, join = block("Recover one cell", third, 1).replace("hub-2", installed_group.status(third, "hub")["node"]).split("sudo systemctl stop")
+token = second.run(invite.replace("exec 2>&1", "")).strip()
+third.run("sudo systemctl stop" + join.replace("TOKEN", token).replace(" --yes", ""), 180)
+equal(len(installed_group.status(third, "hub-b")["members"]), 2)
+equal({(title, index) for title, found in blocks.items() for index in range(len(found))}, executed)
