@@ -28,8 +28,8 @@ class Host(installed_hosts.Host):
     def logs(self, cell):
         return self.root / f"{cell}.log"
 
-    def run(self, text):
-        status, out, err = self.attempt(text)
+    def run(self, text, seconds=90):
+        status, out, err = self.attempt(text, seconds)
         check(status == 0, text[:200], out, err, *(f"{cell}: {self.logs(cell).read_text()[-2000:]}" for cell in self.units))
         return out
 
