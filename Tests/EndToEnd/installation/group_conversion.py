@@ -4,6 +4,7 @@ import json
 import os
 import re
 
+import buckets
 import cluster
 import harness
 import installed_group
@@ -11,6 +12,7 @@ import namespaces
 from harness import A, B, check, equal, part
 from installed_group import NAME, Host, client, eventually, findings, own_url, status
 from installed_hosts import WORK
+from recovery_scene import bucket_options
 
 EDGE = "777788889999"
 
@@ -32,7 +34,7 @@ def upgrade(host):
 
 def settings(cell):
     listed = json.loads(first.run(f"busbar config get --json --config /etc/busbar/{cell}.yaml"))["settings"]
-    return {one["name"]: one["value"] for one in listed}
+    return {one["name"]: one["value"] for one in listed if not one["name"].startswith("offsite")}
 
 
 first, second = installed_group.prepare(2)
@@ -53,7 +55,9 @@ equal((first.etc / "busbar/hub.yaml").read_text(), before)
 equal(list((first.etc / "busbar").glob("hub-b*")), [])
 upgrade(second)
 
-part("settings and an edge from before the group")
+part("settings, a backup and an edge from before the group")
+bucket = buckets.Fake(1_000, namespaces.HUB)
+first.run(f"busbar backup enable {bucket.url} {bucket_options(bucket)}")
 first.run("busbar config set endpoints.allowedNetworks '[10.20.0.0/16]'")
 edge = Host(namespaces.Place(3))
 enrolled = edge.run(f"busbar join {first.run(f'busbar edge invite --account {EDGE} --name shop').strip()} --start")
@@ -70,6 +74,7 @@ check((first.etc / "busbar/hub.yaml").read_text().startswith(before))
 refused(first, "busbar cluster grow --cells 2", "has 3 cells already")
 equal([settings("hub-b"), settings("hub-c")], [settings("hub")] * 2)
 check(all("written at" in first.run(f"busbar kit list --config /etc/busbar/{cell}.yaml") for cell in ("hub-b", "hub-c")))
+eventually("each cell is backed up", lambda: {"hub-b", "hub-c"} - {name.split("/")[1] for name in bucket.objects() if name.startswith("cells/")})
 
 part("a revoked token fails, and a join can be repeated")
 first.run(f"busbar cell revoke-token {token}")
