@@ -9,6 +9,7 @@ import Testing
         var status = CellStatus(node: "n0", role: .active(term: 1))
         var record = ReturnPolicy.Record()
         var activity: String?
+        var isInGroup = false
         var now = Timestamp(milliseconds: 1 << 40)
 
         init() {
@@ -21,7 +22,8 @@ import Testing
         /// The seconds after which a new leader hands over; nil if it does not.
         mutating func lead(each change: (Int, inout CellStatus) -> Void = { _, _ in }) -> Int? {
             var settings = CellSettings(members: [])
-            settings.preferredLeader = "n1"
+            settings.preferredLeader = isInGroup ? nil : "n1"
+            settings.leaderSlot = isInGroup ? 1 : nil
             var policy = ReturnPolicy(settings, record: record)
             defer { record = policy.record }
             for second in stride(from: 0, to: 8_000, by: 10) {
@@ -65,6 +67,14 @@ import Testing
             #expect(settings.preferredLeader(among: members) == "chosen")
         }
         #expect(led == Dictionary(uniqueKeysWithValues: (1...machines).map { ("10.0.0.\($0)", 2) }))
+    }
+
+    @Test(arguments: [(true, 3, 60), (true, 2, 600), (false, 2, 60)])
+    func aGroupOnTwoMachinesWaitsForAThird(isInGroup: Bool, members: Int, delay: Int) {
+        var scene = Scene()
+        scene.isInGroup = isInGroup
+        scene.status.members.removeLast(3 - members)
+        #expect(scene.lead() == delay)
     }
 
     @Test func intermittentTroubleCausesNoHandover() {

@@ -42,7 +42,9 @@ package struct ReturnPolicy {
         let isRecent =
             since - Timestamp(milliseconds: record.lastReturn) < settings.returnDelay * (1 << Self.maximumDoublings)
         let doublings = isRecent ? min(record.returns, Self.maximumDoublings) : 0
-        let delay = settings.returnDelay * (1 << doublings)
+        // A handover pauses a cell of two, and in a group a third machine is usually about to join.
+        let isPair: Bool = settings.preferredLeader == nil && status.members.count(where: \.member.votes) == 2
+        let delay: Duration = max(settings.returnDelay * (1 << doublings), isPair ? .seconds(600) : .zero)
         guard now - since >= delay else {
             return .wait(reason: "it hands over when all members have been healthy for \(delay.components.seconds) s")
         }
