@@ -19,7 +19,7 @@ package struct CellLoad: AdminOutput, JSONRecord {
     package var leader: String
     var trustDomain: String
     /// Differs after a restart or a failover, which reset the counters.
-    var epoch: String
+    package var epoch: String
     /// The leader's uptime in milliseconds.
     var uptime: Int64
     /// The DNS names in the certificate of each member.
