@@ -67,11 +67,12 @@ struct BalanceCommand: AsyncParsableCommand {
             _ = try client.call(\.load)
             return client
         }
-        if !answers.found.isEmpty { try await balance(answers.found.map(\.value)) }
+        if !answers.found.isEmpty { try await balance(answers.found.map(\.value), repetitions: 3) }
         try answers.reportFailures()
     }
 
-    private func balance(_ clients: [AdminClient]) async throws {
+    /// The leaders of a group move by themselves after a machine has joined, so its measurement gets `repetitions`.
+    private func balance(_ clients: [AdminClient], repetitions: Int = 0) async throws {
         let before = try clients.map { try $0.call(\.load) }
         if let twice = before.first(where: { load in before.count { $0.cell == load.cell } > 1 }) {
             throw ValidationError("Cell \(twice.cell) is named twice")
@@ -86,6 +87,10 @@ struct BalanceCommand: AsyncParsableCommand {
             tolerance, minLoad, maxMoves, Set(keep)
         )
         let after = try clients.map { try $0.call(\.load) }
+        if repetitions > 0, let changed = zip(before, after).first(where: { $0.epoch != $1.epoch })?.1.cell {
+            StandardStreams.say("The leader of \(changed) has changed.")
+            return try await balance(clients, repetitions: repetitions - 1)
+        }
         let plan = try BalancePlan.checked(before: before, after: after, limits: limits) { move in
             try zip(clients, before).first { $0.1.cell == move.from }.flatMap { try Self.objection(to: move, at: $0.0) }
         }
