@@ -76,7 +76,9 @@ class ControlPlane:
         spawn(self.folder / f"{program.name}.log", program, *arguments, cwd=self.folder)
 
     def is_ready(self):
+        """The controller manager ends if the API server is not healthy within ten seconds."""
         try:
+            urllib.request.urlopen(SERVER + "/healthz", context=self.context, timeout=60).close()
             return self.call("/api/v1/namespaces/default")
         except OSError:
             return False

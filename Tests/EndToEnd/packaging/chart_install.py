@@ -135,6 +135,7 @@ def other_values():
     values = {
         "name": "other", "members": 5, "cells": ["gate", "n"], "antiAffinity": "preferred", "env": [{"name": "TZ", "value": "UTC"}],
         "image": {"repository": "registry.example.com:5000/busbar", "digest": "sha256:" + "0" * 64, "pullSecrets": [{"name": "pull"}]},
+        "user": "platform",
         "secrets": {"keys": "keys", "api": "api", "extra": ["more"]}, "storage": {"className": "fast"}, "peerServices": {"enabled": True},
         "service": {"type": "NodePort", "annotations": text, "extraPorts": [{"name": "webhooks", "port": 8444}]},
         "serviceAccount": {"name": "own", "annotations": text, "mountToken": False}, "nodeSelector": text, "podLabels": text,
@@ -225,7 +226,7 @@ def several_cells():
     define("cert-manager.io", "Certificate")
     define("monitoring.coreos.com", "PodMonitor", "PrometheusRule")
     enter("shared", block("helm", "gossip.keys"))
-    values = {"config": SMALL, "minReadySeconds": 1, "prometheus": {"podMonitor": True, "rules": True}}
+    values = {"config": SMALL, "minReadySeconds": 1, "ipFamily": "DualStack", "prometheus": {"podMonitor": True, "rules": True}}
     install("cluster", values | yaml.safe_load(block("helm", "issuerRef", "yaml")))
     issue("shared")
     roll_out("shared")

@@ -5,6 +5,7 @@
 
 import by_hand  # noqa: F401, I001
 
+import atexit
 import os
 import pathlib
 import re
@@ -22,6 +23,13 @@ PODS = [f"busbar-{number}" for number in range(3)]
 equal(namespaces.enter(), None)
 os.environ.update(PATH=f"{pathlib.Path(sys.argv[1]).parent}:{PROGRAMS}:{os.environ['PATH']}", HOME=str(WORK))
 control = ControlPlane(PROGRAMS)
+
+
+@atexit.register
+def show_logs():
+    if hasattr(sys, "last_value"):
+        for log in [WORK / "control/kube-controller-manager.log", *WORK.glob("pods/*/*.log")]:
+            print(f"== {log}", *log.read_text().splitlines()[-6:], sep="\n", file=sys.stderr)
 
 
 def shell(commands):
@@ -121,6 +129,7 @@ equal({pod["spec"]["containers"][0]["image"] for pod in release.pods().values()}
 
 part("a rollback to the last release gives the updates back to the controller")
 release.down.clear()
+until("all pods are ready", lambda: release.step() and all(pod["status"]["phase"] == "Running" for pod in release.pods().values()), 60)
 release.run("helm rollback busbar 1")
 release.completes(PODS[::-1])
 
