@@ -209,6 +209,13 @@ import Testing
         }
     }
 
+    @Test func theBusOfANewAccountNeedsNoPolicy() {
+        let peers = PeerScene()
+        peers.addCell([PeerScene.b])
+        peers.host([PeerScene.a, PeerScene.b], on: 0)
+        #expect(SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.a).outcome() == "delivered")
+    }
+
     @Test func aBindingLastsWhileDeliveriesWait() {
         let scene = SubscriptionScene(.twoCells)
         let cell = scene.cell(of: scene.subscriber)

@@ -110,8 +110,12 @@ package struct IntakeRules {
         let span = context.settings.peers?.newAccountTime
         // A bus whose last rule a template has removed only looks unfinished.
         let canWait: Bool = path.canWait && !context.formerTargets.awaitsBacklog(on: destination)
-        if canWait, state.isPending(destination, span: span, now: context.clock.now) { return .failure(.pending) }
-        if canWait, context.unfinished.buses.contains(destination), !state.isReady(destination) {
+        if canWait, state.isPending(destination, span: span, now: context.clock.now), !isReadyWithoutPolicy(path) {
+            return .failure(.pending)
+        }
+        if canWait, context.unfinished.buses.contains(destination), !state.isReady(destination),
+            !isReadyWithoutPolicy(path)
+        {
             return .failure(.pending)
         }
         guard let place = context.catalog.place(destination) else { return .failure(.unknownBus) }
@@ -121,6 +125,13 @@ package struct IntakeRules {
         path.keyFault = context.keys.fault(of: destination.keyed, onBus: destination.arn)
         path.usage = context.ledger[destination.account]
         return .success(place)
+    }
+
+    /// A bus needs no policy for a role of its own account, so only a rule with a target can still follow.
+    private func isReadyWithoutPolicy(_ path: IntakePath) -> Bool {
+        guard path.sender.role?.boundUse != nil else { return false }
+        let bus: BusAddress = path.destination
+        return state.ruleNames(on: bus).contains { state.rule($0, on: bus)?.targets.isEmpty == false }
     }
 
     private func denial(_ event: ArrivingEvent, by path: IntakePath, policy: String?) -> DeliveryFailure? {
