@@ -6,7 +6,7 @@ import pytest
 @pytest.mark.long
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_800)
-def test_one_kit_brings_back_all_cells_or_one(workspace):
+def test_one_kit_brings_back_all_cells(workspace):
     workspace.script("group_recovery.py")
 
 
@@ -15,3 +15,10 @@ def test_one_kit_brings_back_all_cells_or_one(workspace):
 @pytest.mark.deadline(1_200)
 def test_a_group_switches_sites_and_recovers_from_directories(workspace):
     workspace.script("group_directories.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_a_lost_cell_comes_back_beside_the_others(workspace):
+    workspace.script("group_cell_loss.py")
