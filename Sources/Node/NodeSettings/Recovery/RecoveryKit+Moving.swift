@@ -51,7 +51,8 @@ extension RecoveryKit {
         var contents: [String: [UInt8]] = (files + [configuration]).reduce(into: [:]) {
             $0[$1.path] = [UInt8]($1.content)
         }
-        if let rotated { contents[rotatedSecrets.file] = Array(rotated.utf8) }
+        // Never this machine's own, or a check on a member would pass for a kit that opens nothing elsewhere.
+        contents[rotatedSecrets.file] = rotated.map { Array($0.utf8) } ?? HeldSecrets().jsonBytes
         return try FileSnapshot.$current.withValue(FileSnapshot(contents), operation: body)
     }
 
