@@ -123,7 +123,9 @@ import Testing
         scene.denyAnn("'Action':'sqs:*','Resource':'*'")
         scene.must("iam:TagUser", "'UserName':'ann','Tags':[{'Key':'team','Value':'shop'}]")
         let tagged = scene.text("events:PutTargets", scene.target(scene.inbox + "2"), user: "ann")
-        #expect(tagged.hasPrefix("AccessDenied") && tagged.contains("unknown across cells"), "\(tagged)")
+        #expect(tagged.hasPrefix("AccessDenied"), "\(tagged)")
+        // Another cell does not know the tag even during the call.
+        #expect(tagged.contains("Each delivery checks this permission again") == (placement == .oneCell))
         #expect(scene.bindings == 1)
     }
 
@@ -228,7 +230,9 @@ import Testing
         scene.peers.claim([scene.subscriber], by: cell)
         scene.peers.restart(cell)
         scene.peers.run(.seconds(3_700))
-        #expect(scene.received == ["1"] && scene.bindings == 0)
+        // The crash can make the first message visible again.
+        #expect(scene.received.filter { $0 != "probe" } == ["1"])
+        #expect(scene.bindings == 0)
         scene.must("events:PutTargets", scene.target())
         scene.must("events:PutTargets", scene.target(scene.inbox + "2"))
         #expect(scene.bindings == 1)

@@ -12,7 +12,7 @@ from cell_members import Cell
 from cluster import BUSBAR, issue
 from console_scene import Tenant, policy, start_node
 from harness import A, B, bus_arn, receive, until
-from operator_commands import busbar, run
+from operator_commands import busbar
 from prerequisites import earlier_releases
 from upgrade_scene import store_format, upgrade
 
@@ -101,7 +101,7 @@ def test_chromium_shows_the_subscribers_of_a_bus():
     open_bus(owner.client("events"))
     make_rule(team.client("events"), team.client("iam"))
     subscribe(team.client("events"))
-    assert f"subscription of {A}" in run(node, "map").stdout
+    assert f"subscription of {A}" in busbar(node, "map", "--token-file", f"{node.directory}/admin.token")
     owner("events:RemovePermission", EventBusName="central", RemoveAllPermissions=True)
     browser = Browser()
     owner.sign_in(browser)
