@@ -125,15 +125,19 @@ extension QueueService {
         guard let text = changes.first(where: { $0.name == "RedrivePolicy" })?.value,
             let policy = RedrivePolicy(text)
         else { return false }
-        guard let target = QueueKey(policy.deadLetterTarget), let queue = driver.queue(target) else {
-            throw QueueInput.invalid(text, "RedrivePolicy", "Dead letter target does not exist.")
-        }
-        guard target.account == key.account, target.region == key.region else {
+        let named: QueueKey? = QueueKey(policy.deadLetterTarget)
+        let elsewhere: String = "Dead letter target must be a queue of the same account and region."
+        guard let target = named, let queue = driver.queue(target) else {
+            // Another cell may have the queue of another account.
+            let isForeign: Bool = named.map { $0.account != key.account } ?? false
             throw QueueInput.invalid(
                 text,
                 "RedrivePolicy",
-                "Dead letter target must be a queue of the same account and region."
+                isForeign ? elsewhere : "Dead letter target does not exist."
             )
+        }
+        guard target.account == key.account, target.region == key.region else {
+            throw QueueInput.invalid(text, "RedrivePolicy", elsewhere)
         }
         guard queue.attributes.isFIFO == QueueFIFORules.isName(key.name) else {
             let reason = "Dead letter queue must be same type of queue as the source."

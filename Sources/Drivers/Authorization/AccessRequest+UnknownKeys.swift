@@ -44,15 +44,61 @@ extension AccessRequest {
 }
 
 extension AuthorizationRequest {
-    /// A remark for a request that is refused only because of its unknown keys.
+    /// A remark for a request that its unknown keys refuse, or may refuse.
     func unknownKeysRemark(under policies: ApplicablePolicies) -> String? {
-        guard !unknownKeys.isEmpty else { return nil }
+        guard !unknownKeys.isEmpty, case .deny(let refusal) = PolicyEvaluator.decide(self, under: policies) else {
+            return nil
+        }
         var lenient = self
         lenient.unknownKeys = unknownKeys.intersection(.eventKind)
-        guard PolicyEvaluator.decide(lenient, under: policies).isAllowed,
-            !PolicyEvaluator.decide(self, under: policies).isAllowed
-        else { return nil }
-        return "The policy depends on a condition key that is unknown across cells, such as aws:SourceIp, a tag, "
-            + "a unique ID or an unproven organization."
+        if PolicyEvaluator.decide(lenient, under: policies).isAllowed {
+            return "The policy depends on a condition key that is unknown across cells, such as aws:SourceIp, a tag, "
+                + "a unique ID or an unproven organization."
+        }
+        // An absent key would not help either, but its true value might.
+        for statement in policies.statements(behind: refusal) {
+            for condition in statement.conditions {
+                guard let name = unknownName(condition.key) else { continue }
+                return "The policy has a condition on \(name), which is unknown across cells."
+            }
+        }
+        return nil
+    }
+
+    /// The name of a key if it is unknown. That of a tag stays secret, and the organization has a remark of its own.
+    private func unknownName(_ key: String) -> String? {
+        let lowered: [UInt8] = key.utf8.prefix(24).map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }
+        let isAmong: (UnknownConditionKeys, [String]) -> String? = { kind, names in
+            unknownKeys.contains(kind) ? names.first { lowered.starts(with: $0.lowercased().utf8) } : nil
+        }
+        if let name = isAmong(.sourceAddress, ["aws:SourceIp"]) { return name }
+        if let name = isAmong(.clientHeaders, ["aws:UserAgent", "aws:Referer"]) { return name }
+        if let name = isAmong(.principalTags, ["aws:PrincipalTag"]) { return name }
+        if let name = isAmong(.resourceTags, ["aws:ResourceTag"]) { return name }
+        return isAmong(.session, ["aws:SourceIdentity", "aws:TokenIssueTime", "aws:FederatedProvider"])
+    }
+}
+
+extension ApplicablePolicies {
+    /// The Deny of a refusal, or the Allow statements of the policies that did not allow the request.
+    fileprivate func statements(behind refusal: PolicyDecision.Refusal) -> [PolicyStatement] {
+        switch refusal {
+        case .explicit(let found):
+            let policy: CompiledPolicy? = all(found.policy).dropFirst(found.policyIndex).first
+            return Array((policy?.document.statements ?? []).dropFirst(found.statementIndex).prefix(1))
+        case .implicit(let kind): return all(kind).flatMap { $0.document.statements.filter { $0.effect == .allow } }
+        }
+    }
+
+    private func all(_ kind: PolicyKind) -> [CompiledPolicy] {
+        switch kind {
+        case .resource: return resource.map { [$0] } ?? []
+        case .permissionsBoundary: return permissionsBoundary.map { [$0] } ?? []
+        case .serviceControl: return serviceControl.map { [$0] } ?? []
+        case .session: return (session.map { [$0] } ?? []) + otherSessionPolicies
+        case .identity:
+            guard case .policies(let list) = identity else { return [] }
+            return list
+        }
     }
 }

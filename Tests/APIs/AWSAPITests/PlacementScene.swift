@@ -109,6 +109,8 @@ final class PlacementScene {
         }
         machines[index].boot = { [unowned self] machine in
             var plan = ForwardingNode.Plan(hosting: hosted[index], trustDomain: "example.com")
+            // Otherwise the buses of a moved account would hold events back until they have a target (decision 11).
+            plan.router.peers?.newAccountTime = .zero
             if isEdge { plan.uplinks = [PeerAddress(endpoint: node(0).endpoint, uri: node(0).identity.uri)] }
             plan.prepare = { [unowned self] environment in
                 environment.identities = keeper

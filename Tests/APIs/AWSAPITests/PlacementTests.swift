@@ -13,6 +13,13 @@ import Testing
         var deny: String
     }
 
+    private struct Trial: Hashable {
+        enum Kind { case withoutPermission, denied, allowed }
+
+        var call: Call
+        var kind: Kind
+    }
+
     /// The leaves of an output, or the error, by their path.
     private typealias Outcome = [String: String]
 
@@ -58,6 +65,7 @@ import Testing
                 "'SourceArn':'\(own("sqs", "K"))','DestinationArn':'\(queue)'"
             ),
             ("events:PutTargets", "events:PutEvents", own("events", "event-bus/default"), "\(rule),\(target)"),
+            ("lambda:UpdateFunctionCode", "iam:PassRole", scene.role, "'FunctionName':'deployed','ZipFile':'AAAA'"),
             ("events:PutTargets", "events:PutTargets", "*", "\(rule),\(target)"),
             ("kms:ReEncrypt", "kms:ReEncryptFrom", "*", outwards), ("kms:ReEncrypt", "kms:ReEncryptTo", key, outwards),
             ("kms:ReEncrypt", "kms:ReEncryptFrom", key, inwards), ("kms:ReEncrypt", "kms:ReEncryptTo", "*", inwards),
@@ -100,17 +108,18 @@ import Testing
         return leaves
     }
 
-    /// Makes all calls with the owner's permission. Those that work are made without it too, and under their Deny.
-    private func outcomes(of calls: [Call], working: Set<Call>, in scene: PlacementScene) throws -> [(String, Outcome)]
-    {
-        let label = { (call: Call) in "\(call.operation) {\(call.fields)}" }
-        var all = calls.filter(working.contains).map { ("\(label($0)) without permission", outcome(of: $0, in: scene)) }
+    /// Makes calls with the owner's permission. Those that are `working` are made without it too, and under their Deny.
+    private func outcomes(of calls: [Call], working: Set<Call>, in scene: PlacementScene) throws -> [Trial: Outcome] {
+        var all: [Trial: Outcome] = [:]
+        for call in calls where working.contains(call) {
+            all[Trial(call: call, kind: .withoutPermission)] = outcome(of: call, in: scene)
+        }
         try scene.open()
         for call in calls {
             if working.contains(call) {
-                all.append(("\(label(call)) under a Deny \(call.deny)", outcome(of: call, in: scene, isDenied: true)))
+                all[Trial(call: call, kind: .denied)] = outcome(of: call, in: scene, isDenied: true)
             }
-            all.append((label(call), outcome(of: call, in: scene)))
+            all[Trial(call: call, kind: .allowed)] = outcome(of: call, in: scene)
         }
         return all
     }
@@ -118,34 +127,32 @@ import Testing
     @Test func everyOperationGivesTheSameResultInEachPlacement() throws {
         let calls = Self.calls()
         let first = try outcomes(of: calls, working: [], in: PlacementScene(.oneCell))
-        let working = Set(zip(calls, first).filter { $1.1["error.code"] == nil }.map(\.0))
-        let operations = Set(working.map(\.operation))
+        let working = Set(first.filter { $0.value["error.code"] == nil }.keys.map(\.call))
         let expected = """
             events:PutRule events:PutTargets events:DeleteRule events:TagResource events:DescribeEventBus events:TailEvents \
             events:PutEvents sqs:SendMessage sqs:ReceiveMessage sqs:StartMessageMoveTask lambda:Invoke lambda:UpdateFunctionCode \
             lambda:CreateAlias lambda:TagResource kms:Encrypt kms:Decrypt kms:ReEncrypt kms:DescribeKey sts:AssumeRole
             """
-        for name in expected.split(separator: " ").map(String.init) where !operations.contains(name) {
-            Issue.record("\(name) works in no form: \(first.filter { $0.0.hasPrefix("\(name) ") })")
-        }
+        #expect(Set(expected.split(separator: " ").map(String.init)).subtracting(working.map(\.operation)) == [])
 
         // What differs between two runs in one cell is an ID or a time.
         let reference = try outcomes(of: calls, working: working, in: PlacementScene(.oneCell))
         let later = try PlacementScene(.oneCell, seed: 2)
         later.world.run(for: .seconds(61))
-        let variable = try zip(reference, outcomes(of: calls, working: working, in: later)).map { one, other in
-            one.1.keys.filter { $0.hasPrefix("output") && one.1[$0] != other.1[$0] }
-        }
+        let other = try outcomes(of: calls.filter(working.contains), working: working, in: later)
         for placement in PlacementScene.Placement.allCases where placement != .oneCell {
-            let found = try outcomes(of: calls, working: working, in: PlacementScene(placement))
-            for (index, (label, wanted)) in reference.enumerated() {
-                let got = found[index].1
+            // A call that no policy can open takes the same way as the others, so one placement is enough for it.
+            let chosen = placement == .twoCells ? calls : calls.filter(working.contains)
+            for (trial, got) in try outcomes(of: chosen, working: working, in: PlacementScene(placement)) {
+                let wanted = try #require(reference[trial])
                 let paths = Set(wanted.keys).union(got.keys).sorted().filter { path in
-                    variable[index].contains(path) ? got[path] == nil : got[path] != wanted[path]
+                    let varies = path.hasPrefix("output") && other[trial].map { $0[path] != wanted[path] } == true
+                    return varies ? got[path] == nil : got[path] != wanted[path]
                 }
                 guard !paths.isEmpty else { continue }
                 let lines = paths.prefix(4).map { "\($0): \(got[$0] ?? "absent") instead of \(wanted[$0] ?? "absent")" }
-                Issue.record("\(placement): \(label): \(lines.joined(separator: "; "))")
+                let call = "\(trial.call.operation) {\(trial.call.fields)}"
+                Issue.record("\(placement), \(trial.kind): \(call): \(lines.joined(separator: "; "))")
             }
         }
     }
