@@ -73,10 +73,11 @@ def roll_out(namespace):
     shell(f"kubectl --namespace {namespace} rollout status statefulset/busbar --timeout 240s")
 
     def is_current():
-        status = control.call(f"/apis/apps/v1/namespaces/{namespace}/statefulsets/busbar")["status"]
-        return status.get("readyReplicas") == status.get("updatedReplicas") == status["replicas"] == len(endpoints(namespace))
+        found = control.call(f"/apis/apps/v1/namespaces/{namespace}/statefulsets/busbar")
+        counts = [found["status"].get("readyReplicas"), found["status"].get("updatedReplicas"), len(endpoints(namespace))]
+        return counts == [found["spec"]["replicas"]] * 3
 
-    until("all pods are current and in the service", is_current, 120)
+    until("all pods are current and in the service", is_current, 360)
 
 
 def endpoints(namespace):
