@@ -1,7 +1,8 @@
 import Simulation
 import TestSupport
 import Testing
-import TrustSimulation
+
+@testable import TrustSimulation
 
 @Suite struct TrustRunTests {
     /// Each action, after those that it needs.
@@ -69,6 +70,18 @@ import TrustSimulation
             script: [.backUpToDirectory, .revokeAndJoinAgain, .recoverFromDirectory],
             sign: "another machine is enrolled"
         ),
+        KeptSequence(
+            testDescription: "the root CA was replaced after a cell's backup",
+            seed: 27,
+            script: [.writeKit, .backUpToDirectory, .rotateRootAuthority, .recoverFromDirectory],
+            sign: "the recovery follows a change of the root CA"
+        ),
+        KeptSequence(
+            testDescription: "the key in a backup is revoked, and the issuer is away",
+            seed: 40,
+            script: [.writeKit, .backUpToDirectory, .revokeAndJoinAgain, .recoverFromDirectory],
+            sign: "in the backup is revoked"
+        ),
     ]
 
     @Test(arguments: kept) func aKeptSequenceIsClean(_ sequence: KeptSequence) {
@@ -76,6 +89,23 @@ import TrustSimulation
         let run = TrustRun(options(sequence.seed)) { hasSign = hasSign || $0.contains(sequence.sign) }
         #expect(run.run(script: sequence.script).violations == [])
         #expect(hasSign)
+    }
+
+    @Test func theRenewalOfAnEdgeOutlastsItsLeadership() throws {
+        let installation = Installation(seed: 1)
+        defer { installation.end() }
+        let user = Operator(installation, faults: [])
+        try user.initialize()
+        try user.addEdge()
+        try user.settle()
+        let renewal = try #require(user.edges[0].hosts[0].process).control.renewal
+        let before = renewal.renewals
+        // The report after the leap begins a renewal.
+        installation.leap(by: installation.lifetime / 2)
+        #expect(renewal.renewals == before)
+        user.edges[0].depose()
+        try user.settle()
+        #expect(renewal.renewals == before + 1)
     }
 
     struct Sample: Sendable, CustomTestStringConvertible {

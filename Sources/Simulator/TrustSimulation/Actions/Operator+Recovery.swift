@@ -178,13 +178,31 @@ extension Operator {
         moments[site.name] = []
         do {
             // Without the issuer, the node has the certificate for the address of the lost one.
-            if !done.recovery.isRenamed, site.role == .node { try keepAddress(of: recovered) }
+            if !done.recovery.isRenamed, site.role == .node {
+                try replaceKeyIfRevoked(of: recovered)
+                try keepAddress(of: recovered)
+            }
             try settle()
         } catch let breach as Breach {
             throw Breach(.recovery, "after the recovery of \(site.name): \(breach.text)")
         }
         pointNames(at: recovered)
         return recovered
+    }
+
+    /// Without the issuer, a recovery keeps the key in the backup, and cannot know that it was revoked since. The node must stay
+    /// revoked, and say so once the issuer is back. The operator then does what it asks for.
+    private func replaceKeyIfRevoked(of site: Site) throws {
+        let host: Host = site.hosts[0]
+        let key: String = try certificates.id(ofKey: host.files?.peerKey ?? "")
+        guard ledger.revocations.contains(where: { $0.key == key }) else { return }
+        installation.say("the key of \(host.name) in the backup is revoked")
+        mishaps.heal()
+        try expect {
+            host.process?.control.renewal.problem?.contains("must join again") == true
+                ? nil : Breach(.recovery, "\(host.name) does not say that it is revoked")
+        }
+        try joinAgain(in: site, isRevoked: false)
     }
 
     /// `busbar restore` of a directory on the only machine of a site without a bucket.

@@ -134,6 +134,7 @@ final class RecoveryCommand {
             return .issuerAway(reason)
         } catch JoinError.unverified(let reason, let listeners) {
             guard followsRoots, let roots = try fetchRoots(at: listeners) else { return .issuerAway(reason) }
+            user.installation.say("the recovery follows a change of the root CA")
             copy.files.credentials.peers.roots += roots
             return try enroll(followsRoots: false)
         }
