@@ -20,6 +20,7 @@ def back_up(host, name):
 
 part("a hub of one node, and a cell with a kit and a backup")
 first.run(f"busbar init --address {first.place.host} --name hub.example.com --start")
+first.run(f"cp hub.kit {WORK}/hub.kit")
 east.run(f"busbar join {first.run('busbar cell invite --new-cell east').strip()} --start")
 east.run(f"busbar kit write {WORK}/east.kit")
 eventually(east, "busbar kit list", "with a recovery credential")
@@ -27,7 +28,7 @@ back_up(east, "east")
 back_up(first, "hub")
 
 part("the rehearsal of the hub warns of peers that its directory cannot know")
-printed = output(spare, f"busbar recover {WORK}/hub --kit hub.kit --address {spare.place.host} --rehearse")
+printed = output(spare, f"busbar recover {WORK}/hub --kit {WORK}/hub.kit --address {spare.place.host} --rehearse")
 check(re.search(r"enrolled or moved since the backup would not find .*hub\.example\.com points there", printed), printed)
 
 part("a token leads to a leader that it does not name")

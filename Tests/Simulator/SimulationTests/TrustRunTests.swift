@@ -1,6 +1,7 @@
 import Simulation
 import TestSupport
 import Testing
+import Trust
 
 @testable import TrustSimulation
 
