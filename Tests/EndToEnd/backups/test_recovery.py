@@ -37,3 +37,10 @@ def test_the_runbook_brings_back_whatever_is_lost(workspace):
 @pytest.mark.deadline(1_200)
 def test_a_cell_and_an_edge_recover_with_their_credentials(workspace):
     workspace.script("recovery_enrolled.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_500)
+def test_an_old_token_and_backup_find_the_new_leader_and_root(workspace):
+    workspace.script("recovery_outdated.py")

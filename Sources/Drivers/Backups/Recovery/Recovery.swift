@@ -164,7 +164,8 @@ package struct Recovery: JSONRecord, Equatable, Sendable {
         // A refusal says nothing about a credential that was never registered. The certificate counts for itself then.
         case .issuerRefused(let reason), .issuerAway(let reason):
             warnings.append(
-                "the node keeps the name and certificate of \(subject.node), because it cannot enroll: \(reason)"
+                "the node keeps the name and certificate of \(subject.node), because it cannot enroll: \(reason). "
+                    + "If that key was revoked after the backup, the doctor will say so, and the node must join again"
             )
         }
         if step == .standIn, subject.isCertificateExpired {
