@@ -108,6 +108,32 @@ import Testing
         #expect(try TextFile.read(file) == GroupSettings(cells: ["hub", "hub-b"], port: 8_000).line + former + "\n")
     }
 
+    @Test func aGroupIsFoundInAFileWithWindowsLineEnds() throws {
+        try install(cells: 1)
+        try DurableFile.write("cell: hub\r\ngroup: {cells: [hub, hub-b], port: 7403}\r\n", to: file)
+        #expect(try CellGroup.around(file)?.names == ["hub", "hub-b"])
+    }
+
+    @Test func anInterruptedGrowthLeavesACellThatAnotherMachineHasFounded() throws {
+        try install(cells: 1)
+        let machine = try GroupMachine(name: "hub", file: file, data: nil)
+        let registry = [("hub-b", "hub-1", false), ("hub-c", "hub-2", false), ("hub-d", "hub-2", true)].map {
+            RegistryEntry(
+                name: $0.0,
+                role: .cell,
+                isGateway: true,
+                accounts: [],
+                organizations: [],
+                labels: [:],
+                nodes: [.init(name: $0.1, hosts: [], isRevoked: $0.2, expires: 0)],
+                recoveryCredentials: 0
+            )
+        }
+        for entry in registry { try machine.noteFounding(entry.name) }
+        try GroupFounder.abandonCells(ofOthersIn: registry, on: machine, node: "hub-1")
+        #expect(registry.map(\.name).filter(machine.isFounding) == ["hub-b", "hub-d"])
+    }
+
     @Test func aFurtherCellInheritsWhatIsNotACellsOwn() throws {
         let node = try command(cells: 2).founding()
         let more = """

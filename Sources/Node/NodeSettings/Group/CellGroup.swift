@@ -95,7 +95,7 @@ package struct CellGroup: Equatable, Sendable {
         guard FileManager.default.isReadableFile(atPath: file), let bytes = FileManager.default.contents(atPath: file)
         else { return nil }
         let text: String = String(decoding: bytes, as: UTF8.self)
-        guard text.contains(#/(^|\n)["']?group["']? *:/#) else { return nil }
+        guard text.contains(#/(^|\n)["']?group["']? *:/#.matchingSemantics(.unicodeScalar)) else { return nil }
         let root: Node = try ConfigurationFile.root(of: text, file: file)
         guard root.mapping?["group"] != nil else { return nil }
         let problems: ConfigurationReader.Problems = ConfigurationReader.Problems(folder: FileFolder(of: file))

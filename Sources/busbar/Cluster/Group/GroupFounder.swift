@@ -23,6 +23,7 @@ struct GroupFounder {
     /// Writes the files of the cells that are missing from a number, and returns the names of all.
     func grow(to count: Int) async throws -> [String] {
         let registry: [RegistryEntry] = try issuer.call(\.registry).entries
+        try Self.abandonCells(ofOthersIn: registry, on: machine, node: first.node)
         var names: [String] = try present(in: registry)
         guard count >= names.count else {
             throw JoinFailure(
@@ -57,6 +58,16 @@ struct GroupFounder {
         names = [machine.name] + GroupNames.further(than: machine.name).filter(names.contains)
         for line in try machine.list(names) { print(line) }
         return names
+    }
+
+    /// Gives up the unfinished cells that another machine has founded meanwhile. To found one again would revoke its nodes.
+    static func abandonCells(ofOthersIn registry: [RegistryEntry], on machine: GroupMachine, node: String) throws {
+        for entry in registry
+        where entry.nodes.contains(where: { !$0.isRevoked && $0.name != node })
+            && machine.isFounding(entry.name) && !machine.has(entry.name)
+        {
+            try machine.noteFounded(entry.name)
+        }
     }
 
     /// The cells of the group, with those that an interrupted command has begun.
