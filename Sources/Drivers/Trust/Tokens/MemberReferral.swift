@@ -35,7 +35,7 @@ package struct MemberReferral: Equatable {
         let text: String = Array(reply.body.dropFirst(Self.prefix.utf8.count)).line(limit: Self.maximumBytes)
         self.init(
             text.split(separator: " ").compactMap { entry in
-                let parts: [Substring] = entry.split(separator: "=")
+                let parts: [Substring] = entry.split(separator: "=", omittingEmptySubsequences: false)
                 guard parts.count == 2, let listener = NodeEndpoint(text: String(parts[1])), listener.host.isHost else {
                     return nil
                 }
