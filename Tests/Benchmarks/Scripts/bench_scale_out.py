@@ -1,13 +1,15 @@
 """The events that four cells carry, relative to one cell. Every server process has the same CPU quota, so a small machine can show scaling.
 
-Each cell is a gateway and hosts one tenant with the load of `deploy/bench end-to-end`. An event counts when it has been put, received and
-deleted. With `own`, a tenant calls the leader of its cell. With `any`, its calls go round-robin to all members of all cells.
+Each cell is a single node and a gateway, and hosts one tenant with the load of `deploy/bench end-to-end`. An event counts when it has been put, received and
+deleted. With `own`, a tenant calls its cell. With `any`, its calls go round-robin to all cells.
 """
 
 import argparse
+import collections
 import contextlib
 import json
 import os
+import re
 import statistics
 import subprocess
 import tempfile
@@ -45,22 +47,16 @@ class Figures(NamedTuple):
     events_per_second: float
     server_us: float
     hops_per_call: float
-    # Of the cell that used the least, by its busiest member.
+    # Of the cell that used the least.
     quota_used: float
     # Of the busiest client, which has one thread.
     client_cores: float
     machine_busy: float
 
 
-class Member(NamedTuple):
-    cell: int
-    name: str
-    # All members have the same ports, at 127.0.0.NUMBER.
-    number: int
-
-    @property
-    def host(self) -> str:
-        return f"127.0.0.{self.number}"
+def host(cell: int) -> str:
+    """All cells have the same ports."""
+    return f"127.0.0.{cell + 1}"
 
 
 def account(cell: int) -> str:
@@ -78,62 +74,60 @@ class Installation:
     def __init__(self, servers: Servers, cells: int, options: argparse.Namespace) -> None:
         self.servers: Servers = servers
         self.api, self.admin, self.peers = free_ports(1, 3)["n0"]
-        size: int = options.members
-        self.members: list[Member] = [Member(n // size, f"n{n + 1}", n + 1) for n in range(cells * size)]
-        make_certificates(servers.folder, *(f"c{member.cell}/{member.name}={account(member.cell)}+gateway" for member in self.members))
+        self.cells: range = range(cells)
+        make_certificates(servers.folder, *(f"c{cell}/n{cell}={account(cell)}+gateway" for cell in self.cells))
         encryption = root_key(servers.folder)
-        for member in self.members:
-            servers.start(member.name, [options.busbar, "serve", "--config"], self.configuration(member, cells) | encryption)
-        self.leaders: list[Member] = [servers.wait_until(lambda cell=cell: self.find_leader(cell)) for cell in range(cells)]
-        for leader in self.leaders:
-            self.add_route(leader)
+        for cell in self.cells:
+            servers.start(f"n{cell}", [options.busbar, "serve", "--config"], self.configuration(cell) | encryption)
+        for cell in self.cells:
+            servers.wait_until(lambda cell=cell: self.metrics(cell))
+            self.add_route(cell)
 
-    def of_cell(self, cell: int) -> list[Member]:
-        return [member for member in self.members if member.cell == cell]
+    def configuration(self, cell: int) -> dict[str, Any]:
+        def describe(other: int) -> dict[str, Any]:
+            node = {"uri": f"spiffe://busbar.local/cell/c{other}/node/n{other}", "address": f"{host(other)}:{self.peers}"}
+            return {"name": f"c{other}", "accounts": [account(other)], "nodes": [node]}
 
-    def configuration(self, member: Member, cells: int) -> dict[str, Any]:
-        def describe(cell: int) -> dict[str, Any]:
-            nodes = [{"uri": f"spiffe://busbar.local/cell/c{cell}/node/{m.name}", "address": f"{m.host}:{self.peers}"} for m in self.of_cell(cell)]
-            return {"name": f"c{cell}", "accounts": [account(cell)], "nodes": nodes}
-
-        folder, name = self.servers.folder, f"c{member.cell}"
-        members = {other.name: f"{other.host}:{self.peers}" for other in self.of_cell(member.cell)}
-        files = {"certificate": f"{folder}/{member.name}.pem", "key": f"{folder}/{member.name}.key", "roots": f"{folder}/ca.pem"}
+        folder, name = self.servers.folder, f"n{cell}"
+        files = {"certificate": f"{folder}/{name}.pem", "key": f"{folder}/{name}.key", "roots": f"{folder}/ca.pem"}
         return {
-            "cell": {"name": name, "members": members} if len(members) > 1 else name, "node": member.name, "trustDomain": "busbar.local",
-            "data": str(folder / member.name), "ioThreads": 0, "gateway": {"enabled": True},
-            "accounts": [{"id": account(member.cell), "keys": [{"id": key_id(member.cell), "secret": SECRET}]}],
-            "listeners": [{"host": member.host, "port": self.api}], "admin": {"host": member.host, "port": self.admin},
-            "peers": {"host": member.host, "port": self.peers, **files}, "cells": [describe(cell) for cell in range(cells) if cell != member.cell],
+            "cell": f"c{cell}", "node": name, "trustDomain": "busbar.local", "data": str(folder / name), "ioThreads": 0,
+            "gateway": {"enabled": True}, "accounts": [{"id": account(cell), "keys": [{"id": key_id(cell), "secret": SECRET}]}],
+            "listeners": [{"host": host(cell), "port": self.api}], "admin": {"host": host(cell), "port": self.admin},
+            "peers": {"host": host(cell), "port": self.peers, **files}, "cells": [describe(other) for other in self.cells if other != cell],
         }
 
-    def total(self, member: Member, *names: str) -> float:
-        with urllib.request.urlopen(f"http://{member.host}:{self.admin}/metrics", timeout=30) as response:
-            samples = [line.rpartition(" ") for line in response.read().decode().splitlines()]
-        return sum(float(value) for series, _, value in samples if series.partition("{")[0] in names)
+    def metrics(self, cell: int) -> dict[str, float]:
+        """The sum of each series over its labels."""
+        sums: dict[str, float] = collections.defaultdict(float)
+        with urllib.request.urlopen(f"http://{host(cell)}:{self.admin}/metrics", timeout=30) as response:
+            for series, value in re.findall(r"^(\w+).* (\S+)$", response.read().decode(), re.MULTILINE):
+                sums[series] += float(value)
+        return sums
 
-    def find_leader(self, cell: int) -> Member | None:
-        members = self.of_cell(cell)
-        spare = {member: self.total(member, "busbar_cell_spare_members") for member in members}
-        return next((member for member in members if spare[member] or len(members) == 1), None)
+    def count_calls(self) -> tuple[float, float]:
+        """The extra hops, and the calls."""
+        pages = [self.metrics(cell) for cell in self.cells]
+        hops = sum(page["busbar_gateway_relayed_total"] for page in pages)
+        return hops, sum(page["busbar_api_calls_total"] for page in pages)
 
-    def add_route(self, leader: Member) -> None:
-        session = boto3.Session(key_id(leader.cell), SECRET, region_name=REGION)
-        events, sqs = (session.client(service, endpoint_url=f"http://{leader.host}:{self.api}") for service in ("events", "sqs"))
+    def add_route(self, cell: int) -> None:
+        session = boto3.Session(key_id(cell), SECRET, region_name=REGION)
+        events, sqs = (session.client(service, endpoint_url=f"http://{host(cell)}:{self.api}") for service in ("events", "sqs"))
         delivery = policy({"Principal": {"Service": "events.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": "*"})
         sqs.create_queue(QueueName="q0", Attributes={"Policy": delivery})
         events.put_rule(Name="orders", EventPattern='{"source": ["bench"], "detail": {"kind": ["order"]}}')
-        events.put_targets(Rule="orders", Targets=[{"Id": "q0", "Arn": f"arn:aws:sqs:{REGION}:{account(leader.cell)}:q0"}])
+        events.put_targets(Rule="orders", Targets=[{"Id": "q0", "Arn": f"arn:aws:sqs:{REGION}:{account(cell)}:q0"}])
 
-    def start_load(self, leader: Member, entry: str, seconds: float, options: argparse.Namespace) -> subprocess.Popen[str]:
-        key = f"{key_id(leader.cell)} {SECRET}"
-        variables = os.environ | {"AWS_ACCOUNT_ID": account(leader.cell), "AWS_REGION": REGION, "PRODUCER": key, "CONSUMER": key}
-        where = f"address={leader.number}" if entry == "own" else f"addresses={len(self.members)}"
+    def start_load(self, cell: int, entry: str, seconds: float, options: argparse.Namespace) -> subprocess.Popen[str]:
+        key = f"{key_id(cell)} {SECRET}"
+        variables = os.environ | {"AWS_ACCOUNT_ID": account(cell), "AWS_REGION": REGION, "PRODUCER": key, "CONSUMER": key}
+        where = f"address={cell + 1}" if entry == "own" else f"addresses={len(self.cells)}"
         command = [options.load, "aws", f"port={self.api}", where, f"milliseconds={int(seconds * 1000)}", f"outstanding={options.outstanding}"]
         return subprocess.Popen(command, env=variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
-    def cpu_seconds(self, member: Member) -> float:
-        fields = Path(f"/proc/{self.servers.processes[member.name].pid}/stat").read_text().rpartition(") ")[2].split()
+    def cpu_seconds(self, cell: int) -> float:
+        fields = Path(f"/proc/{self.servers.processes[f'n{cell}'].pid}/stat").read_text().rpartition(") ")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
@@ -142,14 +136,14 @@ class Counts(NamedTuple):
 
     time: float
     idle_seconds: float
-    cpu_seconds: dict[Member, float]
+    cpu_seconds: dict[int, float]
 
     @staticmethod
     def of(installation: Installation) -> "Counts":
         cores = {f"cpu{number}" for number in os.sched_getaffinity(0)}
         rows = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
         idle = sum(int(row[4]) + int(row[5]) for row in rows if row[0] in cores) / os.sysconf("SC_CLK_TCK")
-        return Counts(time.monotonic(), idle, {member: installation.cpu_seconds(member) for member in installation.members})
+        return Counts(time.monotonic(), idle, {cell: installation.cpu_seconds(cell) for cell in installation.cells})
 
 
 def read_lines(loads: list[subprocess.Popen[str]]) -> list[str]:
@@ -166,31 +160,27 @@ def resume(loads: list[subprocess.Popen[str]]) -> None:
 
 def measure(installation: Installation, entry: str, seconds: float, options: argparse.Namespace) -> Figures:
     """The time runs from the common start until the last client has deleted its last event."""
-
-    def total(*names: str) -> float:
-        return sum(installation.total(member, *names) for member in installation.members)
-
-    hop_series = ("busbar_gateway_relayed_total", "busbar_cell_relayed_total")
+    # Throttled nodes take long for their metrics, and would close the unused connections of a waiting load.
+    hops_before, calls_before = installation.count_calls()
     with contextlib.ExitStack() as stack:
-        loads = [stack.enter_context(installation.start_load(leader, entry, seconds, options)) for leader in installation.leaders]
+        loads = [stack.enter_context(installation.start_load(cell, entry, seconds, options)) for cell in installation.cells]
         for load in loads:
             stack.callback(load.kill)
         read_lines(loads)
-        hops, calls = total(*hop_series), total("busbar_api_calls_total")
         before = Counts.of(installation)
         resume(loads)
         read_lines(loads)
         after = Counts.of(installation)
-        hops, calls = total(*hop_series) - hops, total("busbar_api_calls_total") - calls
         resume(loads)
         results = [json.loads(line) for line in read_lines(loads)]
+    hops, calls = installation.count_calls()
     elapsed, events = after.time - before.time, sum(result["events"] for result in results)
-    used = {member: after.cpu_seconds[member] - before.cpu_seconds[member] for member in installation.members}
-    least = min(max(used[member] for member in installation.of_cell(leader.cell)) for leader in installation.leaders)
+    used = {cell: after.cpu_seconds[cell] - before.cpu_seconds[cell] for cell in installation.cells}
+    least = min(used.values())
     return Figures(
         events_per_second=events / elapsed,
         server_us=sum(used.values()) * 1e6 / events,
-        hops_per_call=hops / calls,
+        hops_per_call=(hops - hops_before) / (calls - calls_before),
         quota_used=least / elapsed / options.quota,
         client_cores=max(result["client_us"] * result["events"] for result in results) / 1e6 / elapsed,
         machine_busy=1 - (after.idle_seconds - before.idle_seconds) / elapsed / len(os.sched_getaffinity(0)),
@@ -206,7 +196,7 @@ def run_case(case: Case, options: argparse.Namespace) -> Figures:
         installation = Installation(servers, case.cells, options)
         for process in servers.processes.values():
             quotas.limit(process.pid)
-        # Channels open, and standbys get their routes.
+        # The gateways open their channels.
         measure(installation, case.entry, min(2, options.seconds), options)
         return measure(installation, case.entry, options.seconds, options)
 
@@ -226,7 +216,7 @@ def report(case: Case, rounds: list[Figures], single: list[Figures], options: ar
     ratios = [one.events_per_second / base.events_per_second for one, base in zip(rounds, single, strict=True)]
     ratio, target, problems = statistics.median(ratios), TARGETS[case.entry] if case.cells > 1 else None, doubts(medians)
     if options.json:
-        setting = {"benchmark": "scale-out", "processor": processor(), "quota_cores": options.quota, "members": options.members}
+        setting = {"benchmark": "scale-out", "processor": processor(), "quota_cores": options.quota}
         result = {"ratio": ratio, "ratios": ratios, "target": target, "doubts": problems}
         print(json.dumps(setting | case._asdict() | medians._asdict() | result))
     else:
@@ -242,7 +232,6 @@ def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="deploy/bench scale-out", description=__doc__)
     for name in ("--busbar", "--directory"):
         parser.add_argument(name, required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--members", type=int, choices=(1, 3), default=1, help="of each cell (1)")
     parser.add_argument("--quota", type=float, metavar="CORES", help="of each server process (together 0.6 of the machine, and at most 1 each)")
     parser.add_argument("--cgroup", type=Path, default=cpu_quota.default_parent(), help="the parent of the servers' cgroups (%(default)s)")
     parser.add_argument("--seconds", type=float, default=10, help="of each measurement (10)")
@@ -251,7 +240,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
     if options.quota is None:
-        options.quota = min(1, round(0.6 * len(os.sched_getaffinity(0)) / CELLS / options.members, 2))
+        options.quota = min(1, round(0.6 * len(os.sched_getaffinity(0)) / CELLS, 2))
     if not cpu_quota.SMALLEST_CORES <= options.quota <= 1:
         parser.error(f"the quota must be {cpu_quota.SMALLEST_CORES} to 1 core, but is {options.quota}")
     if options.rounds < 1 or options.seconds < 0.1 or options.outstanding < 10:
@@ -267,7 +256,7 @@ def main() -> None:
         for case in reversed(rounds) if number % 2 else rounds:
             rounds[case].append(run_case(case, options))
     if not options.json:
-        print(f"Each server process has a CPU quota of {options.quota} of a core ({processor()}). Members of a cell: {options.members}.")
+        print(f"Each server process has a CPU quota of {options.quota} of a core ({processor()}).")
         print("The ratios show how cells scale. The rates are not those of whole machines.\n")
         print("| cells | entry | events/s | ratio | target | server µs/event | hops/call | quota used | client cores | machine busy | valid |")
         print("|---" * 11 + "|")

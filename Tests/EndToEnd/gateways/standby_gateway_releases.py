@@ -6,8 +6,9 @@ import gateway_scene as scene  # First, because it prepares what the others read
 
 # isort: split
 import cell_members
+import cluster
 from gateway_scene import TENANT, client
-from harness import A, equal, part, until
+from harness import A, equal, part
 
 cell = cell_members.Cell()
 scene.issue("east/east=*", *(f"west/{member.name}={A}+gateway" for member in cell.members))
@@ -21,20 +22,24 @@ for node in (east, *cell.members):
     node.program = sys.argv[1]
 east.start()
 former = cell.start().await_whole()
-heir, standby = cell.others(former)
-for member in (heir, standby):
+first, second = cell.others(former)
+
+
+def upgrade(member):
     member.stop()
-    member.program = scene.cluster.BUSBAR
+    member.program = cluster.BUSBAR
     member.start()
-    cell.await_whole()
+
 
 part("a standby passes calls to a leader that has no routes for it")
+upgrade(first)
 equal(cell.await_whole(), former)
-scene.await_route(standby, key)
-equal(scene.count_hops(cell.members, client(standby, "events", key).list_rules), {standby.name: 1, former.name: 1})
+scene.await_route(first, key)
+equal(scene.count_hops(cell.members, client(first, "events", key).list_rules), {first.name: 1, former.name: 1})
 
-part("under a new leader, only the old standby takes two hops")
-scene.traffic(standby, key).during(lambda: (former.run("cell", "hand-over", heir.name), cell.await_active([heir])))
-scene.await_one_hop(standby, [heir, standby], key)
-until("the former leader stands by", lambda: cell.await_whole() is heir, 60)
-equal(scene.count_hops([heir, standby], client(former, "events", key, None).list_rules), {heir.name: 1})
+part("the upgraded majority takes over, and only the old standby takes two hops")
+scene.traffic(first, key).during(lambda: (upgrade(second), cell.await_active([first, second])))
+leader = cell.await_whole()
+[standby] = cell.others(former, leader)
+scene.await_one_hop(standby, [leader, standby], key)
+equal(scene.count_hops([leader, standby], client(former, "events", key, None).list_rules), {leader.name: 1})
