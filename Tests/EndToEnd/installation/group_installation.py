@@ -43,10 +43,15 @@ for account, tenant in tenants.items():
     for url in (own_url(first, "hub"), own_url(first, "hub-b"), f"https://{first.place.host}"):
         equal(client("sts", tenant, first, url, attempts=10).get_caller_identity()["Account"], account)
 
-part("one token adds a machine to both cells")
+part("one token adds a machine to both cells, and continues after a failure")
 token = first.run("busbar cell invite").strip()
 code, _, error = second.attempt(f"busbar join {token[:-20]} --start")
 check(code == 1 and "incomplete" in error and token[:40] not in error, error)
+first.kill("hub-b")
+code, _, error = second.attempt(f"busbar join {token} --start")
+check(code == 1 and "cell hub-b" in error and (second.etc / "busbar/hub.yaml").exists() and not second.units, error)
+first.run("systemctl start busbar@hub-b")
+until("hub-b serves again", lambda: status(first, "hub-b").get("serving"), 30)
 second.run(f"busbar join {token} --start")
 for cell in ("hub", "hub-b"):
     equal([(member["name"], member["votes"]) for member in status(second, cell)["members"]], [("hub-1", True), ("hub-2", True)])
