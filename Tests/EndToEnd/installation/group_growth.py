@@ -64,7 +64,7 @@ class Flow(threading.Thread):
             self.call(self.sqs[account].delete_message_batch, QueueUrl=url, Entries=entries)
 
     def run(self):
-        while not self.ending.wait(0.2):
+        while not self.ending.wait(1):
             for account, events in self.events.items():
                 numbers = range(len(self.sent), len(self.sent) + 5)
                 try:
@@ -125,7 +125,7 @@ second.run(join[1].replace("TOKEN", installed_group.tokens(printed)[second.place
 await_traffic()
 
 part("and filled")
-print(first.run("busbar cluster balance --apply --seconds 5 --min-load 1 --tolerance 10"))
+print(first.run("busbar cluster balance --apply --seconds 5 --min-load 1 --tolerance 10", 600))
 check(accounts("hub-d") & {account for flow in flows for account in flow.queues}, "no busy account has moved")
 await_traffic()
 

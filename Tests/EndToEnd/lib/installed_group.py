@@ -29,7 +29,10 @@ class Host(installed_hosts.Host):
         return self.root / f"{cell}.log"
 
     def run(self, text, seconds=90):
-        status, out, err = self.attempt(text, seconds)
+        try:
+            status, out, err = self.attempt(text, seconds)
+        except AssertionError as failure:
+            status, out, err = None, failure, (self.root / "err").read_text()
         check(status == 0, text[:200], out, err, *(f"{cell}: {self.logs(cell).read_text()[-2000:]}" for cell in self.units))
         return out
 
