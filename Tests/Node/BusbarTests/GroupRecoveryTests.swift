@@ -28,7 +28,9 @@ import Testing
             issuer: ("hub", ["127.0.0.1:7410"])
         )
         node.enrollment = (7410, nil)
-        return try FirstKit.make(for: node, hosts: ["127.0.0.1"], now: .system)
+        var kit = try FirstKit.make(for: node, hosts: ["127.0.0.1"], now: .system)
+        kit.secret = try KitSecret.make()
+        return kit
     }
 
     @Test(arguments: [["s3://backups/hub/", "s3://backups/hub/cells/hub-b"], ["/mnt/x/../day/", "/mnt/day.hub-b"]])
