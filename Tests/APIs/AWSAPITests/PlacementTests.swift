@@ -43,6 +43,8 @@ import Testing
             }
         }
         .filter { $0.fields.contains(DenyScene.account) || $0.fields.contains("BLOB0") }
+        // IAM acts only on the caller's own account, whichever ARNs its fields contain.
+        .filter { (call: Call) -> Bool in !call.operation.hasPrefix("iam:") }
         // The key of a resource must be one of its own account. Only a cell that has another account's key can refuse it.
         .filter { !$0.fields.lowercased().contains(/'kmskey\w+':/) && seen.insert($0).inserted }
     }
