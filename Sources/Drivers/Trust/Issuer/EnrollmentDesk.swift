@@ -103,7 +103,7 @@ final class EnrollmentDesk {
     /// begins in the future, and its name would be revoked until then. `time` is the machine's, in milliseconds since 1970.
     private func checkClock(against time: Int64, _ role: AuthorityKind) throws {
         let start: Timestamp = try issuer.signer(role).start(at: issuer.now)
-        guard time < start.milliseconds - OwnCredentials.toleratedSkew.milliseconds else { return }
+        guard time < start.milliseconds - Signer.toleratedSkew.milliseconds else { return }
         throw TrustRefusal.unavailable(
             "it is \(CivilTime(issuer.now).iso8601) there, so a new certificate would not be valid here yet; check the clocks"
         )

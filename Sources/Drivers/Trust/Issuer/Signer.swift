@@ -22,6 +22,8 @@ package struct Signer: Sendable {
     package private(set) var isUnderFormerRoot: Bool = false
 
     static let longestBackdating: Duration = .seconds(3_600)
+    /// As in a handshake.
+    static let toleratedSkew: Duration = .seconds(60)
     private static let maximumHosts: Int = 32
 
     /// Trusts the caller that the CA fits its kind.

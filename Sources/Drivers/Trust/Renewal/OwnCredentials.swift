@@ -35,9 +35,6 @@ package struct OwnCredentials: Sendable {
     let trust: any TrustStorePort
     let certificates: any CertificatePort
 
-    /// As in a handshake.
-    static let toleratedSkew: Duration = .seconds(60)
-
     package init(
         own: NodeIdentity,
         trustDomain: String,
@@ -110,7 +107,7 @@ package struct OwnCredentials: Sendable {
         let received: [CRL] = try certificates.lists(in: text, name: "the revocation lists")
         let present: [CRL] = trust.lists
         // With a list of the node CA from the future, an edge would refuse the only nodes that could replace it.
-        if let early = received.first(where: { $0.thisUpdate > now + Self.toleratedSkew && !present.contains($0) }) {
+        if let early = received.first(where: { $0.thisUpdate > now + Signer.toleratedSkew && !present.contains($0) }) {
             throw JoinFailure("the revocation list of \(early.issuer) is not valid yet; check the clocks")
         }
         let kept: [CRL] = received.map { new in
@@ -143,10 +140,10 @@ package struct OwnCredentials: Sendable {
         guard let authority, let peer = trust.ownChain.first else { return false }
         func isFailing(_ leaf: Certificate) -> Bool {
             leaf.notAfter <= now + min(authority.lifetime, leaf.notAfter - leaf.notBefore) / 5
-                || leaf.notBefore > now + Self.toleratedSkew
+                || leaf.notBefore > now + Signer.toleratedSkew
         }
         let api: Certificate? = files.listenerChain?.first.flatMap { isFailing($0) ? $0 : nil }
-        let early: [CRL] = trust.ownLists.filter { $0.thisUpdate > now + Self.toleratedSkew }
+        let early: [CRL] = trust.ownLists.filter { $0.thisUpdate > now + Signer.toleratedSkew }
         guard isFailing(peer) || api != nil || !early.isEmpty || isRevoked(now: now) else { return false }
         let signer: Signer = try Signer(
             loading: .node,
