@@ -7,6 +7,7 @@ deleted. With `own`, a tenant calls its cell. With `any`, its calls go round-rob
 import argparse
 import collections
 import contextlib
+import functools
 import json
 import os
 import re
@@ -80,7 +81,7 @@ class Installation:
         for cell in self.cells:
             servers.start(f"n{cell}", [options.busbar, "serve", "--config"], self.configuration(cell) | encryption)
         for cell in self.cells:
-            servers.wait_until(lambda cell=cell: self.metrics(cell))
+            servers.wait_until(functools.partial(self.metrics, cell))
             self.add_route(cell)
 
     def configuration(self, cell: int) -> dict[str, Any]:
