@@ -67,8 +67,16 @@ struct GatewayCommand: ScopedCommand {
 
     @OptionGroup var node: AdminOptions
 
+    static let neededInGroup: String =
+        "The cells of a group share one address, so each must stay a gateway. Nothing was changed."
+
     func run() async throws {
         let client: AdminClient = try node.client()
+        if revoke, let group = try node.config.map(CellGroup.around) ?? CellGroup.local(), group.names.count > 1,
+            group.names.contains(cell)
+        {
+            throw AdminClient.Failure(description: Self.neededInGroup)
+        }
         if revoke, try client.call(\.registry).entries.contains(where: { $0.name == cell && $0.isGateway }) {
             try Confirmation.ask(
                 consequences: ["Clients that call \(cell) for the accounts of other cells will be refused."],

@@ -76,7 +76,8 @@ extension ConfigCommand {
         @OptionGroup var node: AdminOptions
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
-            try ConfigCommand.cells(changing: name, in: group)
+            if name != "gateway.enabled" || value != "true" { try ConfigCommand.keepGateways(name, in: group) }
+            return try ConfigCommand.cells(changing: name, in: group)
         }
 
         func run() async throws {
@@ -101,7 +102,8 @@ extension ConfigCommand {
         @OptionGroup var node: AdminOptions
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
-            try ConfigCommand.cells(changing: name, in: group)
+            try ConfigCommand.keepGateways(name, in: group)
+            return try ConfigCommand.cells(changing: name, in: group)
         }
 
         func run() async throws {
@@ -145,6 +147,12 @@ extension ConfigCommand {
             // A long value is cut off, and is no JSON then.
             do { return SettingText.show(try JSONValue(parsing: text)) } catch { return text }
         }
+    }
+
+    /// Refuses a change that could turn the gateways of a group off.
+    private static func keepGateways(_ name: String, in group: LocalGroup) throws {
+        guard group.names.count > 1, name == "gateway" || name == "gateway.enabled" else { return }
+        throw AdminClient.Failure(description: GatewayCommand.neededInGroup)
     }
 
     /// All cells of a group, if all can take a change now. Otherwise they would drift apart.

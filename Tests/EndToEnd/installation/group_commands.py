@@ -62,6 +62,10 @@ equal(host.run("busbar config get quotas.queues"), "70\n")
 host.run("busbar config unset quotas.queues --config /etc/busbar/hub-b.yaml")
 equal(drift(), ["quotas.queues"])
 
+part("no cell of the shared address can stop being a gateway")
+for command in ("config set gateway.enabled false", "config unset gateway", "cell gateway hub-b --revoke --yes"):
+    fails(command, "must stay a gateway")
+
 part("a drain that would stop a cell changes nothing")
 fails("drain --machine", "would lose its quorum")
 check(not list(host.root.glob("lib/busbar/*/drained")))
