@@ -67,15 +67,12 @@ struct GatewayCommand: ScopedCommand {
 
     @OptionGroup var node: AdminOptions
 
-    static let neededInGroup: String =
-        "The cells of a group share one address, so each must stay a gateway. Nothing was changed."
-
     func run() async throws {
         let client: AdminClient = try node.client()
         if revoke, let group = try node.config.map(CellGroup.around) ?? CellGroup.local(), group.names.count > 1,
             group.names.contains(cell)
         {
-            throw AdminClient.Failure(description: Self.neededInGroup)
+            throw AdminClient.Failure(description: LocalGroup.gatewaysNeeded)
         }
         if revoke, try client.call(\.registry).entries.contains(where: { $0.name == cell && $0.isGateway }) {
             try Confirmation.ask(

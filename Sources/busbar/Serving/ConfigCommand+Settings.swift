@@ -152,7 +152,7 @@ extension ConfigCommand {
     /// Refuses a change that could turn the gateways of a group off.
     private static func keepGateways(_ name: String, in group: LocalGroup) throws {
         guard group.names.count > 1, name == "gateway" || name == "gateway.enabled" else { return }
-        throw AdminClient.Failure(description: GatewayCommand.neededInGroup)
+        throw AdminClient.Failure(description: LocalGroup.gatewaysNeeded)
     }
 
     /// All cells of a group, if all can take a change now. Otherwise they would drift apart.
