@@ -22,3 +22,10 @@ def test_a_group_switches_sites_and_recovers_from_directories(workspace):
 @pytest.mark.deadline(1_200)
 def test_a_lost_cell_comes_back_beside_the_others(workspace):
     workspace.script("group_cell_loss.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_a_group_continues_from_its_last_machine(workspace):
+    workspace.script("group_survivor.py")

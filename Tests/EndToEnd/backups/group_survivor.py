@@ -1,0 +1,76 @@
+"""A group loses two of its three machines, and the manual's steps continue from the third, which is not the one of `busbar init`."""
+
+import re
+
+import cluster
+import harness
+import installed_group
+import pages
+from group_recovery_scene import (
+    add,
+    await_uploads,
+    bucket,
+    client,
+    first,
+    kept,
+    options,
+    second,
+    third,
+)
+from harness import A, B, check, equal, part
+from installed_hosts import WORK
+from recovery_scene import eventually, expect, send
+
+TITLE, CELLS = "When two machines are lost", installed_group.cell_names(2)
+
+
+def follow(page, step):
+    """Runs a step with the survivor in the place of the manual's hub-1."""
+    part(f"step {step} of {page}")
+    names, token = {"hub-1": "hub-2", "hub-2": "hub-1", "10.0.0.1": second.place.host}, ""
+    found = [block for block in pages.blocks(TITLE, pages.sections(f"docs/operations/{page}")[TITLE]) if block.step == step]
+    check(found, f"step {step} of {page} has no commands")
+    for block in found:
+        text = re.sub(r"hub-[12]|10\.0\.0\.1", lambda name: names[name[0]], block.text)
+        printed = hosts[block.where].run(text.replace("TOKEN", token), 240)
+        if "cell invite" in text:
+            token = printed.split()[-1]
+
+
+def await_health(host):
+    eventually(host, "busbar cell status && echo healthy", "^healthy", seconds=180)
+
+
+first.run(f"busbar init --address {first.place.host} --name {installed_group.NAME} --cells 2 --kit {WORK}/hub.kit --start")
+first.run(f"busbar backup enable {bucket.url} {options}")
+add(A, "hub")
+add(B, "hub-b")
+harness.make_queue(client("sqs", A, first, "hub"), A, "orders", harness.rule_arn(B, "across"))
+cluster.route(client("events", B, first, "hub-b"), B, "default", "across", harness.queue_arn(A, "orders"))
+for host in (second, third):
+    host.run(f"busbar join {first.run('busbar cell invite').strip()} --start", 180)
+await_health(first)
+
+part("a setting is only in the file of a machine that is lost")
+first.run("echo 'maximumHops: 7' | tee -a /etc/busbar/hub.yaml /etc/busbar/hub-b.yaml\nbusbar config reload")
+# With the third machine down, the next change needs the survivor, which then has all earlier ones too.
+third.kill()
+installed_group.eventually("the others lead", lambda: {installed_group.leader(first, cell) for cell in CELLS} - {"hub-1", "hub-2"})
+first.run("busbar config set offsite.retentionDays 9")
+first.kill()
+
+hosts = {"hub-1": second, "hub-2": installed_group.Host(first.place), "hub-3": installed_group.Host(third.place)}
+follow("disaster-recovery.md", 1)
+follow("disaster-recovery.md", 2)
+follow("group-recovery.md", 1)
+follow("disaster-recovery.md", 3)
+await_health(second)
+
+last = hosts["hub-3"]
+equal([len(installed_group.status(last, cell)["members"]) for cell in CELLS], [3, 3])
+equal([kept(last, A, "hub"), kept(last, B, "hub-b")], [{"early"}] * 2)
+equal([last.run(f"busbar config get {name}").strip() for name in ("maximumHops", "offsite.retentionDays")], ["7", "9"])
+expect(client("sqs", A, last, "hub"), "orders", [send(last, client("events", B, last, "hub-b"))])
+await_uploads(last)
+equal(last.run(f"busbar backup verify {bucket.url} --kit {WORK}/hub.kit {options}").count("is whole"), 2)
+eventually(last, "busbar doctor", "^0 errors")
