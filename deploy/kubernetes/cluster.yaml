@@ -1,4 +1,4 @@
-# Three cells on three machines, behind one address. docs/operations/load-balancing.md says how to make the certificates and secrets first.
+# Three cells on three machines, behind one address. docs/operations/kubernetes.md says how to make the certificates and secrets first.
 # Generated from the Helm chart by deploy/manifests.
 # Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
 apiVersion: networking.k8s.io/v1

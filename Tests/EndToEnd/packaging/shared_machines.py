@@ -1,7 +1,7 @@
 """Three cells share three machines: the configurations for Compose or Kubernetes run as processes.
 
-The commands are those of docs/operations/load-balancing.md. Only addresses, ports, directories, the size of the journal and the delay
-before a leader returns differ.
+The commands are those of docs/reference/by-hand.md and docs/operations/kubernetes.md. Only addresses, ports, directories, the size of the
+journal and the delay before a leader returns differ.
 """
 
 import by_hand  # noqa: F401, I001
@@ -25,15 +25,14 @@ from cell_members import _loopback
 from harness import A, B, check, equal, part, until
 
 ROOT, WORK, HOSTS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(harness.WORK, "site"), _loopback()
-PAGE = (ROOT / "docs/operations/load-balancing.md").read_text()
 NUMBERS = ["8443"] + [f"{kind}{cell}" for kind in (740, 750, 808, 909, 910) for cell in (1, 2, 3)]
 PORTS = {number: str(free_ports.reserve()) for number in NUMBERS}
 WORK.mkdir()
 (WORK / "certs").symlink_to(ROOT / "certs")
 
 
-def recipe(heading):
-    return re.search(rf"## {heading}\n.*?```sh\n(.*?)```", PAGE, re.DOTALL).group(1)
+def recipe(page, heading):
+    return re.search(rf"## {heading}\n.*?```sh\n(.*?)```", (ROOT / page).read_text(), re.DOTALL).group(1)
 
 
 class Member:
@@ -64,7 +63,7 @@ class Member:
 
 def compose():
     folder = shutil.copytree(ROOT / "deploy/compose/cluster", WORK / "deploy/compose/cluster", ignore=shutil.ignore_patterns("machines"))
-    command = re.sub(r"10\.0\.0\.(\d)", lambda found: HOSTS[int(found.group(1)) - 1], recipe("Docker Compose"))
+    command = re.sub(r"10\.0\.0\.(\d)", lambda found: HOSTS[int(found.group(1)) - 1], recipe("docs/reference/by-hand.md", "Three cells on three machines"))
     subprocess.run(["bash", "-ec", command], cwd=folder, check=True, capture_output=True)
     for machine in range(3):
         place = folder / f"machines/{machine + 1}"
@@ -76,7 +75,7 @@ def compose():
 def kubernetes():
     # In place of kubectl: the files of the secrets go into one directory, as in the pods.
     prelude = 'umask 077; mkdir etc; namespace=events; kubectl() { for a; do [[ $a != --*=* ]] || cp "${a#*=}" etc; done; }\n'
-    commands = recipe("Kubernetes").replace("DNS:localhost", ",".join(f"IP:{host}" for host in HOSTS))
+    commands = recipe("docs/operations/kubernetes.md", "Several cells").replace("DNS:localhost", ",".join(f"IP:{host}" for host in HOSTS))
     subprocess.run(["bash", "-ec", prelude + commands], cwd=WORK, check=True, capture_output=True)
     objects = {item["kind"]: item for item in yaml.safe_load_all((ROOT / "deploy/kubernetes/cluster.yaml").read_text())}
     for pod in range(objects["StatefulSet"]["spec"]["replicas"]):

@@ -1,5 +1,5 @@
 # One machine of three, with a member of each cell. `./prepare` copies this file into the folder of each machine.
-# docs/operations/load-balancing.md has the steps.
+# docs/reference/by-hand.md has the steps.
 x-member: &member
   image: busbar:latest
   pull_policy: never             # deploy/package makes the image; no registry has it
