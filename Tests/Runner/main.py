@@ -30,9 +30,9 @@ CORES: int = len(os.sched_getaffinity(0))
 # Scenarios wait much of their time, and each has several nodes in memory.
 SCENARIO_WORKERS: int = min(2 * CORES, 12)
 PROGRAM: list[str] = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
-# Upgrades start from these commits. The first release, 0.1.0, lacks much, so it shows what happens when a peer lacks a feature.
+# Upgrades start from these commits. The older releases lack much, so they show what happens when a peer lacks a feature.
 LAST_RELEASE: str = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
-FIRST_RELEASE: str = "60e2d3f"
+OLDER_RELEASES: list[str] = (ROOT / "Tests/Runner/older-releases.txt").read_text().split()
 
 
 class Run:
@@ -326,12 +326,19 @@ class Run:
     def build_former_releases(self) -> None:
         if self.environment.get("BUSBAR_FORMER_BINARY"):
             return
-        releases = {"BUSBAR_FORMER_BINARY": LAST_RELEASE} | ({} if self.options.soak else {"BUSBAR_FIRST_BINARY": FIRST_RELEASE})
-        for variable, commit in releases.items():
-            with self.phase(f"build of the release {commit}"):
-                program = f"{TOOLS}/releases/{commit}/busbar"
-                if self.step("build_release", commit, program):
-                    self.environment[variable] = program
+        if last := self.build_release(LAST_RELEASE):
+            self.environment["BUSBAR_FORMER_BINARY"] = last
+        if not self.options.soak:
+            programs: list[str | None] = [self.build_release(commit) for commit in OLDER_RELEASES]
+            self.environment["BUSBAR_OLDER_BINARIES"] = os.pathsep.join(filter(None, programs))
+
+    def build_release(self, commit: str) -> str | None:
+        """The program of a release, or nothing after a failure, which is reported."""
+        program: str = f"{TOOLS}/releases/{commit}/busbar"
+        with self.phase(f"build of the release {commit}"):
+            if self.step("build_release", commit, program):
+                return program
+        return None
 
     def build_for_budgets(self) -> None:
         if not self.environment.get("BUSBAR_RELEASE_BINARY"):
@@ -371,13 +378,20 @@ def targets_to_build(options: Options) -> list[str]:
     return ["busbar" if target == END_TO_END else target for target in options.targets]
 
 
+def resolve_program(variable: str, path: str) -> str:
+    if not (os.path.isfile(path) and os.access(path, os.X_OK)):
+        sys.exit(f"deploy/test: {variable} is {path}, which is not a program")
+    return os.path.abspath(path)
+
+
 def resolve_programs() -> None:
     """Makes the caller's paths absolute, because the tests run in other directories."""
-    for name in ("BUSBAR_BINARY", "BUSBAR_RELEASE_BINARY", "BUSBAR_FORMER_BINARY", "BUSBAR_FIRST_BINARY"):
+    for name in ("BUSBAR_BINARY", "BUSBAR_RELEASE_BINARY", "BUSBAR_FORMER_BINARY"):
         if path := os.environ.get(name):
-            if not (os.path.isfile(path) and os.access(path, os.X_OK)):
-                sys.exit(f"deploy/test: {name} is {path}, which is not a program")
-            os.environ[name] = os.path.abspath(path)
+            os.environ[name] = resolve_program(name, path)
+    if paths := os.environ.get("BUSBAR_OLDER_BINARIES"):
+        programs: list[str] = [resolve_program("BUSBAR_OLDER_BINARIES", path) for path in paths.split(os.pathsep)]
+        os.environ["BUSBAR_OLDER_BINARIES"] = os.pathsep.join(programs)
 
 
 def main() -> int:

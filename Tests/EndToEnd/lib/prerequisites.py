@@ -99,6 +99,6 @@ def need(name):
 
 
 def earlier_releases():
-    """The programs of the last release and, if it was built, of the first one."""
+    """The programs of the last release and, if they were built, of the older ones."""
     assert os.environ.get("BUSBAR_FORMER_BINARY"), "BUSBAR_FORMER_BINARY is not set"
-    return [os.environ[name] for name in ("BUSBAR_FORMER_BINARY", "BUSBAR_FIRST_BINARY") if os.environ.get(name)]
+    return [os.environ["BUSBAR_FORMER_BINARY"], *filter(None, os.environ.get("BUSBAR_OLDER_BINARIES", "").split(os.pathsep))]
