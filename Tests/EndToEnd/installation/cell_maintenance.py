@@ -4,6 +4,7 @@ This script causes the failures. `backups/recovery_runbook.py` executes the bloc
 """
 
 import shutil
+import signal
 import time
 
 import harness
@@ -24,7 +25,10 @@ class Machine(Host):
     def _stop_unit(self):
         if self.is_running:
             self.process.terminate()
-            equal(self.process.wait(60 * harness.SLOWDOWN), 0, f"the exit status of {self.name}")
+            status = self.process.wait(60 * harness.SLOWDOWN)
+            # A leader without a quorum restarts in place, and SIGTERM ends a starting node at once. systemd counts that as a clean stop.
+            is_last = not any(other.is_running for other in machines)
+            check(status == 0 or (is_last and status == -signal.SIGTERM), f"the exit status of {self.name} is {status}")
 
 
 class Manual(Runbook):
