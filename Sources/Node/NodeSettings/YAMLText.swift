@@ -4,6 +4,8 @@ import Yams
 package enum YAMLText {
     package struct Failure: Error, Equatable {
         package let problems: [String]
+        /// Set if the only problem is an exceeded limit.
+        package var excess: YAMLBounds.Excess? = nil
     }
 
     /// The cause and the fix for a line with a tag.
@@ -58,7 +60,12 @@ package enum YAMLText {
     }
 
     /// The value of a text; nil when there is none in it. It may need ``warnings(about:)``.
-    package static func compose(_ text: String) throws(Failure) -> Node? {
+    ///
+    /// With all of its aliases expanded, the value is within the limits; by default those of a configuration.
+    package static func compose(_ text: String, within limits: YAMLBounds.Limits? = nil) throws(Failure) -> Node? {
+        do { try YAMLBounds.check(text, within: limits ?? YAMLBounds.Limits(for: text)) } catch {
+            throw Failure(problems: ["line \(error.line): \(error.message)"], excess: error)
+        }
         var text = text
         var repeated: [String] = []
         while true {

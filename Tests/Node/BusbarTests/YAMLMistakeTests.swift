@@ -112,6 +112,31 @@ struct YAMLMistakeTests {
         #expect(error.problems.count == 2 && error.problems[0].hasPrefix("line 5 has a tag"), "\(error)")
     }
 
+    /// Each level doubles the one before. The parser itself hashes a key, and a repeated key makes the reader walk all values.
+    @Test(arguments: [(1, ""), (1, "? *a60\n: x"), (1, "a0: x"), (10_000, "")])
+    func aliasesCannotExplodeAConfiguration(length: Int, end: String) throws {
+        let levels = (1...60).map { "a\($0): &a\($0) [*a\($0 - 1), *a\($0 - 1)]\n" }.joined()
+        let text = "a0: &a0 \(String(repeating: "x", count: length))\n" + levels + end
+        let error = try #require(throws: ConfigurationFile.Invalid.self) {
+            try ConfigurationFile.parse(Self.node + text, file: "/node.yaml", environment: [:])
+        }
+        let limit = length == 1 ? "2000000 values" : "268435456 bytes"
+        #expect(error.problems == ["line \(length == 1 ? 24 : 19): with its aliases, the file has more than \(limit)"])
+        #expect(throws: SettingsRefusal.self) { try SettingText.parse(text) }
+    }
+
+    @Test func aChainOfAliasesCannotOverflowTheStack() throws {
+        let text = "- &a0 x\n" + (1...200).map { "- &a\($0) [*a\($0 - 1)]\n" }.joined()
+        let error = try #require(throws: YAMLText.Failure.self) { try YAMLText.compose(text) }
+        #expect(error.problems == ["line 128: values are nested more than 128 levels deep"])
+    }
+
+    @Test func thousandsOfAccountsCanShareALargePolicy() {
+        let policy = Array(repeating: String(repeating: "x", count: 50), count: 200).joined(separator: ", ")
+        let text = "- &policy [\(policy)]\n" + String(repeating: "- *policy\n", count: 5_000)
+        #expect(throws: Never.self) { _ = try YAMLText.compose(text) }
+    }
+
     @Test func aConfigurationWithStandardTagsLoads() throws {
         let text = "%YAML 1.1\n--- !!map\n!!str data: ! '/data'\nlisteners: !!seq [{port: !!int '42300'}]\n"
         let configuration = try ConfigurationFile.read(text, file: "/node.yaml", environment: [:]).configuration

@@ -7,9 +7,10 @@ import Yams
 package enum TemplateYAML {
     /// The root of a text. With all of its aliases expanded, it is within the limits.
     package static func compose(_ text: String, maximumBytes: Int, maximumDepth: Int) throws(TemplateError) -> Node {
-        try YAMLBounds.check(text, maximumBytes: maximumBytes, maximumDepth: maximumDepth)
+        let limits: YAMLBounds.Limits = YAMLBounds.Limits(bytes: maximumBytes, depth: maximumDepth)
         let root: Node?
-        do { root = try YAMLText.compose(text) } catch {
+        do { root = try YAMLText.compose(text, within: limits) } catch {
+            if let excess = error.excess { throw TemplateError(line: excess.line, excess.message) }
             let problems: String = error.problems.joined(separator: "; ")
             let isSurrogate: Bool = problems.hasSuffix("invalid Unicode character escape code")
             let advice: String = isSurrogate ? #": write an emoji itself, or with one escape such as \U0001F600"# : ""
