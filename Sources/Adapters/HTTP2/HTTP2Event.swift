@@ -8,7 +8,8 @@ public enum HTTP2Event {
     case response(stream: Int32, HTTPResponse, context: AnyObject?)
     /// The header of a request whose body comes in parts (server); see ``HTTP2Session/takesInParts``.
     case requestHead(stream: Int32, HTTPRequest)
-    /// The header of a response whose body comes in parts (client).
+    /// The header of a response whose body comes in parts (client). Also announces a success whose fields are ignored, if a body
+    /// follows; the whole response then comes as usual.
     case responseHead(stream: Int32, HTTPResponse, context: AnyObject?)
     /// A part of a body that comes in parts. `context` is the object that is attached to the stream, if there is one.
     case bodyPart(stream: Int32, [UInt8], context: AnyObject?)

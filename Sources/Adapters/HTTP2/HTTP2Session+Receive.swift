@@ -363,7 +363,12 @@ extension HTTP2Session {
                 if slot.pointee.expectsContinue, !isLast {
                     actions.append(.continueRequest(stream: header.stream_id))
                 }
-                if isTakenInParts(slot) { deliverHead(slot) }
+                if isTakenInParts(slot) {
+                    deliverHead(slot)
+                } else if !isLast, slot.pointee.ignoresFields, slot.pointee.status / 100 == 2 {
+                    let head: HTTPResponse = HTTPResponse(status: slot.pointee.status)
+                    emit(.responseHead(stream: slot.pointee.id, head, context: slot.pointee.context))
+                }
             }
         } else if slot.pointee.headersRefused, !slot.pointee.delivered {
             refuseHeaders(slot)

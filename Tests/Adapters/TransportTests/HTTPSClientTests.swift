@@ -194,6 +194,49 @@ import Transport
         await server.stop()
     }
 
+    /// The status of the failure for each path, without and with the need for fields; 0 for none.
+    private func statuses(at url: String, _ paths: [String]) async throws -> [[Int]] {
+        var found: [[Int]] = [[], []]
+        try await TestHTTPSClient.use(authority: try TestCertificates.shared.get().authority) { client in
+            for path in paths {
+                for index in found.indices {
+                    let result = try await client.send("GET", "\(url)/\(path)", needsFields: index == 1)
+                    if case .failure(let failure) = result { found[index].append(failure.status ?? 0) }
+                }
+            }
+        }
+        return found
+    }
+
+    @Test func aSuccessKeepsItsStatusIfItsBodyBreaksOffOverHTTP1() async throws {
+        let server = try await PlainTLSServer.start(tls: nil) { request in
+            switch request.split(separator: " ")[1] {
+            case "/short": .bytesAndCut("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc")
+            case "/chunk": .bytes("HTTP/1.1 202 OK\r\ntransfer-encoding: chunked\r\n\r\nzz\r\n")
+            case "/header": .bytesAndCut("HTTP/1.1 200 OK\r\ncontent-le")
+            default: .bytesAndCut("HTTP/1.1 400 No\r\ncontent-length: 10\r\n\r\nabc")
+            }
+        }
+        let found = try await statuses(at: server.url, ["short", "chunk", "header", "refused"])
+        #expect(found == [[200, 202, 0, 0], [0, 0, 0, 0]])
+        await server.stop()
+    }
+
+    @Test func aSuccessKeepsItsStatusIfItsBodyBreaksOffOverHTTP2() async throws {
+        let tls = try TestCertificates.shared.get().server(protocols: .http2)
+        let peer = try await ScriptedPeer.start(tls: tls) { connection, stream, request in
+            // The statuses 400 and 200 of the static table.
+            let block: [UInt8] = [request.target == "/refused" ? 0x8C : 0x88]
+            connection.send(
+                TestFrame.headers(UInt32(stream), end: false, block: block) + TestFrame.reset(UInt32(stream))
+            )
+        }
+        #expect(
+            try await statuses(at: "https://localhost:\(peer.port)", ["reset", "refused"]) == [[200, 0], [0, 0]]
+        )
+        await peer.stop()
+    }
+
     @Test func whatFollowsAnAnswerIsNotTheNextAnswer() async throws {
         let server = try await PlainTLSServer.start(tls: nil) { request in
             let answer = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\n"

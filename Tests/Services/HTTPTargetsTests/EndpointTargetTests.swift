@@ -1,6 +1,8 @@
+import Delivery
 import EventModel
 import MemoryPorts
 import SansIO
+import ServiceKit
 import Testing
 
 @testable import Arrivals
@@ -14,6 +16,29 @@ import Testing
 
     private func header(_ name: String, of request: HTTPClientRequest?) -> String? {
         request?.headers.first { $0.name == name }?.value
+    }
+
+    @Test(arguments: [HTTPClientFailure.Kind.broken, .reset, .timedOut])
+    func aSuccessWithoutItsBodyDeliversButEnrichesNothing(kind: HTTPClientFailure.Kind) throws {
+        let bench = EndpointScene { _ in .failure(HTTPClientFailure(kind, "cut", mayHaveArrived: true, status: 200)) }
+        bench.connect()
+        bench.putRule()
+        bench.scene.put("shop")
+        bench.scene.shard.advance(by: .seconds(60))
+        #expect(bench.requests.count == 1 && bench.scene.book(bench.scene.bus()).delivered == 1)
+
+        let key = EndpointScene.destination
+        let arn = try #require(bench.endpoints.destination(key).flatMap { ARN($0.arn(key)) })
+        let role = "arn:aws:iam::\(RouterScene.a):role/hooks"
+        let sender = PipeSender(pipe: key, role: role, to: arn, dispatcher: bench.scene.router.targets)
+        var failures: [DeliveryFailure?] = []
+        let record = PipedRecord(id: "1", payload: Array("{}".utf8), time: bench.scene.shard.now)
+        record.document = record.payload
+        record.wantsResponse = true
+        sender.send([record]) { failures = $0 }
+        bench.scene.shard.advance(by: .seconds(1))
+        let code = kind == .broken ? "ERROR_FROM_TARGET" : kind == .reset ? "CONNECTION_FAILURE" : "TIMEOUT"
+        #expect(bench.requests.count == 2 && failures.map { $0?.code } == [code])
     }
 
     /// HTTP/2 allows no white space around a value.

@@ -64,6 +64,8 @@ struct AnswerReader {
     }
 
     var isComplete: Bool { place == .end }
+    /// Whether the header of the final answer is complete.
+    var hasHeader: Bool { place != .statusLine && place != .header }
     /// The memory of what has come.
     var bufferedBytes: Int { fieldBytes + line.count + response.body.count }
 

@@ -28,7 +28,7 @@ struct ClientFailure: Error {
     var message: String
     /// False when the server surely did not process the request.
     var mayHaveArrived: Bool
-    /// The status of an answer whose body was too large.
+    /// The status of an answer whose body was too large, or of a success without fields whose body did not end.
     var status: Int?
 
     init(_ reason: Reason, _ message: String, mayHaveArrived: Bool = false) {

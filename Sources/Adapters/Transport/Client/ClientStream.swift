@@ -50,7 +50,7 @@ class ClientStream {
     /// The whole answer has come.
     func receive(_ response: HTTPResponse) {}
 
-    /// The head of an answer in parts has come.
+    /// The head of an answer in parts has come. With ``ignoresFields``, also that of a success whose body is incomplete so far.
     func receiveHead(_ response: HTTPResponse) {}
 
     /// A part of an answer has come.

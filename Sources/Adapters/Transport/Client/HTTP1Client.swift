@@ -37,12 +37,16 @@ final class HTTP1Client {
         }
         do {
             let used = try exchange?.reader.take(bytes)
-            guard exchange?.reader.isComplete == true else { return holdAnswer(on: connection) }
+            guard exchange?.reader.isComplete == true else {
+                announceSuccess(to: stream)
+                return holdAnswer(on: connection)
+            }
             // What follows an answer belongs to no request, and must not be taken for the next answer.
             endIfComplete(on: connection, isLast: used != bytes.count)
         } catch {
             switch error {
             case .invalid(let text):
+                announceSuccess(to: stream)
                 giveUp(connection, "broke HTTP/1.1: \(text)")
             case .tooLong:
                 // The server works; only this answer is not taken.
@@ -55,6 +59,13 @@ final class HTTP1Client {
                 )
             }
         }
+    }
+
+    private func announceSuccess(to stream: ClientStream) {
+        guard stream.ignoresFields, exchange?.reader.hasHeader == true, let status = exchange?.reader.response.status,
+            status / 100 == 2
+        else { return }
+        stream.receiveHead(HTTPResponse(status: status))
     }
 
     private func holdAnswer(on connection: ClientConnection) {

@@ -9,6 +9,8 @@ final class WholeExchange: ClientStream {
     private let pool: ConnectionPool
     private let needsFields: Bool
     private let completion: Completion
+    /// The status of a success whose body has not ended. It counts whatever becomes of the body.
+    private var announcedStatus: Int?
 
     init(
         _ request: ClientRequest,
@@ -34,7 +36,13 @@ final class WholeExchange: ClientStream {
 
     override func receive(_ response: HTTPResponse) { finish(.success(response)) }
 
-    override func fail(_ error: ClientFailure) { finish(.failure(error)) }
+    override func receiveHead(_ response: HTTPResponse) { announcedStatus = response.status }
+
+    override func fail(_ error: ClientFailure) {
+        var error: ClientFailure = error
+        error.status = error.status ?? announcedStatus
+        finish(.failure(error))
+    }
 
     private func finish(_ result: Result<HTTPResponse, ClientFailure>) {
         guard !isDone else { return }

@@ -78,8 +78,8 @@ enum AnswerRules {
         isStrict: Bool,
         now: Timestamp
     ) -> DeliveryOutcome {
-        // A body that found no memory may do so next time, so a call that needs it is repeated.
-        let lacksBody: Bool = failure.kind == .overloaded && (call.waiter != nil || call.isConfigured)
+        // A body that found no memory, or did not come in time, may do so next time. So a call that needs it is repeated.
+        let lacksBody: Bool = failure.kind != .broken && (call.waiter != nil || call.isConfigured)
         // The target has decided; the rest of its answer does not matter.
         if let status = failure.status, !lacksBody, call.deliveries == 1 || !(200..<300).contains(status) {
             return outcome(of: HTTPResponse(status: status), to: call, isStrict: isStrict, now: now)
