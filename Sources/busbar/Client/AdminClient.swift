@@ -16,6 +16,8 @@ struct AdminClient {
         var status: Int?
         /// The cell to which the node refers.
         var otherCell: String?
+        /// Whether the address is that of a node's AWS API.
+        var isAPIListener: Bool = false
     }
 
     /// The request would cause the loss or the outage that this describes, and must be confirmed.
@@ -72,13 +74,32 @@ struct AdminClient {
     @discardableResult
     func call<Input, Output>(_ key: Route<Input, Output>, _ input: Input) throws -> Output {
         let route = AdminRoutes.shared[keyPath: key]
-        let (method, path) = (route.method, route.stem + input.targetSuffix)
-        let response = isSecure ? try askSecurely(method, path, input) : try askPlainly(method, path, input)
+        let response: HTTPResponse = try ask(route.method, route.stem + input.targetSuffix, input)
         if response.status == 200, let member = response.headers.first(where: { $0.name == MemberHeader.name }) {
             scope?.announce(member: member.value)
         }
         if response.status == 200, let output = try? Output(response: response) { return output }
+        if Self.isFromAPI(response), try !servesAdminRoutes() {
+            let text: String =
+                "\(url) is the API listener of a node, and not its admin address. "
+                + "Name the node with --config FILE, or its admin address with --admin or BUSBAR_ADMIN"
+            throw Failure(description: text, status: response.status, isAPIListener: true)
+        }
         throw failure(response.status, try? JSONObject(response: response))
+    }
+
+    private static func isFromAPI(_ response: HTTPResponse) -> Bool {
+        response.headers.contains { $0.name == "x-amzn-requestid" }
+    }
+
+    /// A development node has one listener for both APIs, and leaves the admin routes that it lacks to the AWS API.
+    private func servesAdminRoutes() throws -> Bool {
+        let route: AdminRoute<NoInput, AccountsView> = AdminRoutes.shared.accounts
+        return !Self.isFromAPI(try ask(route.method, route.stem, NoInput()))
+    }
+
+    private func ask(_ method: String, _ path: String, _ input: some AdminInput) throws -> HTTPResponse {
+        isSecure ? try askSecurely(method, path, input) : try askPlainly(method, path, input)
     }
 
     func call<Output>(_ key: Route<NoInput, Output>) throws -> Output { try call(key, NoInput()) }

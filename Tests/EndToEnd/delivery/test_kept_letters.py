@@ -54,6 +54,10 @@ def test_a_typo_loses_nothing(node):
     assert dlq(node, "list", "--json") == ""
     assert json.loads(dlq(tenant, "list", "--kept", "--json"))["messages"] == 6
     assert KEPT not in dlq(Tenant(node, B), "list")
+    for command in (["dlq", "list"], ["doctor"]):
+        astray = subprocess.run([BUSBAR, *command, "--admin", tenant.origin], capture_output=True, text=True, check=False)
+        printed = astray.stdout + astray.stderr
+        assert astray.returncode == 1 and "is the API listener of a node" in printed and "upgrade" not in printed, printed
 
     tenant.rule("mended", {"source": ["shop"]}, queue_arn(A, "orders"))
     tenant("events:RemoveTargets", Rule="removed", Ids=["1"])
