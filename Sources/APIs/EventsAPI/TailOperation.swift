@@ -9,6 +9,10 @@ import SansIO
 extension EventService {
     private static let action = "busbar:TailEvents"
     private static let longestWait = 20
+    /// The field of a note with the name of a tail. Such a call only keeps the tail from ending.
+    private static let prolongField: String = "Prolong"
+    /// Well within the time for which a tail waits for its next call.
+    private static let prolongInterval: Duration = .seconds(4)
 
     private typealias Tail = Request<BusAddress, (pattern: String?, name: String?, wait: Int)>
 
@@ -43,8 +47,18 @@ extension EventService {
             let events: [ArraySlice<UInt8>] = (output["Events"]?.array ?? []).map { Array(($0.string ?? "").utf8)[...] }
             var isCancelled: Bool = false
             request.call.onCancel { isCancelled = true }
-            filter.filter(events[...], for: .account(request.call.caller.account), on: router.clock) {
-                !isCancelled
+            let owner: WorkOwner = .account(request.call.caller.account)
+            let note: JSONObject = [Self.prolongField: output["Tail"] ?? .null]
+            var askedAt: Timestamp = router.clock.now
+            filter.filter(events[...], for: owner, on: router.clock) { [self] in
+                // The watcher cannot ask again before it has this page. If the tail ends nevertheless, its next call says so.
+                if !isCancelled, router.clock.now - askedAt >= Self.prolongInterval {
+                    askedAt = router.clock.now
+                    send(note) { _ in }
+                    // Each call to the other cell replaces this handler.
+                    request.call.onCancel { isCancelled = true }
+                }
+                return !isCancelled
             } then: { [output] shown in
                 var page: JSONObject = output
                 page["Events"] = .array(shown.map { .string(String(decoding: $0, as: UTF8.self)) })
@@ -63,6 +77,10 @@ extension EventService {
         let fieldFilter = { [self] in FieldFilter(access, Self.action, on: resources.bus(bus).resource) }
         guard catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
+        }
+        if let name: String = call.note?[Self.prolongField]?.string {
+            router.tails.prolong(try known(name, on: bus))
+            return answer(.success([:]))
         }
         let view = fieldFilter()
         let id: UInt64

@@ -138,6 +138,11 @@ public final class EventTails {
         if tail.answer == nil { rest(tail, id) }
     }
 
+    /// Starts the wait for the next question again, for a watcher whose own cell is still preparing the last page.
+    package func prolong(_ id: UInt64) {
+        if let tail = tails[id], tail.answer == nil { rest(tail, id) }
+    }
+
     /// Ends a tail. A question that waits gets no answer.
     public func end(_ id: UInt64) {
         guard let tail = tails.removeValue(forKey: id) else { return }

@@ -240,6 +240,39 @@ import Testing
         #expect(page?["Events"]?.array?.first?.string?.contains(#""detail":{"open":3}"#) == true)
     }
 
+    @Test func aTailLastsWhileTheCallersCellHidesFields() throws {
+        let hiding = "'Condition':{'StringEquals':{'busbar:Member':'detail.mine'}}"
+        scene.deny("'Action':'busbar:TailEvents','Resource':'*',\(hiding)")
+        let tail = try scene.call("events:TailEvents", bus).get()?["Tail"]?.string ?? ""
+        let next = "\(bus),'Tail':'\(tail)'"
+        let values = Array(repeating: "0", count: 170_000).joined(separator: ",")
+        let event = #"'Source':'s','DetailType':'t','Detail':'{\'mine\':[\#(values)]}'"#
+        try scene.root("events:PutEvents", "'Entries':[{\(event),\(bus)}]")
+        var result: APIResult?
+        scene.begin("events:TailEvents", next) { result = $0 }
+        // The caller's account gets one turn a second for its filter. The empty steps fill the rest of the slice.
+        let (busy, other) = (scene.machines[1], scene.machines[0])
+        let (clock, account) = (scene.cell(1).router.clock, WorkOwner.account(scene.caller))
+        func stall() {
+            guard result == nil else { return }
+            busy.pause()
+            _ = other.schedule(after: .seconds(1), for: .node) { busy.resume() }
+            for _ in 0..<45 { clock.yield(for: account) {} }
+            clock.yield(for: account, then: stall)
+        }
+        clock.yield(for: account, then: stall)
+        var seconds = 0
+        while result == nil, seconds < 100 {
+            scene.world.run(for: .seconds(1))
+            seconds += 1
+        }
+        let page = try #require(result).get()
+        #expect(seconds > 20 && page?["Events"]?.array?.count == 1)
+        #expect(scene.error("events:TailEvents", next) == "")
+        scene.world.run(for: .seconds(16))
+        #expect(scene.error("events:TailEvents", next).contains("The tail has ended"))
+    }
+
     @Test func aLongPollEndsWithItsClient() throws {
         let cancel = scene.begin("sqs:ReceiveMessage", "\(queue),'WaitTimeSeconds':20") { _ in
             Issue.record("it responded")
