@@ -40,6 +40,11 @@ struct LetterWalk {
     var choice: LetterInput
     var isKept: Bool { Self.isKept(queue) }
 
+    /// No target names the queue of a function, and its messages are no letters, so the node does not list it.
+    private static let functionAdvice: String =
+        "The messages in the queue of a function's DeadLetterConfig name no function, so they cannot be redriven: "
+        + "receive each with `aws sqs receive-message`, invoke the function with its body, then delete it."
+
     static func isKept(_ queue: String) -> Bool { KeptOrigin(queueName: ARN(queue)?.resource ?? queue) != nil }
 
     /// Finds a dead-letter queue by its ARN, or by a name that only one has.
@@ -83,7 +88,7 @@ struct LetterWalk {
         guard let first = found.first else {
             if isKept(name) { return name }
             let way = "`busbar dlq list` shows the dead-letter queues"
-            throw ValidationError("There is no dead-letter queue \(name): \(way).")
+            throw ValidationError("There is no dead-letter queue \(name): \(way). \(functionAdvice)")
         }
         guard found.count == 1 else {
             let names = found.prefix(5).joined(separator: ", ")

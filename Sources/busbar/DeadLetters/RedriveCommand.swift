@@ -70,6 +70,7 @@ extension DeadLetterCommand {
             print(
                 "\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "will go") to \(to ?? (plan.free == 1 ? "its target again" : "their targets again"))."
             )
+            for line in walk.lines(onOthers: plan.others) { print(line) }
             if dryRun, to != nil { print("Its policies, limits and rules are checked when the letters are sent.") }
             guard !dryRun, plan.free > 0 else { return try end(plan.obstacles(account: account)) }
             var run = LetterRun(walk, total: plan.free, rate: rate)

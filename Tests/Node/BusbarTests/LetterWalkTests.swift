@@ -22,4 +22,10 @@ import Testing
         #expect(throws: (any Error).self) { try find("late", among: [own]) }
         #expect(try find(other, among: [own], isCut: true) == other)
     }
+
+    /// The node does not list the dead-letter queue of a function.
+    @Test func anUnlistedNameTellsWhatToDoWithTheQueueOfAFunction() throws {
+        let error = try #require(throws: (any Error).self) { try find("failed", among: [own]) }
+        #expect("\(error)".contains("DeadLetterConfig") && "\(error)".contains("invoke the function with its body"))
+    }
 }
