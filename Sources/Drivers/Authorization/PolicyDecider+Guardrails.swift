@@ -14,6 +14,7 @@ extension PolicyDecider {
         bindings = guardrails.isEmpty ? nil : GuardrailBindings(guardrails)
         directoryRevision += 1
         guard bindings != nil else { return }
+        noteChange(of: nil)
         for observer in guardrailObservers { observer(self) }
     }
 

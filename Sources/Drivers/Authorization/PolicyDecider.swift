@@ -16,6 +16,7 @@ public final class PolicyDecider: AccessDecider {
             identities.directory = newValue
             bindings?.forget()
             directoryRevision += 1
+            noteChange(of: nil)
         }
     }
     /// The identities that tenants manage. The decider does not keep it alive.
@@ -51,6 +52,8 @@ public final class PolicyDecider: AccessDecider {
     var isSupposing: Bool = false
     /// Called when guardrails may refuse more than before, so that calls which wait are authorized anew.
     package var guardrailObservers: [(PolicyDecider) -> Void] = []
+    /// Called when the identities of an account change; with nil for declared identities and guardrails. It must decide nothing.
+    package var changeObservers: [(AccountID?) -> Void] = []
     private var compiled: PolicyCache
     /// By the spelling in requests.
     private var conditionKeys: [TextKey: ConditionKey] = [:]
@@ -77,7 +80,14 @@ public final class PolicyDecider: AccessDecider {
     package var loadingSteps: Int { compiled.steps + identities.loadingSteps }
 
     /// Makes the next decisions read an account's identities from the ``store`` again.
-    package func invalidate(_ account: AccountID) { identities.invalidate(account) }
+    package func invalidate(_ account: AccountID) {
+        identities.invalidate(account)
+        noteChange(of: account)
+    }
+
+    func noteChange(of account: AccountID?) {
+        for observer in changeObservers { observer(account) }
+    }
 
     /// Decides a request.
     public func decide(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {

@@ -23,6 +23,7 @@ final class FunctionTarget: TargetKind {
     let outlet: ResultOutlet?
     /// The errors of last attempts by their events, until their letters are made. A letter itself has only the message.
     var lastErrors: [UInt64: [UInt8]] = [:]
+    private var latestClearance: Clearance?
     private static let maximumErrors: Int = 64
     private static let maximumErrorBytes: Int = 32 << 10
     private var workers: FunctionWorkers { queues.workers }
@@ -117,6 +118,17 @@ final class FunctionTarget: TargetKind {
         if !results.isEmpty { report(results) }
     }
 
+    /// Invocations wait in memory while all workers are busy.
+    private func clearance(for reference: FunctionReference) -> Clearance {
+        if let latestClearance, !latestClearance.isRevoked { return latestClearance }
+        let made: Clearance = Clearance(of: self, dispatcher: queues.dispatcher) { [weak self] in
+            guard let self else { return false }
+            return refusal(reference) == nil
+        }
+        latestClearance = made
+        return made
+    }
+
     private func run(
         _ payload: TargetPayload,
         of reference: FunctionReference,
@@ -129,7 +141,10 @@ final class FunctionTarget: TargetKind {
         let limit: Int? = settings.map { min($0.retries, target.retryPolicy.maximumRetryAttempts) }
         let needsError: Bool = settings?.destination(.failure) != nil && count > limit ?? .max
         let settling: [DeliveryRef] = payload.attempt.source == .intake ? [ref] : []
-        return queues.run(invocation, under: settings, count: count, settling: settling) { [self] result, outcome in
+        let clearance: Clearance = self.clearance(for: reference)
+        return queues.run(invocation, under: settings, count: count, settling: settling, clearance: clearance) {
+            [self] result, outcome in
+            if result == .returned(.noRoom), clearance.isRevoked { return completion(.failed(.withdrawn)) }
             if needsError, case .failed(let error) = result, error.count <= Self.maximumErrorBytes {
                 if lastErrors.count >= Self.maximumErrors { lastErrors = [:] }
                 lastErrors[ref.event] = error

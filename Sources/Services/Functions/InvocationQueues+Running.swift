@@ -12,6 +12,7 @@ extension InvocationQueues {
     ///   - settings: those of its qualifier.
     ///   - count: the number of this attempt, from 1.
     ///   - settling: the delivery, if the write of the record can settle it.
+    ///   - clearance: must hold after a wait for a worker.
     ///   - completion: receives what the function has done, and what that means for the delivery.
     /// - Returns: the outcome if no worker takes the invocation; `completion` is not called then.
     func run(
@@ -19,17 +20,20 @@ extension InvocationQueues {
         under settings: AsyncSettings?,
         count: Int,
         settling: [DeliveryRef],
+        clearance: Clearance? = nil,
         completion: @escaping (InvocationOutcome, DeliveryOutcome) -> Void
     ) -> InvocationRefusal? {
         let reference: FunctionReference = given.function
         guard settings?.destination(.success) != nil else {
-            return workers.invoke(given) { [workers] in completion($0, DeliveryOutcome($0, of: reference, workers)) }
+            return workers.invoke(given, under: clearance) { [workers] in
+                completion($0, DeliveryOutcome($0, of: reference, workers))
+            }
         }
         guard !isCongested(reference.function) else { return .noRoom }
         var invocation: Invocation = given
         invocation.wantsAnswer = true
         let version: String = workers.version(of: invocation)?.name ?? FunctionVersion.latest
-        return workers.invoke(invocation) { [self] outcome in
+        return workers.invoke(invocation, under: clearance) { [self] outcome in
             guard case .succeeded(let response) = outcome, self.settings(of: reference)?.destination(.success) != nil
             else { return completion(outcome, DeliveryOutcome(outcome, of: reference, workers)) }
             let record: InvocationRecord = InvocationRecord(

@@ -19,7 +19,7 @@ public final class OutboundTargets {
             router?.targets.delivery.refill(key)
         }
         external = ExternalServices(http: http)
-        endpoints = Endpoints(router.context, http: http, digest: digest)
+        endpoints = Endpoints(router, http: http, digest: digest)
         let (signing, pausing) = endpoints.requirements
         router.durableServices.add(endpoints.connections, endpoints.destinations, signing, pausing)
         router.durableServices.add(endpoints.settingsRequirement)

@@ -180,6 +180,34 @@ import Transport
         await listener.stop()
     }
 
+    /// No handshake ends, so all requests wait for a connection.
+    @Test func onlyTheWaitingRequestsOfOneCallerAreWithdrawn() async throws {
+        let listener = try await SilentListener.start()
+        let url = "https://127.0.0.1:\(listener.port)/"
+        let callers = [(7, 2), (8, 1), (7, 1), (7, 1)].map { HTTPCaller(account: $0.0, number: $0.1) }
+        let lines = try await Self.withClient { (client, promise: EventLoopPromise<[String]>) in
+            var lines: [String] = []
+            for (index, caller) in callers.enumerated() {
+                var request = try Self.request(url)
+                request.caller = caller
+                client.send(request, timeout: TestTime.ample, maximumResponseBytes: 99) { result in
+                    guard case .failure(let failure) = result else { return }
+                    let cause = failure.message.contains("while the request waited") ? "withdrawn" : "other"
+                    lines.append("\(index) \(failure.kind) \(cause) \(failure.mayHaveArrived)")
+                    guard lines.count == 2 else { return }
+                    client.close(within: .zero).assumeIsolated().whenComplete { _ in promise.succeed(lines.sorted()) }
+                }
+            }
+            client.withdrawWaiting(of: callers[2])
+        }
+        #expect(
+            lines == [
+                "0 closed other false", "1 closed other false", "2 closed withdrawn false", "3 closed withdrawn false",
+            ]
+        )
+        await listener.stop()
+    }
+
     /// The batches cross together, and their requests are copies of each other.
     @Test func eachBatchHasItsOwnPermit() async throws {
         try await HTTPServer.forTest().use { server in

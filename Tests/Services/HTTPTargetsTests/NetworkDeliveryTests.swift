@@ -37,6 +37,8 @@ import Testing
         }
 
         func closeConnections(of accounts: [AccountID]) { closed += accounts }
+
+        func withdrawWaiting(of caller: HTTPCaller) {}
     }
 
     private let bench = EndpointScene { _ in .silence }

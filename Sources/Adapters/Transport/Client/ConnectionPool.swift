@@ -416,6 +416,15 @@ final class ConnectionPool: ClientConnectionOwner {
         resumptions = []
     }
 
+    /// Fails the waiting requests of one caller. Its open streams finish.
+    func withdrawWaiting(of caller: UInt64) {
+        let error: ClientFailure = ClientFailure(
+            .closed,
+            "the target or a permission has changed while the request waited"
+        )
+        for stream: ClientStream in waiting.removeAll(where: { $0.caller == caller }) { stream.fail(error) }
+    }
+
     /// Lets open streams finish, and starts no others.
     func close() {
         isClosing = true

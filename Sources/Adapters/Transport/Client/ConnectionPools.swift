@@ -136,6 +136,13 @@ final class ConnectionPools {
         }
     }
 
+    /// Fails the requests of a caller that wait for a connection.
+    func withdrawWaiting(of caller: HTTPCaller) {
+        for pool: ConnectionPool in pools.values.filter({ $0.target.account == caller.account }) {
+            pool.withdrawWaiting(of: caller.number)
+        }
+    }
+
     /// How many connections there are, including those that are being opened or closed.
     var openConnections: Int { pools.values.reduce(0) { $0 + $1.connectionCount } }
 

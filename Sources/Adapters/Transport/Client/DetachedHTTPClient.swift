@@ -139,6 +139,13 @@ public final class DetachedHTTPClient: HTTPClientPort {
         give(.closeConnections(accounts: accounts))
     }
 
+    /// Fails the requests that a caller has sent so far as `closed`, if they still wait for a connection.
+    package func withdrawWaiting(of caller: HTTPCaller) {
+        shard.preconditionInEventLoop()
+        give(.withdrawWaiting(caller))
+        handOver()
+    }
+
     private func give(_ order: consuming DetachedWorker.Order) {
         orders.append(order)
         if orderedRequests >= Self.crossingRequests { return handOver() }

@@ -17,6 +17,7 @@ final class DetachedWorker {
         case send(HTTPExchangeToken, [HTTPClientRequest], Terms, isBatch: Bool)
         case cancel(HTTPExchangeToken)
         case closeConnections(accounts: Set<UInt64>)
+        case withdrawWaiting(HTTPCaller)
     }
 
     /// The answers that the shard has yet to take. While it is busy, those of several rounds gather here, and cost it one task.
@@ -85,6 +86,7 @@ final class DetachedWorker {
                 streams[token.place]?.cancel()
                 streams[token.place] = nil
             case .closeConnections(let accounts): client.pools.closeConnections(of: accounts)
+            case .withdrawWaiting(let caller): client.pools.withdrawWaiting(of: caller)
             }
         }
     }

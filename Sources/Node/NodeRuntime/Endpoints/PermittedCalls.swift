@@ -97,4 +97,9 @@ final class PermittedCalls: PermittedClients {
         guarded.closeConnections(of: numbers)
         plain.closeConnections(of: numbers)
     }
+
+    func withdrawWaiting(of caller: HTTPCaller) {
+        guarded.withdrawWaiting(of: caller)
+        plain.withdrawWaiting(of: caller)
+    }
 }

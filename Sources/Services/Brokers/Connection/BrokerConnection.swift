@@ -3,6 +3,7 @@ import DequeModule
 import EventModel
 import MQTT
 import RetryControl
+import Router
 import SansIO
 
 /// Keeps a client connected to a broker: it dials, runs an `MQTTSession`, and dials again with backoff. Sources and destinations
@@ -17,6 +18,7 @@ public final class BrokerConnection {
         var message: MQTTMessage
         var isSuspect: Bool
         var isRefusedAtRabbitMQ: Bool
+        var clearance: Clearance?
         var prepare: Preparation?
         var completion: (BrokerProblem?) -> Void
     }
@@ -164,11 +166,13 @@ public final class BrokerConnection {
     /// `publishRejected` is permanent. The message waits during an attempt to connect, and fails between attempts.
     ///
     /// A suspect is a message that was in flight when a connection ended. It is sent alone, and others may overtake it.
-    /// A message that `isRefusedAtRabbitMQ` fails unsent if the broker turns out to be RabbitMQ.
-    public func publish(
+    /// A message that `isRefusedAtRabbitMQ` fails unsent if the broker turns out to be RabbitMQ. So does one whose `clearance`
+    /// does not hold when its turn comes.
+    package func publish(
         _ message: MQTTMessage,
         isSuspect: Bool = false,
         isRefusedAtRabbitMQ: Bool = false,
+        clearance: Clearance? = nil,
         prepare: Preparation? = nil,
         completion: @escaping (BrokerProblem?) -> Void
     ) {
@@ -184,6 +188,7 @@ public final class BrokerConnection {
                 message: message,
                 isSuspect: isSuspect,
                 isRefusedAtRabbitMQ: isRefusedAtRabbitMQ,
+                clearance: clearance,
                 prepare: prepare,
                 completion: completion
             )
@@ -317,7 +322,13 @@ public final class BrokerConnection {
         guard !waiting.isEmpty else { return }
         let now = uptime
         var steps: Int = Self.stepsPerTurn
+        let round: Clearance.Round = Clearance.Round()
         while session?.canPublish == true, let next = waiting.first {
+            if next.clearance?.holds(in: round) == false {
+                waiting.removeFirst()
+                fail([next.completion], .withdrawn)
+                continue
+            }
             if next.isRefusedAtRabbitMQ, status.dialect == .rabbitmq {
                 waiting.removeFirst()
                 fail([next.completion], .refusedAtRabbitMQ)
@@ -458,4 +469,5 @@ public final class BrokerConnection {
 
 extension BrokerProblem {
     static let refusedAtRabbitMQ: BrokerProblem = BrokerProblem(.publishRejected, "RabbitMQ would change the topic")
+    static let withdrawn: BrokerProblem = BrokerProblem(.overloaded, "the message was withdrawn while it waited")
 }

@@ -22,6 +22,7 @@ final class BrokerTarget: TargetKind {
     private let place: Resolved<ResourceKey>?
     /// The bus of the rule; empty for schedules and pipes, whose payloads were on none.
     private let bus: [String]
+    private var latestClearance: Clearance?
 
     init(_ target: RuleTarget, host: any TargetHost, backend: DestinationCatalog) {
         (self.target, self.host, destinations) = (target, host, backend)
@@ -89,11 +90,22 @@ final class BrokerTarget: TargetKind {
         return refusal.map { .failure($0) } ?? .success(outlet)
     }
 
+    /// Messages wait for the connection and for the broker's window.
+    private func clearance() -> Clearance {
+        if let latestClearance, !latestClearance.isRevoked { return latestClearance }
+        let made: Clearance = Clearance(of: self, dispatcher: destinations.targets) { [weak self] in
+            if case .success? = self?.outlet() { true } else { false }
+        }
+        latestClearance = made
+        return made
+    }
+
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
         switch outlet() {
         case .failure(let failure): report(.all(attempts.count, .failed(failure)))
         case .success(let outlet):
             let results = TurnResults(attempts.count, host.clock, report)
+            let clearance: Clearance = self.clearance()
             var last: (hops: [String], trace: String, trail: MessageTrail)?
             let known = target.takePayloads(of: attempts, host: host) { index, payload in
                 let topic: TopicTemplate.Topic
@@ -120,7 +132,14 @@ final class BrokerTarget: TargetKind {
                 }
                 let delivery: DeliveryRef? = target.isPiped ? nil : payload.attempt.ref
                 let trail: MessageTrail = last?.trail ?? MessageTrail()
-                outlet.publish(bytes, to: topic.text, trail: trail, for: delivery, refuseAtRabbitMQ: refuse) {
+                outlet.publish(
+                    bytes,
+                    to: topic.text,
+                    trail: trail,
+                    for: delivery,
+                    under: clearance,
+                    refuseAtRabbitMQ: refuse
+                ) {
                     results.add(DeliveryResult(index, $0))
                 }
                 return nil

@@ -38,7 +38,7 @@ package final class DestinationCatalog {
     /// One for each row.
     private(set) var outlets: [ResourceKey: Outlet] = [:]
     private let context: RouterContext
-    private weak var targets: TargetDispatcher?
+    private(set) weak var targets: TargetDispatcher?
     private let links: BrokerLinks
     private let echoes: EchoMemory
     private var isRunning: Bool = false

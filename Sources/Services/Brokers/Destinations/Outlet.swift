@@ -105,6 +105,7 @@ final class Outlet {
         to topic: String,
         trail: MessageTrail,
         for delivery: DeliveryRef?,
+        under clearance: Clearance,
         isRepeated: Bool = false,
         refuseAtRabbitMQ: (() -> Void)?,
         completion: @escaping (DeliveryOutcome) -> Void
@@ -121,6 +122,7 @@ final class Outlet {
             message,
             isSuspect: isSuspect,
             isRefusedAtRabbitMQ: refuseAtRabbitMQ != nil,
+            clearance: clearance,
             prepare: expected.map(preparation)
         ) { [self, stops] problem in
             defer { stopIfIdle() }
@@ -134,6 +136,7 @@ final class Outlet {
             let mayHaveArrived =
                 (!isRefusal || problem.isClosingMessage) && connection.status.connections != connections
             if let expected { echoes.settle(expected, isPublished: false, mayHaveArrived: mayHaveArrived) }
+            if problem == .withdrawn { return completion(.failed(.withdrawn)) }
             if problem == .refusedAtRabbitMQ, let refuseAtRabbitMQ { return refuseAtRabbitMQ() }
             guard problem.kind != .closed || stops == self.stops else { return completion(.failed(.interrupted)) }
             guard problem != .unacknowledged else {
@@ -142,6 +145,7 @@ final class Outlet {
                     to: topic,
                     trail: trail,
                     for: delivery,
+                    under: clearance,
                     isRepeated: true,
                     refuseAtRabbitMQ: refuseAtRabbitMQ,
                     completion: completion

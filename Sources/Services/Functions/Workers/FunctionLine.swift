@@ -1,3 +1,4 @@
+import Router
 import SansIO
 
 /// One function with its workers, and with the invocations that wait or run.
@@ -5,6 +6,7 @@ final class FunctionLine {
     struct Waiting {
         var invocation: Invocation
         var since: Timestamp
+        var clearance: Clearance?
         var completion: (InvocationOutcome) -> Void
     }
 

@@ -133,6 +133,15 @@ extension FunctionWorkers {
         _ invocation: Invocation,
         completion: @escaping (InvocationOutcome) -> Void
     ) -> InvocationRefusal? {
+        invoke(invocation, under: nil, completion: completion)
+    }
+
+    /// The same for a delivery. If it waits, and its clearance does not hold when a worker is free, it is returned as `noRoom`.
+    func invoke(
+        _ invocation: Invocation,
+        under clearance: Clearance?,
+        completion: @escaping (InvocationOutcome) -> Void
+    ) -> InvocationRefusal? {
         let now = clock.now
         if isFinished(invocation) {
             clock.yield(for: clock.turns.owner) { completion(.succeeded([])) }
@@ -142,7 +151,12 @@ extension FunctionWorkers {
         else { return .noWorker }
         var invocation = invocation
         invocation.version = catalog.state.version(invocation.function, requestID: invocation.requestID)?.name
-        let waiting = FunctionLine.Waiting(invocation: invocation, since: now, completion: completion)
+        let waiting = FunctionLine.Waiting(
+            invocation: invocation,
+            since: now,
+            clearance: clearance,
+            completion: completion
+        )
         if !line.idle.isEmpty, line.waitingCount == 0, mayStart(in: line) {
             line.count(invocation.size)
             assign(waiting, in: line)
@@ -317,12 +331,13 @@ extension FunctionWorkers {
         return recent.contains(Finished(function: function, requestID: invocation.requestID), now: clock.now)
     }
 
-    /// The invocation that has waited longest, and still needs to run.
+    /// The invocation that has waited longest, and still needs to run and may.
     private func takeOldest(of line: FunctionLine) -> FunctionLine.Waiting? {
         while let waiting = line.takeOldest() {
-            guard isFinished(waiting.invocation) else { return waiting }
+            let isDone: Bool = isFinished(waiting.invocation)
+            guard isDone || waiting.clearance?.holds() == false else { return waiting }
             line.count(-waiting.invocation.size)
-            clock.yield(for: clock.turns.owner) { waiting.completion(.succeeded([])) }
+            clock.yield(for: clock.turns.owner) { waiting.completion(isDone ? .succeeded([]) : .returned(.noRoom)) }
         }
         return nil
     }

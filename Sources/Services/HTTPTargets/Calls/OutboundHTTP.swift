@@ -13,6 +13,7 @@ final class OutboundHTTP {
     let networks: NetworkAccess
     /// Begins further deliveries of the target revision with this key at once.
     let refill: (UInt64) -> Void
+    let watch: CallWatch = CallWatch()
     private var lastCaller: UInt64 = 0
 
     init(_ clients: TargetClients?, networks: NetworkAccess, isStrict: Bool, refill: @escaping (UInt64) -> Void) {

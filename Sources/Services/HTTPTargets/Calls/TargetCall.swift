@@ -46,6 +46,8 @@ package protocol PermittedClients: AnyObject {
     func client(under permit: NetworkPermit) -> any HTTPClientPort
     /// Fails the requests of these accounts that wait for a connection, and closes their connections after the requests in flight.
     func closeConnections(of accounts: [AccountID])
+    /// Fails the requests of a caller that wait for a connection as `closed`, whether or not its account has rules.
+    func withdrawWaiting(of caller: HTTPCaller)
 }
 
 /// The HTTP clients that deliveries use.

@@ -18,6 +18,11 @@ final class TargetCalls {
     private var underWay = 0
     /// Until when the target wants no calls.
     private var pauseEnd = Timestamp.zero
+    /// What allows the calls. When it is replaced or revoked, those that still wait for a connection are withdrawn.
+    var clearance: Clearance? {
+        didSet { if oldValue != nil { withdrawWaiting() } }
+    }
+    private var isWatched: Bool = false
 
     /// The longest pause at a time. After it, one call finds out whether the target still wants it.
     private static let longestPause = Duration.seconds(600)
@@ -35,6 +40,8 @@ final class TargetCalls {
         caller = http.newCaller(of: target.account)
         self.limit = ConcurrencyLimit(limit)
     }
+
+    deinit { if isWatched { http.watch.remove(caller, of: target.account) } }
 
     /// How many deliveries may be under way. Those that share a call count each.
     var concurrency: Int { limit.value }
@@ -131,7 +138,25 @@ final class TargetCalls {
 
     private func client(for call: inout TargetCall, at time: Timestamp) throws(DeliveryFailure) -> any HTTPClientPort {
         guard time >= pauseEnd else { throw .paused(for: pauseEnd - time) }
+        if !isWatched { watch() }
         return try http.client(for: &call, of: target.account)
+    }
+
+    private func watch() {
+        guard clearance != nil, http.clients?.permitted != nil else { return }
+        isWatched = true
+        http.watch.add(self, as: caller, of: target.account)
+    }
+
+    /// Follows a change, for which the ``CallWatch`` has removed this target.
+    func review() {
+        isWatched = false
+        guard underWay > 0 else { return }
+        if clearance?.holds() == true { watch() } else { withdrawWaiting() }
+    }
+
+    private func withdrawWaiting() {
+        if underWay > 0 { http.clients?.permitted?.withdrawWaiting(of: caller) }
     }
 
     private func end(

@@ -33,6 +33,8 @@ final class EndpointTarget: HTTPTarget {
     private weak var requests: PreparedRequests?
     /// The connection that the destination named last. Each batch looks it up several times, and parsing its ARN is costly.
     private var named: ConnectionName?
+    /// The version for which ``TargetCalls/clearance`` was made.
+    private var cleared: WayVersion?
 
     init(_ target: RuleTarget, host: any TargetHost, backend endpoints: Endpoints) {
         self.target = target
@@ -92,6 +94,34 @@ final class EndpointTarget: HTTPTarget {
             self.connection = connection
             self.credentials = credentials
         }
+    }
+
+    /// Where a request goes, and with which secrets.
+    private struct WayVersion: Equatable {
+        let endpoint: String
+        let method: String
+        let connection: String
+        let sealed: String?
+
+        init(_ way: Way) {
+            endpoint = way.destination.endpoint
+            method = way.destination.method
+            connection = way.destination.connection
+            sealed = way.connection.connection.sealed
+        }
+    }
+
+    /// What a request that was made for a way needs after a wait: the target may still send, and would send the same.
+    private func clearance(of way: Way) -> Clearance {
+        let version: WayVersion = WayVersion(way)
+        if let known: Clearance = calls.clearance, !known.isRevoked, cleared == version { return known }
+        let made: Clearance = Clearance(of: self, dispatcher: endpoints.dispatcher) { [weak self] in
+            guard case .success(let present)? = self?.way() else { return false }
+            return WayVersion(present) == version
+        }
+        calls.clearance = made
+        cleared = version
+        return made
     }
 
     /// Empty if the destination was deleted, also if another one has its name now.
@@ -155,8 +185,6 @@ final class EndpointTarget: HTTPTarget {
 
     var destinationKey: NeededKey? { withBoundKey { NeededKey($0, fault: $1) } }
 
-    private var keyFault: KeyFault? { withBoundKey { $1 } }
-
     /// Passes on the tenant's key of the connection and its fault; nil if the connection has no such key.
     private func withBoundKey<Value>(_ body: (String, KeyFault?) -> Value?) -> Value? {
         let destination = place.flatMap { endpoints.destination($0.address.key) }
@@ -199,7 +227,9 @@ final class EndpointTarget: HTTPTarget {
                 .failed(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
             )
         }
-        if let fault: KeyFault = keyFault { return completion(.failed(DeliveryFailure(fault))) }
+        if let fault: KeyFault = endpoints.dispatcher?.keyFault(of: self) {
+            return completion(.failed(DeliveryFailure(fault)))
+        }
         switch way() {
         case .failure(let failure): completion(.failed(failure))
         case .success(let way):
@@ -212,6 +242,7 @@ final class EndpointTarget: HTTPTarget {
 
     private func begin(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {
         let builder = builder(for: way)
+        let clearance: Clearance = self.clearance(of: way)
         let line = endpoints.line(of: way.key, rate: way.destination.rate)
         var now = host.clock.now
         let results: TurnResults = TurnResults(attempts.count, host.clock, report)
@@ -240,9 +271,12 @@ final class EndpointTarget: HTTPTarget {
             call.waiter = waiter
             let completion: (DeliveryOutcome) -> Void = { results.add(DeliveryResult(index, $0)) }
             if startsNow {
-                send(call, way, at: now, completion: completion)
+                send(call, way, under: clearance, at: now, completion: completion)
             } else {
-                line.start { [self, call] in send(call, way, completion: completion) }
+                line.start { [self, call] in
+                    guard clearance.holds(in: line.round) else { return completion(.failed(.withdrawn)) }
+                    send(call, way, under: clearance, completion: completion)
+                }
                 // The line has read the clock. With an older time, it would count the time since then twice.
                 now = host.clock.now
             }
@@ -280,11 +314,12 @@ final class EndpointTarget: HTTPTarget {
     private func send(
         _ call: consuming TargetCall,
         _ way: Way,
+        under clearance: Clearance,
         at time: Timestamp? = nil,
         completion: @escaping (DeliveryOutcome) -> Void
     ) {
         if case .header = way.credentials.authorization { return calls.send(call, at: time, completion: completion) }
-        sendWithToken(call, way, completion: completion)
+        sendWithToken(call, way, under: clearance, completion: completion)
     }
 
     private func builder(for way: Way) -> EndpointRequest {
@@ -308,15 +343,20 @@ final class EndpointTarget: HTTPTarget {
     private func sendWithToken(
         _ call: TargetCall,
         _ way: Way,
+        under clearance: Clearance,
         isRepeated: Bool = false,
         completion: @escaping (DeliveryOutcome) -> Void
     ) {
+        var hasWaited: Bool = false
+        defer { hasWaited = true }
         endpoints.tokens.token(of: way.connection.key, way.connection.connection) { [self] result in
             switch result {
             case .failure(var failure):
                 // Somebody can authorize the connection again before the event is too old.
                 failure.isRetryable = true
                 completion(.failed(failure))
+            case .success where hasWaited && !clearance.holds(in: endpoints.tokens.round):
+                completion(.failed(.withdrawn))
             case .success(let field):
                 var authorized = call
                 authorized.request.headers.replace(with: field)
@@ -327,7 +367,8 @@ final class EndpointTarget: HTTPTarget {
                     }
                     endpoints.tokens.forget(field, of: way.connection.key)
                     guard !isRepeated else { return completion(outcome) }
-                    sendWithToken(call, way, isRepeated: true, completion: completion)
+                    guard clearance.holds() else { return completion(.failed(.withdrawn)) }
+                    sendWithToken(call, way, under: clearance, isRepeated: true, completion: completion)
                 }
             }
         }

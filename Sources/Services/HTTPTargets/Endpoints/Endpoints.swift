@@ -50,6 +50,7 @@ public final class Endpoints {
     let digest: any SigV4Digest
     unowned let context: RouterContext
     let http: OutboundHTTP
+    private(set) weak var dispatcher: TargetDispatcher?
     /// The credentials of connections, with the requests that targets have prepared with them. Nobody else keeps these, because
     /// they contain the secrets.
     private(set) var credentials:
@@ -62,9 +63,11 @@ public final class Endpoints {
     private var slots: [ResourceKey: CallSlots] = [:]
     private(set) lazy var tokens = TokenKeeper(self)
 
-    init(_ context: RouterContext, http: OutboundHTTP, digest: any SigV4Digest) {
+    init(_ router: EventRouter, http: OutboundHTTP, digest: any SigV4Digest) {
+        let context: RouterContext = router.context
         (self.http, self.digest) = (http, digest)
         self.context = context
+        dispatcher = router.targets
         let (storage, quotas) = (context.resourceStorage, context.settings.quotas)
         connections = ResourceTable(
             context.secretStorage,
@@ -72,9 +75,20 @@ public final class Endpoints {
             transfer: .configurationPieces
         )
         destinations = ResourceTable(storage, quota: quotas.apiDestinationsPerAccount, transfer: .configurationPieces)
-        connections.onChange = { [weak self] in self?.release($0) }
-        connections.onAccountChange = { [weak self] in self?.resume($0) }
+        let noteChange: (AccountID?) -> Void = { [weak watch = http.watch, weak context] account in
+            if let context { watch?.noteChange(of: account, on: context.clock) }
+        }
+        router.decider.changeObservers.append(noteChange)
+        connections.onChange = { [weak self] key in
+            noteChange(key.account)
+            self?.release(key)
+        }
+        connections.onAccountChange = { [weak self] key in
+            noteChange(key.account)
+            self?.resume(key)
+        }
         destinations.onChange = { [weak self] key in
+            noteChange(key.account)
             guard let self, destinations[key] == nil else { return }
             lines[key] = nil
             slots[key] = nil

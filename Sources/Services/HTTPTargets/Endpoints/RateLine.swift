@@ -1,4 +1,5 @@
 import RetryControl
+import Router
 import SansIO
 
 /// Starts calls in their order, and no more of them in a second than a rate allows.
@@ -11,6 +12,8 @@ final class RateLine {
     /// Whether calls are being started, or a timer will start them. A call can end at once, and the next one is then added
     /// while it runs; a timer for each of these would add up.
     private var isBusy = false
+    /// Shared by the calls that start together.
+    private(set) var round: Clearance.Round = Clearance.Round()
     private let clock: any ClockPort
     private let owner: WorkOwner
 
@@ -40,11 +43,13 @@ final class RateLine {
     func start(_ call: @escaping () -> Void) {
         guard !isBusy else { return waiting.append(call) }
         isBusy = true
+        round = Clearance.Round()
         if case .go = pacer.take(now: clock.now) { call() } else { waiting.append(call) }
         startNext()
     }
 
     private func startNext() {
+        round = Clearance.Round()
         while first < waiting.count {
             let now = clock.now
             if case .wait(let until) = pacer.take(now: now) {

@@ -26,6 +26,8 @@ final class TokenKeeper {
     private var waiting: [String: [Completion]] = [:]
     /// The next attempts to authorize connections without a token.
     private var retries: [ResourceKey: TimerToken] = [:]
+    /// Shared by those who have waited for the same token.
+    private(set) var round: Clearance.Round = Clearance.Round()
     private var context: RouterContext { endpoints.context }
 
     /// A token is renewed this many seconds before its end, or after half of its life if that is later. Otherwise each delivery
@@ -57,6 +59,7 @@ final class TokenKeeper {
                 endpoints.note(.deauthorized, failure.message.exposed(for: .noPayload), of: key, version: connection)
                 authorizeLater(key, connection)
             }
+            round = Clearance.Round()
             for completion in waiting.removeValue(forKey: arn) ?? [] { completion(result) }
         }
     }

@@ -1,0 +1,51 @@
+import Delivery
+import EventModel
+import KeyManagement
+
+/// A target's permission to begin deliveries that wait in memory after their dispatch, such as for a rate or a worker.
+///
+/// Once it has failed to hold, it stays revoked. Its deliveries then end with ``DeliveryFailure/withdrawn``, so that their next
+/// dispatch decides whether they wait, fail or are sent.
+package final class Clearance {
+    /// Stands for one stretch of code that begins waiting deliveries. Nothing changes during it, so policies are asked only once.
+    package final class Round {
+        package init() {}
+    }
+
+    package private(set) var isRevoked: Bool = false
+    private weak var kind: (any TargetKind)?
+    private weak var dispatcher: TargetDispatcher?
+    private let isAllowed: () -> Bool
+    private var passed: Round?
+
+    /// `isAllowed` repeats the checks of the kind itself, and must not keep it alive. Accounts and keys are checked here.
+    package init(of kind: any TargetKind, dispatcher: TargetDispatcher?, isAllowed: @escaping () -> Bool) {
+        self.kind = kind
+        self.dispatcher = dispatcher
+        self.isAllowed = isAllowed
+    }
+
+    /// Whether a waiting delivery may begin now.
+    package func holds(in round: Round = Round()) -> Bool {
+        guard !isRevoked, passed !== round else { return !isRevoked }
+        isRevoked = !isRunning || !isAllowed()
+        passed = round
+        return !isRevoked
+    }
+
+    private var isRunning: Bool {
+        guard let kind, let dispatcher else { return false }
+        return !dispatcher.context.catalog.state.paused.contains(kind.target.account)
+            && dispatcher.suspendedAccount(of: kind) == nil && dispatcher.keyFault(of: kind) == nil
+    }
+}
+
+extension DeliveryFailure {
+    /// The ``Clearance`` of the delivery was revoked before it began. It uses up no attempt.
+    package static let withdrawn: DeliveryFailure = DeliveryFailure(
+        code: "THROTTLING",
+        message: "The target or a permission has changed while the event waited, so it is checked again.",
+        isRetryable: true,
+        isOwn: true
+    )
+}
