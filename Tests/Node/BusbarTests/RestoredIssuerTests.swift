@@ -1,6 +1,7 @@
 import EventModel
 import MemoryPorts
 import SansIO
+import StorePorts
 import TLS
 import TestSupport
 import Testing
@@ -82,6 +83,26 @@ import Testing
         next.former = [scene.certifier.key]
         try next.sign(&lists, adding: [], filed: [], cells: [cell], now: now)
         #expect(lists.lists.map(\.serials) == [Set(own + other), Set(days > 0 ? other : own + other)])
+    }
+
+    @Test func malformedRowsOfEdgesStopNoRenewalAndLiftNoRevocation() throws {
+        let scene = try IssuerScene()
+        try scene.join("east", "east-1")
+        let damaged = try scene.joinEdge(scene.inviteEdge("shop", [account]))
+        let revoked = try scene.joinEdge(scene.inviteEdge("mill", ["222233334444"]))
+        let intact = try scene.joinEdge(scene.inviteEdge("farm", ["333344445555"]))
+        try scene.revokeEdge("mill")
+        let keys = ["edge/mill", "edge/shop", "leader/recovery-credential/edge/shop"]
+        scene.store.keep(keys.map { ConfigurationChange(key: $0, value: Array("{".utf8)) }) { #expect($0 == nil) }
+        scene.shard.run()
+        let former = try scene["east-1"].peer.fingerprint
+        try scene.lead()
+        #expect(try #require(scene.issuer).registry.malformedRows.keys.sorted() == keys)
+        #expect(try [intact, damaged, revoked].map(scene.renew) == [200, 200, 422])
+        scene.wait(200)
+        #expect(try scene["east-1"].peer.fingerprint != former)
+        try scene.lead()
+        #expect(scene.issuer?.registry.edges.mapValues(\.accounts) == ["shop": [account], "farm": ["333344445555"]])
     }
 
     /// The edge has not heard of the revocation, and registers its kit again. Either the revocation is forgotten, or it is made by an

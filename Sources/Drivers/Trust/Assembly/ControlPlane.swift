@@ -197,6 +197,9 @@ package final class ControlPlane {
     }
 
     private func open(_ authority: IssuanceSettings, _ stored: Stored, completion: @escaping () -> Void) {
+        for (key, reason) in stored.registry.malformedRows.sorted(by: { $0.key < $1.key }) {
+            ports.log.error("a row of an edge cannot be read, and is left out", ["row": key, "error": reason])
+        }
         let loaded: Issuer = Issuer(
             authority,
             own: settings.own,

@@ -46,6 +46,9 @@ package struct Registry: Sendable {
     package private(set) var gateways: Set<String> = []
     /// By ``holderID(_:_:)``.
     package private(set) var credentials: [String: RecoveryHolder] = [:]
+    /// The rows of edges that could not be read, by key, with the reason. They count as lost in a restore: the edge's certificates
+    /// bring its record back, and the revocation list keeps it out if it was revoked.
+    private(set) var malformedRows: [String: String] = [:]
     /// The edge that is not revoked for each account.
     private var edgeOfAccount: [AccountID: String] = [:]
     private let trustDomain: String
@@ -61,21 +64,29 @@ package struct Registry: Sendable {
     init(_ entries: [ConfigurationEntry] = [], trustDomain: String, certificates: any CertificatePort) throws {
         self.trustDomain = trustDomain
         grants = try GrantTable(entries.filter { $0.key.hasPrefix(GrantTable.prefix) }, trustDomain: trustDomain)
+        let ofEdges: [String] = [Enrollee.prefix(of: .edge), Self.credentialPrefix + Self.holderID(.edge, "")]
         for entry in entries {
-            func parsed<Value>(_ value: Value?) throws -> Value {
-                guard let value else { throw JoinFailure("the stored entry \(entry.key) is malformed") }
-                return value
+            do { try read(entry, certificates: certificates) } catch {
+                guard ofEdges.contains(where: entry.key.hasPrefix) else { throw error }
+                malformedRows[entry.key] = "\(error)"
             }
-            if entry.key.hasPrefix(Enrollee.prefix(of: .node)) {
-                put(try parsed(Enrollee(nodeRow: entry.value, trustDomain: trustDomain)))
-            } else if entry.key.hasPrefix(Enrollee.prefix(of: .edge)) {
-                put(try parsed(Enrollee(edgeRow: entry.value, certificates: certificates)))
-            } else if entry.key.hasPrefix(Self.gatewayPrefix) {
-                gateways.insert(String(entry.key.dropFirst(Self.gatewayPrefix.count)))
-            } else if entry.key.hasPrefix(Self.credentialPrefix) {
-                let id: String = String(entry.key.dropFirst(Self.credentialPrefix.count))
-                credentials[id] = try parsed(RecoveryHolder(json: entry.value)) as RecoveryHolder
-            }
+        }
+    }
+
+    private mutating func read(_ entry: ConfigurationEntry, certificates: any CertificatePort) throws {
+        func parsed<Value>(_ value: Value?) throws -> Value {
+            guard let value else { throw JoinFailure("the stored entry \(entry.key) is malformed") }
+            return value
+        }
+        if entry.key.hasPrefix(Enrollee.prefix(of: .node)) {
+            put(try parsed(Enrollee(nodeRow: entry.value, trustDomain: trustDomain)))
+        } else if entry.key.hasPrefix(Enrollee.prefix(of: .edge)) {
+            put(try parsed(Enrollee(edgeRow: entry.value, certificates: certificates)))
+        } else if entry.key.hasPrefix(Self.gatewayPrefix) {
+            gateways.insert(String(entry.key.dropFirst(Self.gatewayPrefix.count)))
+        } else if entry.key.hasPrefix(Self.credentialPrefix) {
+            let id: String = String(entry.key.dropFirst(Self.credentialPrefix.count))
+            credentials[id] = try parsed(RecoveryHolder(json: entry.value)) as RecoveryHolder
         }
     }
 
