@@ -1,5 +1,6 @@
 import AdminAPI
 import ArgumentParser
+import Backups
 import NodeSettings
 import SansIO
 import TLS
@@ -26,11 +27,21 @@ extension RotateCommand {
             return try RecoveryKit(file: kit)
         }
 
+        /// Refuses the kit of another cell.
+        func readKit(of cell: String) throws -> RecoveryKit {
+            let found: RecoveryKit = try readKit()
+            guard found.cell == cell else {
+                throw BackupCommand.Failure(description: "\(kit ?? "") is a kit of \(found.cell), not of \(cell).")
+            }
+            return found
+        }
+
         /// Replaces an intermediate. `edgeSubtrees` gets the trust domain.
         func replace(_ subject: Rotation.Subject, edgeSubtrees: ((String) throws -> [String])? = nil) async throws {
             _ = try await run(subject).perform { client, id in
                 let present: PresentAuthorities = try client.call(\.authorities)
                 guard let root = try readKit().authority else {
+                    _ = try readKit(of: client.call(\.kits).cell)
                     throw BackupCommand.Failure(
                         description: "\(kit ?? "") has no root CA. If its key is lost, run `busbar rotate root-ca`."
                     )
@@ -157,7 +168,7 @@ extension RotateCommand {
             var unwritten: RecoveryKit?
             let end: RotationStatus.Entry? = try await run.perform { client, id in
                 let forge: AuthorityForge = forge(try client.call(\.authorities))
-                let root: AuthorityForge.Root = try root(forge, unwritten: &unwritten)
+                let root: AuthorityForge.Root = try root(forge, kits: client.call(\.kits), unwritten: &unwritten)
                 let new: AuthorityReplacement = try forge.replace(
                     .rootAuthority,
                     with: root,
@@ -178,9 +189,18 @@ extension RotateCommand {
         }
 
         /// A run that has written the new kit and then failed is repeated with the root in that kit.
-        private func root(_ forge: AuthorityForge, unwritten: inout RecoveryKit?) throws -> AuthorityForge.Root {
+        private func root(_ forge: AuthorityForge, kits: KitsView, unwritten: inout RecoveryKit?) throws
+            -> AuthorityForge.Root
+        {
             guard let newKit else { throw ValidationError("Name a file for the kit with the new root with --new-kit.") }
-            var kit: RecoveryKit = try options.readKit()
+            var kit: RecoveryKit = try options.readKit(of: kits.cell)
+            let id: String? = kit.secret?.recipient.id
+            if !kits.kits.contains(where: { $0.id == id }) {
+                StandardStreams.say(
+                    "Warning: the cell does not list \(options.kit ?? ""), so \(newKit) will not recover it. Keep a kit that "
+                        + "`busbar kit list` shows too, or write one afterwards with `busbar kit write FILE --from \(newKit)`."
+                )
+            }
             guard RecoveryKit.exists(newKit) else {
                 let root: AuthorityForge.Root = try forge.makeRoot(random: random)
                 kit.authority = RecoveryKit.Authority(certificate: root.certificate, key: root.key)

@@ -66,6 +66,7 @@ final class RecoveryRun {
         stop = nil
         for line in recovery.leftToOperator(since: try backupTime()) { StandardStreams.say("note: \(line)") }
         for line in recovery.warnings + steps.lostPeers { StandardStreams.say("warning: \(line)") }
+        for line in foreignAddress { StandardStreams.say("warning: \(line). `busbar cell set-address` corrects it") }
         if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
         try steps.progress.write(in: layout.data)
         try serve()
@@ -207,7 +208,17 @@ final class RecoveryRun {
             )
         }
         if recovery.hasLostNodes { lines.append("All other nodes of \(cell) are revoked.") }
-        return lines + local
+        return lines + local + foreignAddress.map { "Warning: \($0)." }
+    }
+
+    /// A line if the address leads to another machine. The node would serve all the same, but no peer would reach it.
+    private var foreignAddress: [String] {
+        guard let address: String = steps.progress.request.address.flatMap(CellFounding.ipAddress),
+            AddressCheck.lacks(address)
+        else { return [] }
+        return [
+            "\(address) is no address of this machine, so peers reach the node only if it is forwarded here, as by NAT"
+        ]
     }
 
     private func perform(_ step: Recovery.Step) async throws -> Recovery.Outcome {
