@@ -5,6 +5,9 @@ import Yams
 
 /// The file in which a node keeps its `HeldSecrets`. The node cannot write beside its configuration, and copies of its data
 /// directory must not contain a root key, so the file has a directory of its own.
+///
+/// Without the file, the replaced secrets would be valid again. So a record in the data directory names the place where the node has
+/// last kept it: the node finds it there after a change of `secrets` or `data`, and knows if it is lost.
 package struct RotatedSecrets: Equatable, Sendable {
     package let directory: String
     package let file: String
@@ -33,36 +36,74 @@ package struct RotatedSecrets: Equatable, Sendable {
         self.init(data: data, directory: Self.directory(in: root, data: data))
     }
 
-    /// The content of the file; nil if there is none.
+    private var record: String { data + "/secrets.path" }
+
+    /// The path in the record; nil without one, and for a user who may not read the data directory.
+    private var recorded: String? {
+        FileManager.default.contents(atPath: record).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    private var absoluteFile: String { URL(fileURLWithPath: file).path }
+
+    private static func isMissing(_ path: String) -> Bool {
+        access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)
+    }
+
+    /// The file that has the present secrets; nil if there is none. It is another than ``file`` until the node has saved them there.
+    package var source: String? {
+        if FileSnapshot.current?.contents[file] != nil { return file }
+        if let recorded, recorded != absoluteFile, !Self.isMissing(recorded) { return recorded }
+        return Self.isMissing(file) ? nil : file
+    }
+
+    /// The content of the file; nil if the node has never had one.
     package func text() throws(TextFile.Failure) -> String? {
-        let isMissing: Bool = access(file, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)
-        if isMissing, FileSnapshot.current?.contents[file] == nil { return nil }
-        do { return try TextFile.read(file) } catch {
-            throw TextFile.Failure(description: "\(file) cannot be read: \(error)")
+        guard let source else {
+            guard recorded != nil else { return nil }
+            throw TextFile.Failure(
+                description: "\(file) is missing, which has the rotated secrets; put it back, or copy it from another "
+                    + "member. If it is lost, delete \(record), which makes the replaced secrets valid again"
+            )
+        }
+        do { return try TextFile.read(source) } catch {
+            throw TextFile.Failure(description: "\(source) cannot be read: \(error)")
         }
     }
 
     package func load() throws(TextFile.Failure) -> HeldSecrets {
         guard let text = try text() else { return HeldSecrets() }
         guard let held = HeldSecrets(json: Array(text.utf8)) else {
-            throw TextFile.Failure(description: "\(file) is corrupt; copy it from another member")
+            throw TextFile.Failure(description: "\(source ?? file) is corrupt; copy it from another member")
         }
         return held
     }
 
+    /// The same for the node itself, which brings the secrets to the configured place if it can write there.
+    package func loadAndSettle() throws(TextFile.Failure) -> HeldSecrets {
+        let held: HeldSecrets = try load()
+        if held.version > 0, recorded != absoluteFile, obstacle == nil { try save(held) }
+        return held
+    }
+
     package func save(_ held: HeldSecrets) throws(TextFile.Failure) {
-        try install(String(decoding: held.jsonBytes, as: UTF8.self) + "\n", owner: nil)
+        try write(String(decoding: held.jsonBytes, as: UTF8.self) + "\n", owner: nil)
+        if recorded != absoluteFile, !Self.isMissing(data) { try DurableFile.write(absoluteFile, to: record) }
     }
 
     /// Writes the ``text()`` of another machine. Root can give it to the node's user. A file that is corrupt, or has a root key that
     /// the text lacks, is set aside.
     package func install(_ text: String, owner: (user: uid_t, group: gid_t)?) throws(TextFile.Failure) {
+        try write(text, owner: owner)
+        try removeRecord()
+    }
+
+    private func write(_ text: String, owner: (user: uid_t, group: gid_t)?) throws(TextFile.Failure) {
         guard let new = HeldSecrets(json: Array(text.utf8)) else {
             throw TextFile.Failure(description: "the rotated secrets are malformed")
         }
         let losesKeys: Bool
         do { losesKeys = try !load().rootKeys.allSatisfy(new.rootKeys.contains) } catch { losesKeys = true }
-        if losesKeys { try keepCopy() }
+        if losesKeys, !Self.isMissing(file) { try keepCopy() }
         if access(directory, F_OK) != 0 {
             guard mkdir(parent, 0o755) == 0 ? chmod(parent, 0o755) == 0 : access(parent, F_OK) == 0,
                 mkdir(directory, 0o700) == 0, owner.map({ lchown(directory, $0.user, $0.group) }) ?? 0 == 0
@@ -74,10 +115,17 @@ package struct RotatedSecrets: Equatable, Sendable {
 
     /// Takes the secrets of an earlier installation out of use. They stay in the directory, because its backups may need them.
     package func setAside() throws(TextFile.Failure) {
+        try removeRecord()
         guard access(file, F_OK) == 0 else { return }
         try keepCopy()
         guard unlink(file) == 0 else { throw DurableFile.failure(file) }
         try DurableFile.syncDirectory(of: file)
+    }
+
+    private func removeRecord() throws(TextFile.Failure) {
+        guard recorded != nil else { return }
+        guard unlink(record) == 0 else { throw DurableFile.failure(record) }
+        try DurableFile.syncDirectory(of: record)
     }
 
     private func keepCopy() throws(TextFile.Failure) {

@@ -109,7 +109,9 @@ struct AdminCredentials: ParsableArguments {
             throw AdminClient.Failure(description: "the token file cannot be used: \(reason)")
         }
         // A user may be allowed to read one token file, but not all secrets of the node.
-        guard let secrets, access(secrets.file, R_OK) == 0 else { return configured.first }
+        guard let secrets, let source: String = secrets.source, access(source, R_OK) == 0 else {
+            return configured.first
+        }
         do { return try secrets.load().tokens(for: configured).first } catch {
             throw AdminClient.Failure(description: "the token cannot be found: \(error)")
         }

@@ -99,6 +99,38 @@ import Testing
         #expect(try TextFile.read(node.secrets.file + ".former-1").contains(newKey))
     }
 
+    @Test func theSecretsFollowAChangeOfTheirDirectory() throws {
+        try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
+        let usual = try rotate().secrets
+        let chosen = try read("secrets: kept").configuration.secrets
+        #expect(try chosen.load().tokens(for: [oldToken]) == [newToken])
+        let client = try AdminCredentials.parse([]).client("http://127.0.0.1:9090", environment: [:], folder: folder)
+        #expect(client.token == newToken)
+
+        var held = try chosen.loadAndSettle()
+        #expect(try TextFile.read(chosen.file).contains(newToken))
+        held.version = 2
+        try chosen.save(held)
+        // The first directory still has version 1.
+        #expect(try usual.loadAndSettle() == held)
+        try FileManager.default.removeItem(atPath: chosen.directory)
+        #expect(try usual.load() == held)
+    }
+
+    @Test func aLostFileBringsNoReplacedSecretBack() throws {
+        try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
+        let node = try rotate()
+        let held = try node.secrets.load()
+        let gate = AdminGate(node, log: Logger(label: "") { _ in SwiftLogNoOpLogHandler() })
+        try FileManager.default.removeItem(atPath: node.secrets.directory)
+        #expect(gate.heldSecrets() == nil)
+        // As when another member sends its copy.
+        try node.secrets.save(held)
+        #expect(gate.heldSecrets() == held)
+        try node.secrets.setAside()
+        #expect(gate.heldSecrets() == HeldSecrets())
+    }
+
     @Test func aJoiningMemberGetsThePresentSecrets() throws {
         _ = try rotate()
         let files = try JoinBundle(file: file, environment: [:]).files.mapValues { String(decoding: $0, as: UTF8.self) }

@@ -25,7 +25,7 @@ package struct SecretFiles: SecretsPort {
         self.report = report
     }
 
-    package func load() throws -> HeldSecrets { try configuration.secrets.load() }
+    package func load() throws -> HeldSecrets { try configuration.secrets.loadAndSettle() }
 
     package func save(_ secrets: HeldSecrets) throws { try configuration.secrets.save(secrets) }
 

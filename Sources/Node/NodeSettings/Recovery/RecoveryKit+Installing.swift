@@ -39,7 +39,7 @@ extension RecoveryKit {
         try layout.makeDirectory(data)
         if founds { try layout.allowFounding() }
         // The node's own are newer than the kit's.
-        if let rotated, try rotatedSecrets.text() == nil { try rotatedSecrets.install(rotated, owner: layout.owner) }
+        if let rotated, rotatedSecrets.source == nil { try rotatedSecrets.install(rotated, owner: layout.owner) }
         for file in all {
             if !Self.exists(file.path) {
                 try layout.makeDirectory(URL(fileURLWithPath: file.path).deletingLastPathComponent().path)
