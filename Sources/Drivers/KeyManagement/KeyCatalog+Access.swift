@@ -22,9 +22,13 @@ extension KeyCatalog {
         guard let address = addresses[arn], let key = keys[address], key.state == .enabled else {
             return fault(of: arn)
         }
-        // Like a queue without a policy, a key without one serves the rules of its own account.
-        if case .service(_, _, address.account) = user.subject, key.policy == nil, !isStrict { return nil }
-        return fault(on: resource(address), access, for: scope, region: address.region, by: user)
+        var asked: KeyUser = user
+        // Like a queue without a policy, a key without one serves the rules of its own account, unless a guardrail denies that.
+        if case .service(_, _, address.account) = user.subject, key.policy == nil, !isStrict {
+            guard decider.isGuarded(address.account) else { return nil }
+            asked.needsAllow = false
+        }
+        return fault(on: resource(address), access, for: scope, region: address.region, by: asked)
     }
 
     package func aliasNames(ofARN arn: String) -> [String] { addresses[arn].map(aliasNames(of:)) ?? [] }

@@ -26,7 +26,7 @@ package final class KeyCatalog {
     let storage: ResourceStorage
     let encryption: EncryptedStore
     let ring: KeyRing
-    let decider: any AccessDecider
+    let decider: PolicyDecider
     let isStrict: Bool
     /// A budget for a use of an account's key that no call makes.
     let work: (AccountID) -> WorkBudget
@@ -41,7 +41,7 @@ package final class KeyCatalog {
         _ storage: ResourceStorage,
         encryption: EncryptedStore,
         ring: KeyRing,
-        decider: any AccessDecider,
+        decider: PolicyDecider,
         isStrict: Bool,
         work: @escaping (AccountID) -> WorkBudget
     ) {
