@@ -28,6 +28,7 @@ import Testing
         #expect(["after noon", "kit replace", "edge revoke", "rotate node-ca"].allSatisfy { issuing.contains($0) })
         let other = Self.make(.disaster, .nodeAuthority).leftToOperator(since: "noon").joined()
         #expect(other.contains("kit replace") && !other.contains("node-ca"))
+        #expect([issuing, other].allSatisfy { $0.contains("tenant suspend") && $0.contains("busbar network") })
         #expect(Self.make(.plannedSwitch, .own).leftToOperator(since: "noon") == [])
     }
 

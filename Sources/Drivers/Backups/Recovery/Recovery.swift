@@ -121,7 +121,8 @@ package struct Recovery: JSONRecord, Equatable, Sendable {
     /// What no backup or peer can do for the operator. `time` is that of the latest state in the backup.
     package func leftToOperator(since time: String) -> [String] {
         guard purpose == .disaster else { return [] }
-        let own: String = "`busbar kit replace`, `busbar rotate` and deletions of keys"
+        let own: String =
+            "`busbar kit replace`, `busbar rotate`, `busbar tenant suspend`, changes with `busbar network` and deletions of keys"
         guard subject.issuer == .own else { return ["repeat \(own) from after \(time)"] }
         return [
             "repeat \(own) from after \(time). Also repeat `busbar edge revoke`, `busbar cell revoke` and `busbar cell retire`: "
