@@ -12,13 +12,18 @@ package struct CausedAction {
 
     /// The use of the KMS key of a resource, if it has one.
     package struct KeyUse {
-        fileprivate let resource: KeyedResource
+        fileprivate let key: String?
         fileprivate let scope: KeyScope
         fileprivate let access: KeyAccess
         fileprivate let keys: KeyCatalog
 
         package init(to access: KeyAccess, _ resource: KeyedResource, for scope: KeyScope, in keys: KeyCatalog) {
-            self.resource = resource
+            self.init(to: access, key: keys.key(of: resource), for: scope, in: keys)
+        }
+
+        /// For a resource that stores the ARN of its key itself.
+        package init(to access: KeyAccess, key: String?, for scope: KeyScope, in keys: KeyCatalog) {
+            self.key = key
             self.scope = scope
             self.access = access
             self.keys = keys
@@ -72,9 +77,10 @@ extension CallAuthorizer {
     }
 
     private func denial(ofKeyUse use: CausedAction.KeyUse) -> String? {
+        guard let key: String = use.key else { return nil }
         var user: KeyUser = KeyUser(subject, from: origin, work: work)
         user.callerPolicies = callerPolicies
-        return use.keys.denial(of: use.access, to: use.resource, for: use.scope, by: user)
+        return use.keys.denial(of: use.access, to: key, for: use.scope, by: user)
     }
 
     /// Throws the service's error if a Deny keeps the caller from having a key used for it.

@@ -61,6 +61,10 @@ extension EventService {
             guard let arn = request.fields.connection ?? movedConnection(request) else { return nil }
             return try connection(arn).resource.forIdentityPolicies(of: request.address.account)
         }
+        .checking { [self] request throws(AWSError) in
+            guard let arn: String = request.fields.connection ?? movedConnection(request) else { return }
+            try checkDecrypting(connection: arn, request.access)
+        }
         .run { [self] request, answer throws(AWSError) in
             var change = request.fields
             change.authorizedConnection = movedConnection(request)

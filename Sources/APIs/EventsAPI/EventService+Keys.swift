@@ -36,6 +36,15 @@ extension EventService {
         try access.requireCausing(keyUse: use)
     }
 
+    /// Checks a caller who chooses where the secrets of a connection are sent.
+    func checkDecrypting(connection arn: String, _ access: CallAuthorizer) throws(AWSError) {
+        guard let address: ResourceKey = ARN(arn).flatMap({ ResourceKey.parse($0) })?.key else { return }
+        let key: String? = endpoints.connection(address)?.boundKey
+        try access.requireCausing(
+            keyUse: CausedAction.KeyUse(to: .receive, key: key, for: .connection(address), in: router.keys)
+        )
+    }
+
     /// Ends the binding of a resource before the response to its deletion.
     func releasing(_ resource: KeyedResource, _ respond: @escaping Respond) -> Respond {
         { [keys = router.keys] result in keys.release(resource) { respond(result) } }

@@ -44,6 +44,10 @@ extension PipeService {
         let (key, access) = (request.address, request.access)
         let pipe = try existing(key)
         try checkStoredLog(of: pipe, at: key, access)
+        // The target gets the templates and parameters, which are under the key.
+        try access.requireCausing(
+            keyUse: CausedAction.KeyUse(to: .receive, key: pipe.boundKey, for: .pipe(key.pipeARN), in: router.keys)
+        )
         let role = router.resources.resource(named: pipe.role, caller: key.account, region: key.region)
         var effects = Self.reading.map { ($0, pipe.source) }
         for case let arn? in [pipe.enrichment, pipe.target] {

@@ -1,7 +1,7 @@
 import EventModel
 import Testing
 
-/// A caller who is denied a key cannot have it used by a redrive policy, an archive, a replay or a rule.
+/// A caller who is denied a key cannot have it used by a redrive policy, an archive, a replay, a rule, a pipe or an API destination.
 @Suite struct CausedKeyUseTests {
     private let keys = KeyScene()
     private var scene: DenyScene { keys.base }
@@ -37,6 +37,22 @@ import Testing
         )
         let source = "'EventSourceArn':'\(scene.arn("events", "archive/keyed"))','EventStartTime':1,'EventEndTime':2"
         expectOnlyADenyRefuses("events:StartReplay", "'ReplayName':'new',\(source),'Destination':{'Arn':'\(bus)'}")
+    }
+
+    @Test func theParametersOfAPipe() {
+        let route = "'Source':'\(scene.arn("sqs", "K"))','Target':'\(scene.arn("sqs", "dead"))'"
+        let settings = "'RoleArn':'\(scene.role)','DesiredState':'STOPPED','KmsKeyIdentifier':'\(keys.key)'"
+        keys.root("pipes:CreatePipe", "'Name':'keyed',\(route),\(settings)")
+        expectOnlyADenyRefuses("pipes:StartPipe", "'Name':'keyed'")
+    }
+
+    @Test func theSecretsOfAConnection() {
+        keys.root("events:UpdateConnection", "'Name':'c','KmsKeyIdentifier':'\(keys.key)'")
+        let connection = "'ConnectionArn':'\(scene.connection)'"
+        expectOnlyADenyRefuses("events:CreateApiDestination", "'Name':'new',\(connection),\(DenyScene.endpoint)")
+        expectOnlyADenyRefuses("events:UpdateApiDestination", "'Name':'d','InvocationEndpoint':'https://example.org/'")
+        scene.deny("'Action':'kms:*','Resource':'\(keys.key)'")
+        #expect(scene.error("events:UpdateApiDestination", "'Name':'d','InvocationRateLimitPerSecond':5") == "")
     }
 
     @Test func archivesAndRulesOfABus() {

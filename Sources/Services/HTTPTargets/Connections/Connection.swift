@@ -217,7 +217,7 @@ extension ResourceKey {
     }
 
     /// Reads the ARN of a connection or an API destination; nil for any other.
-    static func parse(_ arn: ARN) -> (key: ResourceKey, uuid: String)? {
+    package static func parse(_ arn: ARN) -> (key: ResourceKey, uuid: String)? {
         let parts = arn.resource.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard arn.service == "events", parts.count == 3, let kind = Kind(endpoint: parts[0]),
             let account = AccountID(arn.account), !parts[1].isEmpty
