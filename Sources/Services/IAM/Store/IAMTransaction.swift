@@ -91,6 +91,13 @@ package final class IAMTransaction {
             needsSurvey = true
             return
         }
+        // Only the node knows the placeholders. A stack's rollback or deletion would revoke this one for all who use it.
+        if arns.contains(role.arn(in: account)), store.identity(id: role.id, in: account) == nil,
+            role.tags.contains(where: { $0.key == "busbar:stack" })
+        {
+            let remedy: String = "Give the stack's role another name, or create this one outside the stack."
+            throw IAMError(.alreadyExists, "Role with name \(role.name) is in use as a placeholder. \(remedy)")
+        }
         if replacesPlaceholder { arns.remove(role.arn(in: account)) }
         if arns.count != table[key]?.arns.count { try write(PlaceholderList(arns: arns), named: key.name, to: table) }
     }
