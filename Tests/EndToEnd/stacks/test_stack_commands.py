@@ -23,7 +23,7 @@ from cluster import BUSBAR
 from harness import A, B
 from stack_commands import Stacks
 
-TEMPLATE = pathlib.Path(__file__).with_name("two_accounts.yaml")
+TEMPLATE = pathlib.Path(__file__).parents[3] / "deploy/examples/stacks/two_accounts.yaml"
 ROUTE = (TEMPLATE, "--name", "route")
 # It updates both rules, and replaces the queue.
 CHANGE = ("--parameter", "Source=till", "--parameter", "QueueName=sales")
