@@ -27,7 +27,7 @@ struct Secrets {
     let remarks: RemarkList
 
     func removed(from properties: JSONObject) -> JSONObject {
-        guard [.connection, .destination, .pipe, .rule].contains(address.kind) else { return properties }
+        guard [.connection, .destination, .pipe, .rule, .schedule].contains(address.kind) else { return properties }
         return JSONObject(properties.members.map { .init(key: $0.key, value: removed(from: $0.value, under: $0.key)) })
     }
 
@@ -55,6 +55,13 @@ struct Secrets {
             return isSecret(url: url) ? Self.marker : value
         case .string(let segment) where key == "PathParameterValues":
             return !segment.hasBytePrefix("$.") && Self.hasToken(segment) ? Self.marker : value
+        // A parameter would hide the whole input, and the ARNs in it.
+        case .string(let input) where key == "Input" || key == "InputTemplate":
+            if Self.suggestsSecret(input, input) || Self.secretURLs.contains(where: input.lowercased().containsBytes) {
+                let reason: String = "It may have a secret, and is in the file. Check it before you share the file."
+                remarks.add(.attention, "\(key) of the \(address.title)", reason)
+            }
+            return value
         default:
             return value
         }

@@ -231,6 +231,20 @@ import Testing
         #expect(export.remarks.filter { $0.kind == .attention }.map(\.subject) == copied)
     }
 
+    @Test func anInputThatMayHaveASecretIsRemarked() throws {
+        let bench = try ExportBench()
+        try bench.run(
+            """
+            sqs CreateQueue 'QueueName':'q'
+            events PutRule 'Name':'a','~EventPattern':{'source':['s']}
+            events PutTargets 'Rule':'a','Targets':[{'Id':'t','Arn':'arn:aws:sqs:#:q','~Input':{'password':'hush'}}]
+            events PutRule 'Name':'b','~EventPattern':{'source':['s']}
+            events PutTargets 'Rule':'b','Targets':[{'Id':'t','Arn':'arn:aws:sqs:#:q','~Input':{'colour':'red'}}]
+            """
+        )
+        #expect(try bench.export().remarks.filter { $0.kind == .attention }.map(\.subject) == ["Input of the rule a"])
+    }
+
     @Test func aTestOfAPartOfTheAccountOrRegionIsRemarked() throws {
         let bench = try ExportBench()
         let patterns = [
