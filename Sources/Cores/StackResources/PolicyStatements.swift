@@ -78,14 +78,9 @@ struct PolicyStatements: Equatable {
         }
     }
 
-    /// The `Sid` alone does not tell: the rollback of an update that found its `Sid` taken names the statement of another.
+    /// Only the whole statement tells: the rollback of an update that found its `Sid` taken names the statement of another.
     private func hasAdded(_ live: JSONValue) -> Bool {
-        statements.contains { own in
-            Self.isSame(live, as: own)
-                && ["Effect", "Principal"].allSatisfy {
-                    PropertyShape.document.matches(live.object?[$0], own.object?[$0])
-                }
-        }
+        statements.contains { PropertyShape.document.matches(live, $0) }
     }
 
     private static func isSame(_ live: JSONValue, as own: JSONValue) -> Bool {
@@ -108,5 +103,13 @@ struct PolicyStatements: Equatable {
         return list.children.filter { $0.containsSecret && $0["Sid"]?.publicText?.isEmpty != false }.map {
             $0.error("a statement with a secret needs a Sid, by which the stack finds it again")
         }
+    }
+}
+
+extension JSONValue {
+    /// The statements with the effect Deny, in all policies within this value.
+    package var denyStatements: [JSONValue] {
+        guard let object else { return (array ?? []).flatMap(\.denyStatements) }
+        return object["Effect"]?.string == "Deny" ? [self] : object.members.flatMap(\.value.denyStatements)
     }
 }

@@ -19,6 +19,9 @@ final class Deployer {
         var entry: Entry?
     }
 
+    /// Of the commands that write one policy at once, each check lets at least one finish.
+    private static let statementChecks: Int = 10
+
     private let run: StackRun
     private let deployment: Deployment
     private var values: KnownValues
@@ -48,6 +51,7 @@ final class Deployer {
                     if let reason = restorePolicies(of: step) { throw Self.failure(step.resource.logicalID, reason) }
                 }
             }
+            try confirmStatements()
             try commit()
         } catch {
             for (key, prior) in untouched { run.record.entries[key] = prior.entry }
@@ -248,6 +252,59 @@ final class Deployer {
             run.report(.done(.retain, logicalID: entry.logicalID, type: entry.type))
         }
         run.record = committed
+    }
+
+    /// The policy of a queue or a bus is read and written whole, so a writer that has read it a moment earlier drops new statements.
+    private func confirmStatements() throws(StackRun.Halt) {
+        let created: [Entry] = deployment.steps.filter { $0.kind == .create }.compactMap {
+            run.record.entries[$0.entry.key]
+        }
+        let new: Set<TextKey> = Set(created.compactMap(\.holderKey))
+        let exposed: [Step] = deployment.steps.filter { (step: Step) -> Bool in
+            guard step.change != nil, let entry = run.record.entries[step.entry.key] else { return false }
+            if entry.type == "AWS::Events::EventBus" {
+                return step.kind != .create && entry.latest.properties["Policy"] != nil
+            }
+            let holders: [TextKey] = entry.holderKeys
+            return Activity.mergesStatements(entry.type)
+                && (holders.isEmpty || !holders.allSatisfy { new.contains($0) })
+        }
+        guard !exposed.isEmpty else { return }
+        // It differs between stacks, so that two commands do not collide again.
+        let spread: Int = run.record.token.utf8.reduce(0) { ($0 * 31 + Int($1)) % 500 }
+        for check in 1...Self.statementChecks {
+            site.clock.pause(for: .milliseconds(500 + spread))
+            var isIntact: Bool = true
+            for step in exposed {
+                guard try lacksStatements(step) else { continue }
+                isIntact = false
+                let id: String = step.resource.logicalID
+                guard check < Self.statementChecks else {
+                    throw Self.failure(id, "another writer keeps removing its statements")
+                }
+                if let reason = restorePolicies(of: step) { throw Self.failure(id, reason) }
+            }
+            if isIntact { return }
+        }
+    }
+
+    private func lacksStatements(_ step: Step) throws(StackRun.Halt) -> Bool {
+        guard let entry = run.record.entries[step.entry.key] else { preconditionFailure("every step has an entry") }
+        let type: any ResourceType = step.resource.type
+        let spec: ResourceSpec = run.inspector.spec(entry, entry.latest.properties)
+        do throws(CallFailure) {
+            return try site.persisting { () throws(CallFailure) -> Bool in
+                guard let live = try type.read(spec, identity: entry.identity, at: site) else { return true }
+                return type.drift(of: live, from: spec).contains {
+                    entry.type != "AWS::Events::EventBus" || $0 == "Policy"
+                }
+            }
+        } catch {
+            guard error.kind == .denied else { throw failure(step.resource.logicalID, error) }
+            // The new statements themselves may deny the read.
+            run.report(.note("\(step.resource.logicalID) is written, but cannot be read back: \(run.describe(error))"))
+            return false
+        }
     }
 
     /// A statement that has moved to this resource goes when its former one is updated or deleted. Returns why it cannot be put back.

@@ -105,8 +105,9 @@ struct Inspector {
         case withheld(String)
     }
 
-    /// Deletes the resource if it is the stack's.
-    func delete(_ entry: Entry, destroying consent: DataConsent) throws(CallFailure) -> Deletion {
+    /// Deletes the resource if it is the stack's. `policies` are attached to it, and are deleted afterwards.
+    func delete(_ entry: Entry, with policies: [Entry], destroying consent: DataConsent) throws(CallFailure) -> Deletion
+    {
         let type: any ResourceType = try type(of: entry)
         var result: Deletion = .nothingFound
         for settings in entry.versions {
@@ -117,15 +118,16 @@ struct Inspector {
                 return .withheld(contents)
             }
             result = .done
+            let whole: ResourceSpec = spec(entry, settings.properties).adopting(policies, at: site)
             do throws(CallFailure) {
-                try type.delete(live, spec(entry, settings.properties), at: site)
+                try type.delete(live, whole, at: site)
             } catch {
                 // An interrupted update has left parts of several versions, such as the targets of a rule.
                 guard error.kind == .conflict, entry.versions.count > 1 else { throw error }
                 guard try converge(entry, to: settings, revealed: settings.properties) != nil,
                     let uniform = try sight(entry, as: settings).live
                 else { continue }
-                try type.delete(uniform, spec(entry, settings.properties), at: site)
+                try type.delete(uniform, whole, at: site)
             }
         }
         return result

@@ -128,5 +128,10 @@ enum Activity {
         type.hasSuffix("Policy") || type.hasBytePrefix("AWS::IAM::") || type == "AWS::Events::EventBus"
     }
 
+    /// Whether it consists of statements in the policy of a queue or a bus.
+    static func mergesStatements(_ type: String) -> Bool {
+        type.hasSuffix("Policy") && (type.hasBytePrefix("AWS::SQS::") || type.hasBytePrefix("AWS::Events::"))
+    }
+
     static func grantsAccess(_ type: String) -> Bool { type.hasSuffix("Policy") || type == "AWS::Lambda::Permission" }
 }

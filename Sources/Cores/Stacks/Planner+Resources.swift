@@ -76,6 +76,9 @@ extension Planner {
         let drift: [String] = isSettled ? resource.type.drift(of: live, from: spec) : []
         var reasons: [String] = given + Self.reasons(for: wanted.changes(from: entry.earliest), in: wanted)
         if !isSettled, given.isEmpty { reasons.append("an earlier command has not finished with it") }
+        if live.losesDeny(in: drift, of: entry.type, recorded: settings.properties, wanted: wanted.known) {
+            reasons.append(StackChange.lossOfDeny)
+        }
         var step: Step = Step(resource: resource, entry: entry, kind: isSettled && drift.isEmpty ? .compare : .update)
         step.live = live
         if !reasons.isEmpty || !drift.isEmpty {

@@ -112,7 +112,7 @@ struct Planner {
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty
                 && record.committing(deployment, entries: entries, outputs: outputs) == former,
-            needsConsent: changes.contains { $0.contents != nil || needsConsent($0) },
+            needsConsent: changes.contains { $0.contents != nil || $0.removesDeny || needsConsent($0) },
             version: stored?.version ?? 0,
             former: former,
             record: record,
@@ -176,7 +176,7 @@ struct Planner {
 
     private mutating func planRemovals(retained: inout Set<TextKey>) throws(StackError) -> [StackChange] {
         var changes: [StackChange] = []
-        for entry in former.sortedEntries.filter({ !taken.contains($0.key) }).inDeletionOrder() {
+        for entry in former.sortedEntries.filter({ !taken.contains($0.key) }).inDeletionOrder().withDeniesLast() {
             let index: Int? = replaced[entry.key]
             let isReplaced: Bool = index.map { steps[$0].entry.type == entry.type } ?? false
             let isKept: Bool = index.map { steps[$0].resource.source.updateReplacePolicy != .delete } ?? false
@@ -247,6 +247,14 @@ struct Planner {
         }
     }
 
+    private func movesGrantsEarly(toReplacementOf id: String) -> Bool {
+        let updated: [Step] = steps.filter {
+            $0.change?.action == .update && $0.resource.source.dependencies.contains(id)
+        }
+        return updated.contains { Activity.sharesPolicies($0.entry.type) }
+            && updated.contains { Activity.brake(of: $0.entry.type) != nil }
+    }
+
     private func notes(for stored: StoredStack?) -> [String] {
         var notes: [String] = stored?.notes(on: former) ?? []
         if !binding.reused.isEmpty {
@@ -254,6 +262,12 @@ struct Planner {
         }
         if !binding.unused.isEmpty {
             notes.append("The template does not use these parameters: \(binding.unused.joined(separator: ", ")).")
+        }
+        for index in replaced.values.sorted() where movesGrantsEarly(toReplacementOf: steps[index].resource.logicalID) {
+            notes.append(
+                "The grants for \(steps[index].resource.logicalID) move to its replacement before its senders do. "
+                    + "What they send in between can be refused, and become dead letters."
+            )
         }
         var seen: Set<TextKey> = []
         return notes + selection.notes.filter { seen.insert(TextKey($0)).inserted }

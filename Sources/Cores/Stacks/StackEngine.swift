@@ -68,7 +68,7 @@ package final class StackEngine {
             inspector: Inspector(of: record, named: name, at: site)
         )
         var changes: [StackChange] = []
-        for entry in former.sortedEntries.inDeletionOrder() {
+        for entry in former.sortedEntries.inDeletionOrder().withDeniesLast() {
             let isAbandoned: Bool = abandonsAll || abandoning.contains(entry.logicalID)
             let removal: Survey.Removal = try survey.removal(
                 of: entry,
@@ -195,7 +195,7 @@ package final class StackEngine {
     private static func check(_ consent: StackConsent, for plan: StackPlan) throws(StackError) {
         var problems: [TemplateError] = []
         if plan.needsConsent, !consent.deletes {
-            problems.append(TemplateError(line: nil, "It deletes or replaces resources (--yes)"))
+            problems.append(TemplateError(line: nil, "It deletes or replaces resources, or removes a Deny (--yes)"))
         }
         for change in plan.changes where !consent.destroysData {
             guard let contents = change.contents else { continue }

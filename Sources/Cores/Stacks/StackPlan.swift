@@ -25,6 +25,10 @@ package struct StackChange: Equatable, Sendable {
     /// The data that the change would destroy, such as "3 messages".
     package internal(set) var contents: String?
 
+    static let lossOfDeny: String = "the repair removes a Deny that was written outside the stack"
+
+    package var removesDeny: Bool { reasons.contains(Self.lossOfDeny) }
+
     package init(
         action: Action,
         logicalID: String,
@@ -73,7 +77,7 @@ package struct StackPlan {
     package let unusedWords: [String]
     /// Whether neither a resource nor the record would change.
     package let isEmpty: Bool
-    /// Whether it deletes the stack, deletes or replaces a resource, or destroys data.
+    /// Whether it deletes the stack, deletes or replaces a resource, destroys data, or removes a Deny of somebody else.
     package let needsConsent: Bool
     /// The version of the record that was planned with; zero for a new stack.
     let version: Int

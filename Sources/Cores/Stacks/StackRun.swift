@@ -109,25 +109,33 @@ final class StackRun {
     /// Deletes what it can, and adds the rest to `leftovers`. What one of those needs stays too, as does all in `needed`.
     func delete(_ entries: [Entry], except needed: Set<TextKey> = []) throws(StackError) {
         var needed: Set<TextKey> = needed
-        for entry in entries.inDeletionOrder() {
+        var staying: [Entry] = []
+        let denying: [Entry] = entries.filter(\.denies)
+        for entry in entries.inDeletionOrder().withDeniesLast() {
             try checkContinuation()
-            let isNeeded: Bool = needed.contains(TextKey(entry.logicalID))
-            guard let reason = isNeeded ? "a resource that stays needs it" : obstacle(toDeleting: entry) else {
-                continue
+            let reason: String?
+            if entry.denies, let holder = staying.first(where: entry.isPolicy) {
+                reason = "it has a Deny for \(holder.logicalID), which stays"
+            } else if needed.contains(TextKey(entry.logicalID)) {
+                reason = "a resource that stays needs it"
+            } else {
+                reason = obstacle(toDeleting: entry, with: denying.filter { $0.isPolicy(of: entry) })
             }
+            guard let reason else { continue }
             try checkContinuation()
+            staying.append(entry)
             needed.formUnion(entry.dependencies.map { TextKey($0) })
             leave(entry, "is not deleted: \(reason)")
         }
     }
 
     /// Deletes a resource and its entry, or says why not.
-    func obstacle(toDeleting entry: Entry) -> String? {
+    func obstacle(toDeleting entry: Entry, with policies: [Entry] = []) -> String? {
         let allowed: DataConsent = !consent.destroysData ? .nothing : isRollingBack ? .nominal : .everything
         let deletion: Inspector.Deletion
         do throws(CallFailure) {
             deletion = try inspector.site.persisting { () throws(CallFailure) -> Inspector.Deletion in
-                try inspector.delete(entry, destroying: allowed)
+                try inspector.delete(entry, with: policies, destroying: allowed)
             }
         } catch {
             return describe(error)

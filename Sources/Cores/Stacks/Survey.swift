@@ -85,7 +85,21 @@ struct Survey {
     /// After all removals. A bus or a group cannot be deleted while it has a rule, an archive or a schedule.
     mutating func losses() throws(StackError) -> Losses {
         var result: Losses = Losses()
+        let removed: [Entry] = deleted.sorted { $0.key < $1.key }.flatMap(\.value)
+        for entry in removed where entry.type.hasBytePrefix("AWS::SQS::") && entry.type.hasSuffix("Policy") {
+            guard entry.attempts.isEmpty, case .own(let live, let settings) = try sight(entry),
+                let type = ResourceTypes.named(entry.type),
+                type.drift(of: live, from: inspector.spec(entry, settings.properties)).contains("PolicyDocument")
+            else { continue }
+            result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
+        }
+        let denying: [Entry] = removed.filter(\.denies)
         for (index, entry) in (retained + abandoned).enumerated() {
+            for policy in denying where policy.isPolicy(of: entry) {
+                result.notes.append(
+                    "\(entry.logicalID) stays, but \(policy.logicalID), which has a Deny for it, is deleted."
+                )
+            }
             for need in entry.dependencies.flatMap({ deleted[TextKey($0)] ?? [] }) {
                 let id: String = need.logicalID
                 if index < retained.count, entry.isInside(need), try sight(entry).live != nil {

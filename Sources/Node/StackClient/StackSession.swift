@@ -174,7 +174,8 @@ package struct StackSession {
         try check(plan, permissions)
         if plan.needsConsent, !permissions.deletes {
             let onlyShortens: Bool = !plan.changes.contains { $0.action == .delete || $0.action == .replace }
-            let deed: String = onlyShortens ? "Destroy data" : "Delete and replace resources"
+            let update: String = plan.destroysData ? "Destroy data" : "Remove a Deny"
+            let deed: String = onlyShortens ? update : "Delete and replace resources"
             try console.confirm(plan.isDeletion ? "Delete the stack \(plan.name)?" : "\(deed) as planned?")
         }
         let consent: StackConsent = StackConsent(

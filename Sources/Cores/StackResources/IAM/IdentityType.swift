@@ -116,8 +116,15 @@ struct IdentityType: CallSequenceType {
         // IAM would refuse only after the entity has lost its own policies.
         let additions: [String] = try additions(to: live, of: spec, at: site)
         guard additions.isEmpty else { throw CallFailure.additions(additions, to: holder.title) }
-        for policy in policies(of: holder, in: live.properties) { try policy.delete(at: site) }
-        try link(holder, live: live.properties, from: spec.properties, to: [:], at: site)
+        // Any call can be refused, so the Denies go last. The managed policies that are known to have one end the spec's list.
+        let inline: [InlinePolicy] = policies(of: holder, in: live.properties)
+        for policy in inline where policy.document.denyStatements.isEmpty { try policy.delete(at: site) }
+        let groups: JSONObject = live.properties.selecting(["Groups"])
+        try link(holder, live: groups, from: spec.properties, to: [:], at: site)
+        let attached: JSONObject = live.properties.selecting(["ManagedPolicyArns"])
+            .restricting(["ManagedPolicyArns"], to: spec.properties)
+        try link(holder, live: attached, from: spec.properties, to: [:], at: site)
+        for policy in inline where !policy.document.denyStatements.isEmpty { try policy.delete(at: site) }
         try site.caller.callIfPresent(.iam, "Delete\(noun)", holder.input())
     }
 

@@ -24,9 +24,10 @@ enum PlanText {
 
     /// The resources that need consent.
     static func removals(in plan: StackPlan) -> [String] {
-        plan.changes.filter { $0.action == .delete || $0.action == .replace || $0.contents != nil }.map {
-            "\($0.action.rawValue) \($0.logicalID)"
-        }
+        plan.changes.filter { $0.action == .delete || $0.action == .replace || $0.contents != nil || $0.removesDeny }
+            .map {
+                "\($0.action.rawValue) \($0.logicalID)"
+            }
     }
 
     private static func details(of change: StackChange) -> [String] {

@@ -1,0 +1,111 @@
+import EventModel
+import SansIO
+import StackResources
+
+extension Entry {
+    private struct HolderKind {
+        let type: String
+        /// The properties by which a policy names holders of this type.
+        let properties: [String]
+    }
+
+    private static let holderKinds: [HolderKind] = [
+        HolderKind(type: "AWS::SQS::Queue", properties: ["Queues", "Queue"]),
+        HolderKind(type: "AWS::Events::EventBus", properties: ["EventBusName"]),
+        HolderKind(type: "AWS::IAM::Role", properties: ["Roles", "RoleName"]),
+        HolderKind(type: "AWS::IAM::User", properties: ["Users", "UserName"]),
+        HolderKind(type: "AWS::IAM::Group", properties: ["Groups", "GroupName"]),
+    ]
+
+    /// Whether it is a policy with a Deny.
+    var denies: Bool {
+        type.hasSuffix("Policy") && versions.contains { !JSONValue.object($0.properties).denyStatements.isEmpty }
+    }
+
+    /// What a policy of this resource has among its `holderKeys`; nil for a type that has no policies.
+    var holderKey: TextKey? {
+        guard Self.holderKinds.contains(where: { $0.type == type }), let name else { return nil }
+        return Self.holderKey(of: name, type: type)
+    }
+
+    /// The queues, buses and identities to which a policy is attached. The default bus, which is no stack's, may be missing.
+    var holderKeys: [TextKey] {
+        guard type.hasSuffix("Policy") else { return [] }
+        var keys: [TextKey] = []
+        for settings in versions {
+            for kind in Self.holderKinds {
+                let values: [JSONValue] = kind.properties.compactMap { settings.properties[$0] }
+                let names: [String] = values.flatMap { $0.array ?? [$0] }.compactMap(\.string)
+                keys += names.map { Self.holderKey(of: $0, type: kind.type) }
+            }
+        }
+        return keys
+    }
+
+    func isPolicy(of holder: Entry) -> Bool {
+        guard let key = holder.holderKey else { return false }
+        return holderKeys.contains(key)
+    }
+
+    /// A queue is recorded as the path of its URL, and IAM ignores case.
+    private static func holderKey(of name: String, type: String) -> TextKey {
+        let last: String = String(name.split(separator: "/").last ?? "")
+        return TextKey("\(type)\n\(type.hasBytePrefix("AWS::IAM::") ? last.lowercased() : last)")
+    }
+}
+
+extension [Entry] {
+    /// A deletion can fail at any resource, and none may then be left without its Denies.
+    ///
+    /// The policy of a queue or a bus that is not deleted keeps its turn, because IAM rewrites its statements for a deleted principal.
+    func withDeniesLast() -> [Entry] {
+        let holders: Set<TextKey> = Set(compactMap(\.holderKey))
+        let isLast: (Entry) -> Bool = { (entry: Entry) -> Bool in
+            entry.denies
+                && (!Activity.mergesStatements(entry.type) || entry.holderKeys.contains { holders.contains($0) })
+        }
+        return filter { !isLast($0) } + filter(isLast)
+    }
+}
+
+extension ResourceSpec {
+    /// IAM deletes no identity that has a policy. So the identity takes these with it, once nothing else is in the way.
+    func adopting(_ policies: [Entry], at site: ResourceSite) -> ResourceSpec {
+        var result: ResourceSpec = self
+        for policy in policies where policy.type.hasBytePrefix("AWS::IAM::") {
+            let given: JSONObject = policy.latest.properties
+            let isInline: Bool = Placement.isInlinePolicy(policy.type)
+            let path: String = given["Path"]?.string ?? "/"
+            let name: String = policy.name ?? ""
+            let inline: JSONObject = ["PolicyName": .string(name)]
+            let arn: String = "arn:\(site.partition):iam::\(site.account):policy\(path)\(name)"
+            let list: String = isInline ? "Policies" : "ManagedPolicyArns"
+            var elements: [JSONValue] = result.properties[list]?.array ?? []
+            elements.append(isInline ? JSONValue.object(inline) : JSONValue.string(arn))
+            result.properties[list] = .array(elements)
+        }
+        return result
+    }
+}
+
+extension LiveResource {
+    /// Whether repairing these properties removes a Deny that is neither `recorded` nor `wanted`.
+    func losesDeny(in drift: [String], of type: String, recorded: JSONObject, wanted: JSONObject) -> Bool {
+        let isMerged: Bool = type.hasBytePrefix("AWS::SQS::") || type == "AWS::Events::EventBus"
+        for property in drift {
+            guard var value = properties[property] else { continue }
+            let own: [JSONValue] = [recorded[property], wanted[property]].compactMap { $0 }
+            if property == "Policies" {
+                // The inline policies of others stay.
+                let names: [JSONValue] = own.flatMap { $0.array ?? [] }.compactMap { $0.object?["PolicyName"] }
+                value = .array((value.array ?? []).filter { names.contains($0.object?["PolicyName"] ?? .null) })
+            }
+            let known: [JSONValue] = own.flatMap(\.denyStatements)
+            let sids: [JSONValue] = (wanted[property]?.denyStatements ?? []).compactMap { $0.object?["Sid"] }
+            for deny in value.denyStatements where !isMerged || sids.contains(deny.object?["Sid"] ?? .null) {
+                if !known.contains(where: { PropertyShape.document.matches(deny, $0) }) { return true }
+            }
+        }
+        return false
+    }
+}

@@ -1,0 +1,184 @@
+import EventModel
+import SansIO
+import StackCalls
+import Stacks
+import Testing
+
+/// No Deny goes unnoticed, and no grant of others goes at all.
+@Suite struct StackDenyTests {
+    private let bench: EngineBench
+    private static let pattern = "'EventPattern':{'source':['s']}"
+    private static let trusted =
+        "{'Effect':'Allow','Principal':{'Service':'events.amazonaws.com'},'Action':'sts:AssumeRole'}"
+    private static let trust = "'AssumeRolePolicyDocument':{'Version':'2012-10-17','Statement':[\(trusted)]}"
+
+    init() throws { bench = try EngineBench() }
+
+    private static func document(_ effect: String) -> String {
+        "'PolicyDocument':{'Version':'2012-10-17','Statement':[{'Effect':'\(effect)','Action':'sqs:*','Resource':'*'}]}"
+    }
+
+    private static func statement(_ sid: String, _ action: String = "PurgeQueue") -> String {
+        "{'Sid':'\(sid)','Effect':'Deny','Principal':'*','Action':'sqs:\(action)','Resource':'*'}"
+    }
+
+    private static func policy(of queue: String, _ statements: String...) -> String {
+        "P SQS::QueuePolicy 'Queues':[\(queue)],'PolicyDocument':{'Statement':[\(statements.joined(separator: ","))]}"
+    }
+
+    private static func text(of statements: String) throws -> JSONValue {
+        .string(JSONValue.object(try EngineBench.json("'Version':'2012-10-17','Statement':[\(statements)]")).text)
+    }
+
+    private func setPolicy(_ statements: String) throws {
+        var input = try EngineBench.json(EngineBench.url("q"))
+        input["Attributes"] = .object(["Policy": try Self.text(of: statements)])
+        try bench.scene.call(.sqs, "SetQueueAttributes", input)
+    }
+
+    private func queuePolicy() throws -> String { try bench.attribute("Policy", of: "q") ?? "" }
+
+    @Test func whatCannotBeDeletedKeepsItsDenies() throws {
+        try bench.deploy(
+            """
+            Q SQS::Queue 'QueueName':'q'
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            B Events::EventBus 'Name':'b'
+            OfBus Events::EventBusPolicy 'EventBusName':@B,'StatementId':'s',\
+            'Statement':{'Effect':'Deny','Principal':'*','Action':'events:PutEvents','Resource':'*'}
+            U IAM::User 'UserName':'u'
+            Inline IAM::Policy 'PolicyName':'d','Users':[@U],\(Self.document("Deny"))
+            Managed IAM::ManagedPolicy 'Path':'/p/','Users':[@U],\(Self.document("Deny"))
+            """
+        )
+        let key = try bench.call(.iam, "CreateAccessKey", "'UserName':'u'")["AccessKey"]?.object?["AccessKeyId"]?.string
+        try bench.call(.events, "PutRule", "'Name':'r','EventBusName':'b','EventPattern':'{\\'a\\':[1]}'")
+        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        let failure = bench.failure { try bench.delete() }
+        #expect(failure.ranges(of: "it has a Deny for").count == 4, "\(failure)")
+        #expect(try queuePolicy().contains("Deny"))
+        #expect(try bench.call(.events, "DescribeEventBus", "'Name':'b'")["Policy"] != nil)
+        #expect(try bench.call(.iam, "ListUserPolicies", "'UserName':'u'")["PolicyNames"]?.array == ["d"])
+        let attached = try bench.call(.iam, "ListAttachedUserPolicies", "'UserName':'u'")["AttachedPolicies"]?.array
+        #expect(attached?.count == 1)
+        let notes = try bench.engine().planDeletion(of: "app", abandoning: ["Q"]).notes
+        #expect(notes.contains("Q stays, but P, which has a Deny for it, is deleted."))
+
+        bench.scene.clearFaults()
+        try bench.call(.iam, "DeleteAccessKey", "'UserName':'u','AccessKeyId':'\(key ?? "")'")
+        try bench.call(.events, "DeleteRule", "'Name':'r','EventBusName':'b'")
+        try bench.delete()
+        #expect(try bench.inventory(isComplete: true) == [])
+    }
+
+    @Test func aRoleLosesItsDeniesAfterItsRights() throws {
+        let policies =
+            "{'PolicyName':'a',\(Self.document("Deny"))},{'PolicyName':'b',\(Self.document("Allow"))}"
+        try bench.deploy(
+            """
+            R IAM::Role 'RoleName':'r',\(Self.trust),'Policies':[\(policies)],\
+            'ManagedPolicyArns':['arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess']
+            P IAM::RolePolicy 'PolicyName':'c','RoleName':@R,\(Self.document("Deny"))
+            """
+        )
+        bench.scene.fault = { $0.operation == "DetachRolePolicy" ? .refused : nil }
+        #expect(bench.failure { try bench.delete() }.hasPrefix("incomplete"))
+        #expect(try bench.call(.iam, "ListRolePolicies", "'RoleName':'r'")["PolicyNames"]?.array == ["a", "c"])
+        bench.scene.clearFaults()
+        try bench.delete()
+        #expect(try bench.inventory(isComplete: true) == [])
+    }
+
+    @Test func aPolicyOfAnOutsideQueueGoesBeforeItsPrincipals() throws {
+        try bench.call(.sqs, "CreateQueue", "'QueueName':'q'")
+        let grant = "{'Sid':'g','Effect':'Allow','Principal':{'AWS':@R.Arn},'Action':'sqs:*','Resource':'*'}"
+        try bench.deploy("R IAM::Role \(Self.trust)\n" + Self.policy(of: "'q'", grant, Self.statement("s")))
+        try bench.delete()
+        #expect(try queuePolicy() == "")
+    }
+
+    @Test func aStatementOfAnotherWithTheSameSidStays() throws {
+        try bench.call(.sqs, "CreateQueue", "'QueueName':'q'")
+        try setPolicy(Self.statement("other", "TagQueue"))
+        try bench.deploy(Self.policy(of: "'q'", Self.statement("s")))
+        let colliding = Self.policy(of: "'q'", Self.statement("s"), Self.statement("other"))
+        #expect(bench.failure { try bench.deploy(colliding) }.hasPrefix("rolledBack"))
+        #expect(try queuePolicy().contains("TagQueue"))
+
+        try setPolicy(Self.statement("s", "TagQueue"))
+        let notes = try bench.engine().planDeletion(of: "app").notes
+        #expect(notes == ["The statements of P that were edited outside the stack stay."])
+        try bench.delete()
+        #expect(try queuePolicy().contains("TagQueue"))
+    }
+
+    @Test func aStatementThatAnotherWriterDropsIsPutBack() throws {
+        try bench.call(.sqs, "CreateQueue", "'QueueName':'q'")
+        var overwrites = 1
+        var hasWritten = false
+        // The rival has read the policy before the stack's write, and writes after it.
+        bench.scene.fault = { call in
+            if hasWritten, overwrites > 0, (try? setPolicy(Self.statement("rival"))) != nil { overwrites -= 1 }
+            hasWritten = call.operation == "SetQueueAttributes"
+            return nil
+        }
+        defer { bench.scene.clearFaults() }
+        try bench.deploy(Self.policy(of: "'q'", Self.statement("own")))
+        let merged = try queuePolicy()
+        #expect(merged.contains("rival") && merged.contains("own"), "\(merged)")
+        overwrites = 100
+        let failure = bench.failure { try bench.deploy(Self.policy(of: "'q'", Self.statement("next"))) }
+        #expect(failure.contains("another writer keeps removing its statements"), "\(failure)")
+    }
+
+    @Test func aRepairThatRemovesADenyNeedsConsent() throws {
+        let resources = """
+            R IAM::Role 'RoleName':'r',\(Self.trust)
+            Q SQS::Queue 'QueueName':'q'
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            """
+        try bench.deploy(resources)
+        try setPolicy(Self.statement("other"))
+        try bench.deploy(resources, consent: StackConsent())
+
+        try setPolicy(Self.statement("s", "TagQueue"))
+        let deny = "{'Effect':'Deny','Principal':{'AWS':'444455556666'},'Action':'sts:AssumeRole'}"
+        let input: JSONObject = ["RoleName": "r", "PolicyDocument": try Self.text(of: "\(Self.trusted),\(deny)")]
+        try bench.scene.call(.iam, "UpdateAssumeRolePolicy", input)
+        #expect(try bench.engine().plan(try bench.request(resources)).changes.map(\.removesDeny) == [true, true])
+        #expect(bench.failure { try bench.deploy(resources, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(resources)
+        #expect(try bench.changes(resources) == nil)
+    }
+
+    @Test func aPlaceholderRoleIsNotTakenOver() throws {
+        let arn = "arn:aws:iam::111122223333:role/used"
+        let target = "'Rule':'r','Targets':[{'Id':'t','Arn':'arn:aws:sqs:us-east-1:111122223333:q','RoleArn':'\(arn)'}]"
+        try bench.call(.sqs, "CreateQueue", "'QueueName':'q'")
+        try bench.call(.events, "PutRule", "'Name':'r','EventPattern':'{\\'source\\':[\\'s\\']}'")
+        try bench.call(.events, "PutTargets", target)
+        // Before and after the account's first role.
+        for other in ["first", "second"] {
+            let taking = try bench.request("R IAM::Role 'RoleName':'used',\(Self.trust)", name: "taker")
+            let failure = bench.failure { try bench.deploy(taking) }
+            #expect(failure.hasPrefix("rolledBack") && failure.contains("in use as a placeholder"), "\(failure)")
+            try bench.deploy("R IAM::Role 'RoleName':'\(other)',\(Self.trust)")
+        }
+        try bench.call(.events, "PutEvents", "'Entries':[{'Source':'s','DetailType':'t','Detail':'{}'}]")
+        bench.scene.advance(by: .seconds(1))
+        #expect(try bench.attribute("ApproximateNumberOfMessages", of: "q") == "1")
+    }
+
+    @Test func thePlanWarnsIfGrantsMoveBeforeTheirSenders() throws {
+        func resources(_ queue: String) -> String {
+            """
+            Q SQS::Queue 'QueueName':'\(queue)'
+            R Events::Rule \(Self.pattern),'Targets':[{'Id':'t','Arn':@Q.Arn}]
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            """
+        }
+        try bench.deploy(resources("a"))
+        let notes = try bench.engine().plan(try bench.request(resources("b"))).notes
+        #expect(notes.count == 1 && notes.allSatisfy { $0.hasPrefix("The grants for Q move") }, "\(notes)")
+    }
+}
