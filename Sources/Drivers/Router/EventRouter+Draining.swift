@@ -1,4 +1,5 @@
 import Delivery
+import EventModel
 import ServiceKit
 import StorePorts
 
@@ -39,13 +40,20 @@ extension EventRouter {
                 rule: revision?.ruleARN ?? "",
                 fresh: waiting.fresh.count,
                 parked: waiting.parked.count,
-                trouble: arn.flatMap { context.recentVerdicts.line(of: $0, now: now) }
+                trouble: arn.flatMap(remoteTrouble)
             )
         }
         return found.sorted { left, right in
             let sizes = (left.fresh + left.parked, right.fresh + right.parked)
             return sizes.0 == sizes.1 ? left.target < right.target : sizes.0 > sizes.1
         }
+    }
+
+    /// A failure of the link no longer explains anything once the target's account has moved into this cell.
+    private func remoteTrouble(of arn: String) -> String? {
+        guard let line = context.recentVerdicts.line(of: arn, now: now) else { return nil }
+        let owner: AccountID? = ARN(arn).flatMap { AccountID($0.account) }
+        return owner.map(context.isRemote) == false ? nil : line
     }
 
     /// Whether accepted events are still being written, and are in no queue yet.

@@ -149,6 +149,56 @@ import Testing
         #expect(ids.count == 2 && ids.first == ids.last, "\(ids)")
     }
 
+    /// Such an invocation has no event ID, and the new cell renumbers it.
+    @Test func anAsynchronousInvocationKeepsItsRequestID() throws {
+        let scene = AccountMoveScene()
+        let function = FunctionAddress(region: "us-east-1", account: scene.a, name: "f")
+        func next(on index: Int, as worker: String) -> String? {
+            var id: String?
+            let request = WorkerRequest(function, worker: worker, timeout: .seconds(900), wait: .seconds(20))
+            for _ in 0..<10 where id == nil {
+                _ = scene.peers.cell(index).parts.functions.workers.next(request) { id = $0?.requestID }
+                scene.peers.run(.seconds(21))
+            }
+            return id
+        }
+        let functions = scene.peers.cell(0).parts.functions
+        let permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
+        scene.peers.run(.seconds(1))
+        for _ in 0..<2 { functions.accept(Array("{}".utf8), for: FunctionReference(function)) { _ in } }
+        scene.peers.run(.seconds(1))
+        let before = Set(["v", "w"].compactMap { next(on: 0, as: $0) })
+        #expect(before.count == 2)
+        try scene.begin()
+        scene.peers.run(.seconds(60))
+        #expect(scene.status?.isMoved == true, "\(scene.status?.text ?? "")")
+        let after = ["v", "w"].compactMap { next(on: 1, as: $0) }
+        #expect(Set(after) == before)
+        // The ID also outlasts a failed attempt there.
+        let id = try #require(after.first)
+        let workers = scene.peers.cell(1).parts.functions.workers
+        #expect(workers.report(.failed(Array("{}".utf8)), of: id, by: "v", function: function))
+        #expect(next(on: 1, as: "v") == id)
+    }
+
+    @Test func aTargetThatHasArrivedShowsNoTroubleOfTheLink() throws {
+        let scene = AccountMoveScene()
+        let function = FunctionAddress(region: "us-east-1", account: scene.a, name: "f")
+        let permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        let functions = scene.peers.cell(0).parts.functions
+        functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
+        scene.peers.putRule("f", on: scene.peers.bus(scene.b), of: 1, to: function.arn)
+        scene.peers.put("1", by: scene.b, on: 1)
+        scene.peers.run(.seconds(60))
+        let router = scene.peers.cell(1).router
+        #expect(router.waitingTargets.map { $0.trouble != nil } == [true])
+        try scene.begin()
+        scene.peers.run(.seconds(60))
+        #expect(scene.status?.isMoved == true, "\(scene.status?.text ?? "")")
+        #expect(router.waitingTargets.map { $0.trouble != nil } == [false])
+    }
+
     /// Whenever a node is killed, one cell serves the account afterwards, with everything.
     @Test(arguments: [0, 1])
     func aCrashAtAnyMomentLeavesOneCellWithEverything(killed: Int) throws {

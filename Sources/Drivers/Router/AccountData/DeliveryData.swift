@@ -120,6 +120,7 @@ final class DeliveryData: DurableService {
         let (lead, sender) = (move.clockOffset, DuplicateWindow.Sender(cell: move.peer, origin: move.origin))
         let arn = context.catalog.state.revision(target).flatMap { ARN($0.target.arn) }
         let isForBusOrQueue = arn.map { LocalBusTarget.isBus($0) || $0.service == "sqs" } ?? false
+        let isInvocation: Bool = context.catalog.state.revision(target)?.isInvocation ?? false
         let records = deliveries.map {
             IntakeRecord(acceptedAt: $0.acceptedAt + lead, event: $0.event, targets: [target])
         }
@@ -134,6 +135,9 @@ final class DeliveryData: DurableService {
                             id: DeliveryID(event: delivery.ref.event, target: former)
                         )
                         delivery.setFormerIDs(FormerDelivery.text([identity] + FormerDelivery.list(delivery.formerIDs)))
+                    } else if isInvocation, delivery.formerIDs.isEmpty {
+                        let ref: DeliveryRef = DeliveryRef(event: delivery.ref.event, target: former)
+                        delivery.setFormerIDs(Array(ref.invocationIdentity(acceptedAt: delivery.acceptedAt).utf8))
                     }
                     delivery.ref = DeliveryRef(event: sequence, target: target)
                     delivery.acceptedAt = delivery.acceptedAt + lead
@@ -148,5 +152,19 @@ final class DeliveryData: DurableService {
             }
             completion(result.map { _ in }.mapError(MoveFault.init))
         }
+    }
+}
+
+extension DeliveryRef {
+    fileprivate func invocationIdentity(acceptedAt: Timestamp) -> String {
+        "\(acceptedAt.milliseconds) \(event) \(target)"
+    }
+}
+
+extension DeliveryAttempt {
+    /// What tells an asynchronous invocation from others with the same payload: when and where its first cell has stored it. A move
+    /// changes both, so the delivery keeps them as its former IDs.
+    package var invocationIdentity: String {
+        formerIDs.isEmpty ? ref.invocationIdentity(acceptedAt: acceptedAt) : String(decoding: formerIDs, as: UTF8.self)
     }
 }
