@@ -192,9 +192,7 @@ final class FunctionTarget: TargetKind {
         let revision = target.revision
         var place = "\(revision.bus.arn) \(revision.rule) \(revision.target.id)"
         // What a caller leaves to the cell has no id of its own, and may be the same several times.
-        if revision.isInvocation {
-            place = "\(attempt.acceptedAt.milliseconds) \(attempt.ref.event) \(attempt.ref.target)"
-        }
+        if revision.isInvocation { place = attempt.invocationIdentity }
         var generator = SeededGenerator(seed: Fingerprint.of(place.utf8, after: content))
         return EventID.make(using: &generator)
     }
