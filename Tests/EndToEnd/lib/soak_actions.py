@@ -445,6 +445,7 @@ def roll_out_to_absent_edge(operator, _):
     operator.disturb()
     with faults.killed(operator.at("shop")):
         operator.at("west").run(*fleet.next_revision(), "--no-wait")
+        operator.saboteur.finish()
         fleet.await_current("mill")
     fleet.await_current()
 
@@ -459,6 +460,7 @@ def roll_out_bad_template(operator, _):
     check([edge["state"] for edge in fleet.status()["edges"]].count("failed") == 1, "more than the canary got it:", fleet.status())
     time.sleep(SECONDS_OF_TRAFFIC)
     west.run("fleet", "rollback", "edges", "--yes", "--no-wait")
+    operator.recover()
     fleet.await_current()
 
 
@@ -469,6 +471,7 @@ def roll_out_without_a_full_queue(operator, _):
     url = f"/{ACCOUNTS['shop']}/{fleet.spare_queue}"
     sqs.send_message(QueueUrl=url, MessageBody="keep this")
     operator.at("west").run(*fleet.next_revision(), "--no-wait")
+    operator.recover()
     fleet.await_current()
     equal(receive(sqs, url)["Body"], "keep this")
 

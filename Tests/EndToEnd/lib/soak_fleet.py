@@ -51,7 +51,7 @@ class Fleet:
         return {} if result.returncode else json.loads(result.stdout)["templates"][0]
 
     def await_current(self, *names):
-        """The centre must report these edges, or all, as current. They must then have the latest queue."""
+        """The centre must report these edges, or all, as current. They must then have the latest queue. No fault may be running."""
         names = names or EDGES
 
         def is_current(name):
@@ -62,6 +62,7 @@ class Fleet:
             return is_reported and any(url.endswith("/" + self.spare_queue) for url in sqs.list_queues().get("QueueUrls", []))
 
         for name in names:
+            wait(f"{name} serves", lambda name=name: self._world.at(name).responds("/readyz"))
             wait(f"{name} has its template", lambda name=name: is_current(name))
 
     @staticmethod
