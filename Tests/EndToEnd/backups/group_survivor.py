@@ -50,6 +50,8 @@ cluster.route(client("events", B, first, "hub-b"), B, "default", "across", harne
 for host in (second, third):
     host.run(f"busbar join {first.run('busbar cell invite').strip()} --start", 180)
 await_health(first)
+installed_group.eventually("hub-b has its preferred leader", lambda: installed_group.leader(first, "hub-b") != "hub-2")
+await_health(first)
 
 part("a setting is only in the file of a machine that is lost")
 first.run("echo 'maximumHops: 7' | tee -a /etc/busbar/hub.yaml /etc/busbar/hub-b.yaml\nbusbar config reload")
