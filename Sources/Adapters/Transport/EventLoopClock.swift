@@ -61,7 +61,8 @@ public final class EventLoopClock: ClockPort {
         // The loop cannot count delays of centuries; half of its longest is long enough.
         let amount = TimeAmount.nanoseconds(nanoseconds.overflow ? Int64.max / 2 : nanoseconds.partialValue)
         timers[number] = eventLoop.assumeIsolated().scheduleTask(in: amount) { [self] in
-            timers[number] = nil
+            // The loop takes all due tasks at once, and runs them even if one of them cancels another.
+            guard timers.removeValue(forKey: number) != nil else { return }
             turns.run(for: .node, as: "timer", action)
         }
         return TimerToken(number: number)

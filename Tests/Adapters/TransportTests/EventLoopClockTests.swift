@@ -40,6 +40,27 @@ import Testing
         #expect(order.withLock { $0 } == ["now", "soon", "next", "late"])
     }
 
+    /// Only a real loop takes several due tasks at once.
+    @Test func aTimerThatIsAlreadyDueCanBeCancelled() async throws {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let order = Mutex<[String]>([])
+        let promise = loop.makePromise(of: Void.self)
+        try await loop.submit {
+            let clock = EventLoopClock(eventLoop: loop)
+            var due: TimerToken?
+            _ = clock.schedule(after: .milliseconds(1), for: .node) {
+                if let due { clock.cancel(due) }
+                order.withLock { $0.append("first") }
+            }
+            due = clock.schedule(after: .milliseconds(2), for: .node) { order.withLock { $0.append("cancelled") } }
+            _ = clock.schedule(after: .milliseconds(3), for: .node) { promise.succeed() }
+            let end = NIODeadline.now() + .milliseconds(4)
+            while NIODeadline.now() < end {}
+        }.get()
+        try await promise.futureResult.get()
+        #expect(order.withLock { $0 } == ["first"])
+    }
+
     @Test func whatYieldsRunsAfterWhatWaits() async throws {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let order = Mutex<[String]>([])
