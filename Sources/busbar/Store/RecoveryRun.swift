@@ -143,6 +143,11 @@ final class RecoveryRun {
             )
         }
         try directory.requireStopped()
+        if case .bucket(let backup) = steps.source.place,
+            let until: Timestamp = steps.progress.request.until.flatMap({ Timestamp(rfc3339: $0) })
+        {
+            try backup.repository.requireCheckpoint(before: until)
+        }
         let files: RecoveryKit = try steps.plannedFiles()
         let stopsUnit: Bool = content == .superseded && command.start
         if !stopsUnit { try requireFreePorts(of: files) }

@@ -167,7 +167,8 @@ final class RecoverySteps {
         } catch let invalid as ConfigurationFile.Invalid {
             obstacles = invalid.problems
         }
-        if !source.hasEscrow, let authority: Certificate = try RecoveryKit.installed(at: config).nodeAuthority(),
+        if !source.hasEscrow, !isKitLater,
+            let authority: Certificate = try RecoveryKit.installed(at: config).nodeAuthority(),
             try acquaintances?.hasReplaced(authority, using: OpenSSLCertificates()) == true
         {
             obstacles.append("the node CA was replaced after the kit was written; use a later kit")
@@ -182,6 +183,13 @@ final class RecoverySteps {
         }
         let title: String = "the recovered node would not serve:"
         throw RecoveryObstacles(title, recovery.warnings + obstacles, advice: isRehearsal ? [] : advice)
+    }
+
+    /// Whether the kit was written after the backup. If their CAs differ, the kit then has the later one.
+    private var isKitLater: Bool {
+        guard let written: Timestamp = Timestamp(rfc3339: source.kit.written), let time: Int64 = progress.backupTime
+        else { return false }
+        return written.milliseconds > time
     }
 
     /// Why the promotion could not make the source the node's offsite backup.

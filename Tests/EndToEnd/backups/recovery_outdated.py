@@ -55,3 +55,7 @@ eventually(first, "busbar cell registry", r"east-1 .*revoked")
 part("a replaced kit is no model for the kit with a new root")
 first.run("busbar kit replace hub-3.kit --from hub-2.kit --yes", seconds=400)
 refused(first, "busbar rotate root-ca --kit hub-2.kit --new-kit hub-4.kit", "hub-4.kit will not recover it")
+
+part("a kit with the new CAs recovers a backup from before their rotation")
+printed = first.run(f"busbar recover {WORK}/hub --kit hub-3.kit --address {first.place.host} --rehearse 2>&1", seconds=400)
+check("no escrow for this kit" in printed and "The rehearsal has passed" in printed, printed)

@@ -22,6 +22,12 @@ extension Repository {
         return try search.run { try download($0, to: folder, report: report) }
     }
 
+    /// Fails as a restore would if no checkpoint precedes a time. It downloads no piece.
+    package func requireCheckpoint(before time: Timestamp) throws {
+        var search: ChainSearch = ChainSearch(self, until: time, stopsAtBranch: true)
+        _ = try search.run { _ = try manifest($0) }
+    }
+
     /// Resumes after a point that an earlier chain has reached, at or after the `end` of its checkpoint.
     package func chain(after point: RecoveryPoint, until: Timestamp? = nil) -> RecoveryChain {
         RecoveryChain(self, from: point, checkpoint: nil, until: until)

@@ -1,6 +1,5 @@
 import EmbeddedStore
 import EventModel
-import Foundation
 import SansIO
 import StorePorts
 
@@ -13,12 +12,11 @@ extension OffsiteRestore {
         package let notes: [String]
     }
 
-    private struct Probe: Error {}
-
     /// Restores the data of an earlier time with the rows of the latest state that do not go back.
     package func restore(until time: Timestamp) throws -> PastState {
         defer { close() }
-        try requireCheckpoint(before: time)
+        // The first pass is long.
+        try repository.requireCheckpoint(before: time)
         goal = time
         let (past, notes) = try restoreWithLatestAccess()
         try past.chain.confirmEnd()
@@ -69,12 +67,5 @@ extension OffsiteRestore {
 
     private func warnOfUnknownAccess(_ damage: RepositoryDamage) {
         warn("later revocations may be unknown, because \(damage)")
-    }
-
-    /// Fails before the first pass, which is long, if the time cannot be restored at all.
-    private func requireCheckpoint(before time: Timestamp) throws {
-        let folder = directory.download + ".probe"
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        do { _ = try repository.restore(until: time, to: folder) { _ in throw Probe() } } catch is Probe {}
     }
 }
