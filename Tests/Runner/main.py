@@ -109,7 +109,7 @@ class Run:
                 self.run_tests()
         if options.long and options.selects_everything and not options.sanitize:
             with self.phase("benchmark and fuzz builds"):
-                self.step("build", "release", "--package-path", "Tests/Benchmarks")
+                self.step("build", "debug", "--package-path", "Tests/Benchmarks")
                 self.step(*fuzzing.BUILD)
         if os.environ.get("CI", "").lower() in ("true", "1"):
             expected = ["BUSBAR_CLOCK_AHEAD_DAYS"] if options.long else ["--long"]
@@ -156,6 +156,8 @@ class Run:
         options = self.options
         scenarios: list[str] = []
         is_built: bool = not options.has_scenarios
+        if options.no_scenarios:
+            self.report.left_out = ["the end-to-end scenarios: run deploy/test EndToEnd"]
         if options.has_scenarios:
             with self.phase("build of the program, beside the tools"):
                 is_built = self.build_program_beside(lambda: scenarios.extend(self.prepare_scenarios(options.tier.value)))

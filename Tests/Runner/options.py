@@ -16,6 +16,7 @@ class Options(argparse.Namespace):
     long: bool
     lint: bool
     skip_build: bool
+    no_scenarios: bool
     filter: list[str]
     skip: list[str]
     allow_skip: list[str]
@@ -44,7 +45,7 @@ class Options(argparse.Namespace):
 
     @property
     def has_scenarios(self) -> bool:
-        return not self.targets or END_TO_END in self.targets
+        return not self.no_scenarios and (not self.targets or END_TO_END in self.targets)
 
     @property
     def has_swift_tests(self) -> bool:
@@ -77,6 +78,7 @@ def parse(arguments: list[str], root: Path) -> Options:
         "--rest": "run what --all adds to the core",
         "--long": "as --all, with long repetitions, heavy external programs, the upgrade test, and the benchmark and fuzz builds",
         "--lint": "only run the linters and the tests of the scripts",
+        "--no-scenarios": "with --all, --rest or --long, leave out the end-to-end scenarios",
         "--skip-build": "run the tests that were built last",
     }.items():
         parser.add_argument(flag, action="store_true", help=text)
@@ -126,6 +128,9 @@ def parse(arguments: list[str], root: Path) -> Options:
         parser.error("--all and --rest exclude each other")
     if (options.all or options.rest) and (options.lint or options.soak or options.fuzz or options.sanitize or options.swift_arguments):
         parser.error("--all and --rest go with none of --lint, --soak, --fuzz, --sanitize and the options of swift test")
+    is_other_mode: bool = bool(options.lint or options.soak or options.fuzz or options.sanitize)
+    if options.no_scenarios and (is_other_mode or options.tier is Tier.CORE or not options.selects_everything):
+        parser.error("--no-scenarios needs --all, --rest or --long, and takes no selection of tests")
     if options.swift_arguments and END_TO_END in options.targets:
         parser.error(f"the scenarios do not take {options.swift_arguments[0]}; BUSBAR_BINARY selects their program")
     if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):

@@ -72,6 +72,13 @@ class PhaseTests(unittest.TestCase):
         self.assertEqual(self.failures(OVERLAP, "--all"), [])
         self.run_batches.assert_called_once()
 
+    def test_the_long_tests_can_run_without_the_scenarios(self):
+        self.assertEqual(self.failures("", "--long", "--no-scenarios"), [])
+        self.assertEqual([call for call in self.calls() if ".py::" in call or call.startswith("build_")], [])
+        self.assertIn("build debug --package-path Tests/Benchmarks", self.calls())
+        self.assertLessEqual({*TESTS, "ruff"}, {result.name for result in self.report.with_status("passed")})
+        self.assertIn("scenarios", self.report.left_out[0])
+
     def test_a_failing_linter_fails_the_run_and_the_tests_still_run(self):
         self.script("lint/bin/ruff", "exit 1")
         self.assertEqual(self.failures("", "--all"), ["ruff"])

@@ -102,7 +102,7 @@ class ReleaseTests(unittest.TestCase):
         self.write(self.last, "1")
         self.release()
         self.write(self.last, "2")
-        self.assertEqual(self.pending(), ["speed", "tests", "soak"])
+        self.assertEqual(self.pending(), ["speed", "scenarios", "soak"])
 
     def test_the_optimized_program_of_the_last_release_is_built_once(self):
         self.call("git", "add", "--force", ".build/bin/compile")
@@ -157,8 +157,8 @@ class ReleaseTests(unittest.TestCase):
             ".build/bin/swift": STEPS,
             ".build/packages": STEPS,
             ".build-tools/rocksdb/lib/library": STEPS,
-            ".build-tools/release-records/program/busbar": ["build", "speed", "scenarios", "tests", "soak", "packages"],
-            ".build-tools/releases/former/busbar": ["tests", "soak"],
+            ".build-tools/release-records/program/busbar": ["build", "speed", "scenarios", "soak", "packages"],
+            ".build-tools/releases/former/busbar": ["scenarios", "soak"],
             "Package.resolved": STEPS,
             "Sources/program": STEPS,
         }.items():
@@ -172,7 +172,7 @@ class ReleaseTests(unittest.TestCase):
         self.assertEqual(self.pending(), ["scenarios", "tests"])
         self.assertEqual(self.pending(BUSBAR_ROUNDS="1"), STEPS)
         self.write(".build/other", FILES["Sources/program"] + "# other")
-        self.assertEqual(self.release("--allow-skip", "Vault", "--program", ".build/other"), ["speed", "scenarios", "tests", "soak", "packages"])
+        self.assertEqual(self.release("--allow-skip", "Vault", "--program", ".build/other"), ["speed", "scenarios", "soak", "packages"])
 
     def test_a_pass_is_not_recorded_after_a_change_during_the_check(self):
         for action, succeeds in {"echo installed libssl3 2 >.build/packages": True, "echo more >LICENSE": False}.items():
