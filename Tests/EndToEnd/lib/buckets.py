@@ -216,6 +216,11 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.server.fake.planned += self.path.removeprefix("/faults?").split(",")
         self.respond(200, b"")
 
+    def do_CONNECT(self):
+        """As a node's proxy, it stands for a bucket at any endpoint."""
+        self.send_response(200)
+        self.end_headers()
+
     def serve(self):
         fake, target = self.server.fake, urllib.parse.urlsplit(self.path)
         body = self.rfile.read(int(self.headers.get("content-length", 0)))

@@ -7,8 +7,8 @@ import tarfile
 STORES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../stores/fixtures")
 
 
-def write(name, directory, noted):
-    """Writes `stores/fixtures/NAME.tar.xz` with the folder `data` of the directory, and `stores/fixtures/NAME.json` with what was noted."""
+def write(name, directory, noted, parts=("data",)):
+    """Writes `stores/fixtures/NAME.tar.xz` with these parts of the directory, and `stores/fixtures/NAME.json` with what was noted."""
 
     def entry(info):
         # RocksDB never reads its text log again.
@@ -16,7 +16,8 @@ def write(name, directory, noted):
         return None if "/rocksdb/LOG" in info.name else info
 
     with tarfile.open(f"{STORES}/{name}.tar.xz", "x:xz", preset=9) as archive:
-        archive.add(os.path.join(directory, "data"), arcname="data", filter=entry)
+        for part in parts:
+            archive.add(os.path.join(directory, part), arcname=part, filter=entry)
     with open(f"{STORES}/{name}.json", "w", encoding="utf-8") as file:
         json.dump(noted, file, ensure_ascii=False, indent=1, sort_keys=True)
         file.write("\n")
@@ -35,6 +36,6 @@ def written_at(name: str) -> float:
 
 
 def unpack(name, directory):
-    """Puts the folder `data` into a directory."""
+    """Puts the folder `data`, and any other parts, into a directory."""
     with tarfile.open(f"{STORES}/{name}.tar.xz") as archive:
         archive.extractall(directory)

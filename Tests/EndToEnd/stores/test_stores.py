@@ -54,6 +54,18 @@ def test_a_store_with_the_settings_of_format5_opens_whole(workspace):
     workspace.script("interop_store.py")
 
 
+@pytest.mark.needs("networks")
+def test_an_installation_of_format5_opens_whole(workspace):
+    """The node dials the addresses in its store, which lead nowhere in the test's own network."""
+    workspace.script("control_store.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("networks")
+def test_an_installation_of_format5_is_recovered(workspace):
+    workspace.script("control_store.py", BUSBAR_RECOVER=1)
+
+
 def test_a_store_of_format2_opens_whole(workspace):
     workspace.script("identity_store.py")
 
