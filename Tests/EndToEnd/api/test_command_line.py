@@ -4,7 +4,8 @@ import json
 import re
 
 import pytest
-from harness import A, B, bus_arn, events_may_send, queue_arn, rule_arn, until
+import warm_aws
+from harness import LONG, A, B, bus_arn, events_may_send, queue_arn, rule_arn, until
 
 BUS = bus_arn(B, "orders")
 RULE = rule_arn(B, "shop", "orders")
@@ -25,6 +26,8 @@ def test_event_crosses_accounts(dev):
     identity = a("sts", "get-caller-identity")
     assert identity["Account"] == A
     assert identity["Arn"] == f"arn:aws:iam::{A}:root"
+    if not LONG:
+        warm_aws.enable(dev.directory)
     make_bus(b)
     refuse_before_permission(a)
     make_route_to_queue(b, url)

@@ -12,6 +12,7 @@ def test_an_archive_is_searched_through_a_standby_and_a_gateway(workspace):
     workspace.script("archive_search.py", nodes=ANY_ACCOUNT)
 
 
+@pytest.mark.long
 @pytest.mark.deadline(1_800)
 def test_archives_have_exactly_what_was_acknowledged(workspace):
     """`BUSBAR_ROUNDS=50` kills the node 50 times."""

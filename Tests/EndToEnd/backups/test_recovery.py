@@ -10,6 +10,7 @@ def test_a_rehearsal_changes_nothing_and_the_recovery_then_works(workspace):
     workspace.script("rehearsal.py")
 
 
+@pytest.mark.long
 def test_a_replaced_kit_and_a_forgotten_node_are_shut_out(workspace):
     workspace.script("replaced_kit.py")
 

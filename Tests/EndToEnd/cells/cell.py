@@ -15,7 +15,7 @@ from cell_members import Cell
 from harness import check, equal, part, rounds, until
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--rounds", type=int, default=rounds(2, long=5))
+parser.add_argument("--rounds", type=int, default=rounds(1, long=5))
 parser.add_argument("--gap", type=float, default=float(os.environ.get("BUSBAR_GAP", "inf")))
 options = parser.parse_args()
 

@@ -87,7 +87,7 @@ active = cell.await_active()
 first, second = cell.others(active)
 for pair in ((active, first), (first, second)):
     with pair[0].place.apart_from(pair[1].place):
-        for _ in range(5):
+        for _ in range(5 if LONG else 3):
             load.await_more(200)
 cell.await_whole()
 
@@ -107,7 +107,7 @@ active = cell.await_active()
 # The store of a node refuses new data below 16 MB.
 active.disk.fill(8)
 cell.await_active(cell.others(active))
-load.await_more(1_000)
+load.await_more(1_000 if LONG else 200)
 active.disk.empty()
 cell.await_whole()
 

@@ -18,10 +18,12 @@ def test_a_lone_node_becomes_a_cell_and_alone_again(workspace):
     workspace.script("cell_forming.py", nodes=members())
 
 
+@pytest.mark.long
 def test_members_notice_disks_that_fail_or_go_back_in_time(workspace):
     workspace.script("cell_disks.py", nodes=members())
 
 
+@pytest.mark.long
 @pytest.mark.deadline(1_800)
 def test_a_corrupt_member_heals_from_the_others(workspace):
     """`BUSBAR_FAULTS=56` applies every fault to every kind of file."""
@@ -38,14 +40,17 @@ def test_the_last_of_three_machines_goes_on_alone(workspace):
     workspace.script("cell_last.py", nodes=members())
 
 
+@pytest.mark.long
 def test_accounts_and_keys_follow_the_cell(workspace):
     workspace.script("cell_tenants.py", nodes=members("*"))
 
 
+@pytest.mark.long
 def test_a_failover_changes_no_setting_key_or_revocation(workspace):
     workspace.script("cell_state.py", nodes=members())
 
 
+@pytest.mark.long
 def test_an_account_moves_in_and_out_across_failovers(workspace):
     workspace.script("cell_moves.py", nodes=members("*"))
 
@@ -54,6 +59,7 @@ def test_sessions_cross_cells_and_survive_a_move_and_a_failover(workspace):
     workspace.script("cell_sessions.py", nodes=members("*"))
 
 
+@pytest.mark.long
 @pytest.mark.deadline(720)
 def test_an_unfit_member_costs_no_data(workspace):
     workspace.script("cell_fitness.py", nodes=members())

@@ -14,7 +14,7 @@ import cluster
 import harness
 from harness import bus_arn, check, queue_arn, until
 
-ROUNDS = harness.rounds(6, long=20)
+ROUNDS = harness.rounds(3, long=20)
 SEED = int(os.environ.get("BUSBAR_SEED", str(random.SystemRandom().randrange(1 << 32))))
 EDGE, CENTRE, PARTNER = "111122223333", "444455556666", "777788889999"
 print(f"seed {SEED}, rounds {ROUNDS}", file=sys.stderr)

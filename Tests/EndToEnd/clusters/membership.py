@@ -1,16 +1,19 @@
-"""Ten processes on loopback find each other; one is killed and noticed, one is paused and resumed without a lasting false death.
+"""Processes on loopback find each other; one is killed and noticed, one is paused and resumed without a lasting false death.
+
+The argument is their number, from 4 to 10.
 
 A process that gets no CPU time is rightly suspected. SWIMCertificateTests and SWIMRecoveryTests rule out false suspicions in virtual time.
 """
 
 import signal
+import sys
 import time
 
 import cluster
 import harness
 from harness import check, until
 
-COUNT = 10
+COUNT = int(sys.argv[1])
 first = cluster.Node("cell-0", "node-0", ["100000000000"], gossip={}).start()
 seeds = [first.peer_address]
 others = [
@@ -24,12 +27,12 @@ def all_see(watchers, expected):
     return all(node.states() == expected for node in watchers)
 
 
-harness.part("ten processes converge")
+harness.part(f"{COUNT} processes converge")
 began = time.monotonic()
 alive = {node.name: "alive" for node in nodes}
 until("everyone is alive in every view", lambda: all_see(nodes, alive), 60)
 print(f"figures converged after {time.monotonic() - began:.1f} s")
-check("10 members" in first.run("cluster", "members"), first.run("cluster", "members"))
+check(f"{COUNT} members" in first.run("cluster", "members"), first.run("cluster", "members"))
 
 harness.part("one is killed, and all notice")
 victim = nodes[3]
@@ -47,7 +50,7 @@ victim.start()
 until("it is alive in every view", lambda: all_see(nodes, alive), 60)
 
 harness.part("one is paused until some view suspects it, and resumed")
-sleeper = nodes[5]
+sleeper = nodes[COUNT // 2]
 rest = [node for node in nodes if node is not sleeper]
 sleeper.signal(signal.SIGSTOP)
 until("someone misses it", lambda: any(node.states().get(sleeper.name) != "alive" for node in rest), 60)
@@ -70,7 +73,7 @@ def suspicions():
 before = suspicions()
 admins = [word for node in nodes[1:] for word in ("--admin", node.admin_url)]
 rotated = first.run("cluster", "keys", "rotate", *admins)
-check("10 nodes" in rotated, rotated)
+check(f"{COUNT} nodes" in rotated, rotated)
 keys = {tuple(node.get("/cluster")["keys"]) for node in nodes}
 check(len(keys) == 1 and len(next(iter(keys))) == 1, keys)
 until("another round of probes went well", lambda: all_see(nodes, alive), 30)
@@ -121,7 +124,7 @@ harness.timing((suspicions(), deaths()) == before[:2], "suspicions or deaths dur
 harness.equal(unheard(), before[2], "drops during the change of authority")
 
 harness.part("one is revoked, and every other one ejects it")
-revoked = nodes[9]
+revoked = nodes[-1]
 rest = [node for node in nodes if node is not revoked]
 began = time.monotonic()
 cluster.revoke(revoked)
@@ -132,7 +135,7 @@ nodes.remove(revoked)
 alive[revoked.name] = "ejected"
 
 harness.part("one leaves")
-leaver = nodes[7]
+leaver = nodes[-2]
 leaver.stop()
 rest = [node for node in nodes if node is not leaver]
 until("it has left in every view", lambda: all_see(rest, alive | {leaver.name: "left"}), 30)

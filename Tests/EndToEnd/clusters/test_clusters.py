@@ -2,6 +2,7 @@
 
 
 import pytest
+from harness import LONG
 
 TWO_CELLS = ["west/west-1=*", "east/east-1=*"]
 FORWARDING = ["shop/shop-1=111122223333", "books/books-1=444455556666"]
@@ -18,8 +19,9 @@ def test_acknowledged_events_survive_the_death_of_any_node(workspace):
 
 
 @pytest.mark.timed
-def test_ten_nodes_notice_a_death_and_forgive_a_pause(workspace):
-    workspace.script("membership.py", nodes=TEN)
+def test_nodes_notice_a_death_and_forgive_a_pause(workspace):
+    nodes = TEN if LONG else TEN[:4]
+    workspace.script("membership.py", len(nodes), nodes=nodes)
 
 
 @pytest.mark.timed
@@ -27,7 +29,7 @@ def test_a_clock_that_is_set_wrong_raises_an_alarm_until_it_is_right(workspace):
     workspace.script("clock_alarm.py", nodes=TEN[:3])
 
 
-@pytest.mark.parametrize("placement", ["one-cell", "two-cells", "two-edges"])
+@pytest.mark.parametrize("placement", [*(pytest.param(name, marks=pytest.mark.long) for name in ("one-cell", "two-cells")), "two-edges"])
 def test_outcomes_do_not_depend_on_placement(workspace, placement):
     accounts = "*" if placement == "one-cell" else "111122223333"
     nodes = [f"west/west-1={accounts}@o-a1b2c3d4e5", "east/east-1=444455556666", "hub/hub-1=777788889999"]

@@ -89,6 +89,7 @@ def test_stops_while_a_receive_waits(dev):
     script.succeeds()
 
 
+@pytest.mark.long
 @pytest.mark.deadline(600 + 10 * WORKER_SECONDS)
 def test_every_message_is_processed_although_workers_are_killed(dev):
     dev.script("workers.py")

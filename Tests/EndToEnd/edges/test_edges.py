@@ -34,10 +34,12 @@ def test_tokens_and_revocations_hold_across_failovers(workspace):
     workspace.script("edge_enrollment.py", "failover", nodes=members())
 
 
+@pytest.mark.long
 def test_certificates_are_renewed_also_after_their_expiry(workspace):
     workspace.script("edge_enrollment.py", "expiry", nodes=members())
 
 
+@pytest.mark.long
 def test_wrong_clocks_and_a_replacement_lose_nothing(workspace):
     workspace.script("edge_clock.py", nodes=members())
 
@@ -61,6 +63,7 @@ def test_templates_pass_between_releases(workspace):
     workspace.script("fleet_losses.py", "releases", earlier_releases()[0], nodes=members())
 
 
+@pytest.mark.long
 @pytest.mark.deadline(1_800)
 def test_a_rollout_converges_through_a_failover(workspace):
     workspace.script("fleet_rollout.py", 30 if LONG else 3, nodes=members())
@@ -70,6 +73,7 @@ def test_a_metered_edge_sends_little(workspace):
     workspace.script("metered_edge.py", nodes=members())
 
 
+@pytest.mark.long
 def test_a_restore_takes_no_revocation_back(workspace):
     workspace.script("edge_enrollment.py", "restore", nodes=members())
 
@@ -98,6 +102,7 @@ def test_an_installation_changes_to_a_range_of_edge_accounts(workspace):
     workspace.script("edge_range.py", "changed")
 
 
+@pytest.mark.long
 def test_edges_are_reached_through_relays(workspace):
     """With `BUSBAR_FORMER_BINARY`, a relay and an edge run that release."""
     runs = [[former] for former in earlier_releases()] if "BUSBAR_FORMER_BINARY" in os.environ else [[]]

@@ -24,6 +24,7 @@ def test_a_disabled_key_pauses_through_a_crash_and_a_move(workspace):
     workspace.script("tenant_keys.py", nodes=["west/west-1=*", "east/east-1=*", "plain/plain-1=*"])
 
 
+@pytest.mark.long
 def test_pipes_wait_for_remote_keys_and_reports_quote_no_encrypted_data(workspace):
     workspace.script("tenant_keys_reports.py", nodes=TWO_CELLS)
 

@@ -12,6 +12,7 @@ def test_every_kind_of_request_reaches_its_cell(workspace):
     workspace.script("gateway.py", nodes=WEST)
 
 
+@pytest.mark.long
 @pytest.mark.deadline(720)
 def test_standbys_are_gateways_and_hosting_cells_fail_over(workspace):
     workspace.script("gateway_cell.py", nodes=WEST)

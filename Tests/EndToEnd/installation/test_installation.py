@@ -46,6 +46,7 @@ def test_every_certificate_of_an_installation_renews_under_load(workspace):
     workspace.script("installation.py", "24")
 
 
+@pytest.mark.long
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(800)
 def test_tokens_alone_grow_a_cell_and_add_another(workspace):

@@ -87,7 +87,7 @@ class Load:
             with self.changed:
                 self._completed_calls[writer] += 1
                 self.changed.notify_all()
-            pause.wait(0.01 if harness.LONG else 0.04)
+            pause.wait(0.01 if harness.LONG else 0.15)
 
     def _send(self, client, service, keys):
         """Sends what has these keys; returns those that were acknowledged."""
@@ -135,7 +135,7 @@ class Load:
                 place += 1
                 pause.wait(0.05)
 
-    def await_more(self, count=100, seconds=60):
+    def await_more(self, count=100 if harness.LONG else 50, seconds=60):
         """Waits until so many more events and messages are acknowledged."""
         with self.changed:
             goal = len(self.acknowledged) + count

@@ -68,12 +68,15 @@ def test_attacks_on_a_real_process_cost_it_little(workspace):
     node.script("abuse.py", node.child.process.pid)
 
 
+@pytest.mark.long
 def test_a_node_with_one_gigabyte_serves_others_at_every_limit(workspace):
     workspace.script("tenant_limits.py")
 
 
 def test_an_edge_stays_within_its_memory_and_its_descriptors(workspace):
-    workspace.script("small_node.py", nodes=["central/central-1=*", "edge/edge-1=*"])
+    """The generated products also test the memory of floods and pipes."""
+    cases = [] if LONG else ["connections", "brake"]
+    workspace.script("small_node.py", *cases, nodes=["central/central-1=*", "edge/edge-1=*"])
 
 
 @pytest.mark.parametrize("name", ["bad_input.py", "shares.py"])

@@ -16,6 +16,7 @@ def test_another_package_uses_the_event_patterns(workspace):
     workspace.script("event_pattern.py")
 
 
+@pytest.mark.long
 def test_every_command_has_a_manual_page_with_its_options(workspace):
     workspace.script("manual_pages.py")
 
@@ -38,5 +39,6 @@ def test_the_current_command_in_our_instructions(dev):
     dev.script("printed_commands.py", dev.child.output, BUSBAR, AWS)
 
 
+@pytest.mark.long
 def test_the_command_of_debian12_in_our_instructions(dev):
     dev.script("printed_commands.py", dev.child.output, BUSBAR, *need("old aws"))

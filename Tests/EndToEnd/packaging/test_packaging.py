@@ -36,14 +36,17 @@ def test_an_update_of_the_chart_keeps_the_quorum(workspace):
     workspace.script("chart_updates.py", need("helm"), need("kubernetes"))
 
 
+@pytest.mark.long
 @pytest.mark.needs("helm")
 def test_a_release_stops_at_a_failure_and_records_what_it_skipped(workspace):
     workspace.script("release_command.py")
 
 
+@pytest.mark.long
 def test_the_cells_of_compose_spread_leaders_and_accounts(workspace):
     workspace.script("shared_machines.py", "compose")
 
 
+@pytest.mark.long
 def test_the_cells_of_kubernetes_spread_leaders_and_accounts(workspace):
     workspace.script("shared_machines.py", "kubernetes")

@@ -17,5 +17,6 @@ def test_min_io_fires_rules_written_for_s3(workspace):
     workspace.script("sources_minio.py", need("webhooks"), need("minio"), nodes=WEST)
 
 
+@pytest.mark.long
 def test_a_delivery_makes_one_event_across_a_move_and_a_failover(workspace):
     workspace.script("sources_cell.py", nodes=ANY_ACCOUNT)

@@ -12,6 +12,7 @@ def test_a_purge_deletes_a_tenant_on_all_members(workspace):
     workspace.script("tenant_purge.py", nodes=members("*"))
 
 
+@pytest.mark.long
 @pytest.mark.timed
 def test_a_tenant_is_added_used_moved_and_removed_by_five_commands(workspace):
     nodes = ["west/west-1=*", "east/east-1=*", "edge/edge-1=111122223333", "other/other-1=*"]

@@ -24,6 +24,7 @@ def test_targets_in_the_last_release_work_or_wait(workspace):
         workspace.script("targets_between_releases.py", former, nodes=TWO_CELLS)
 
 
+@pytest.mark.long
 def test_two_cells_are_restarted_one_after_the_other(workspace):
     workspace.script("rolling_upgrade.py", BUSBAR, nodes=WEST_AND_EAST)
 
