@@ -24,7 +24,7 @@ from harness import A, B, check, equal, part, until
 from kubernetes_cluster import SERVER, WORK, ControlPlane, Kubelet, children
 
 ROOT, PROGRAMS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(sys.argv[2]).parent
-RELEASE = re.search(r'LAST_RELEASE: str = "(\w+)"', (ROOT / "Tests/Runner/main.py").read_text())[1]
+RELEASE = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
 SMALL = {"store": {"journalSegmentMegabytes": 4, "journalLimitMegabytes": 64, "minimumFreeMegabytes": 16}}
 equal(namespaces.enter(), None)
 os.environ.update(PATH=f"{pathlib.Path(sys.argv[1]).parent}:{PROGRAMS}:{os.environ['PATH']}", HOME=str(WORK))

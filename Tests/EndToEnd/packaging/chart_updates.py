@@ -8,7 +8,6 @@ import by_hand  # noqa: F401, I001
 import atexit
 import os
 import pathlib
-import re
 import subprocess
 import sys
 import time
@@ -18,7 +17,7 @@ from harness import check, equal, part, until
 from kubernetes_cluster import WORK, ControlPlane
 
 ROOT, PROGRAMS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(sys.argv[2]).parent
-RELEASE = re.search(r'LAST_RELEASE: str = "(\w+)"', (ROOT / "Tests/Runner/main.py").read_text())[1]
+RELEASE = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
 PODS = [f"busbar-{number}" for number in range(3)]
 equal(namespaces.enter(), None)
 os.environ.update(PATH=f"{pathlib.Path(sys.argv[1]).parent}:{PROGRAMS}:{os.environ['PATH']}", HOME=str(WORK))
