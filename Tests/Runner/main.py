@@ -17,6 +17,7 @@ import processes
 import sanitizers
 from execution import Executor
 from options import Options, parse
+from passes import Passes
 from results import Report, Result
 from scenarios import Pytest
 from selection import END_TO_END, batches_of, matching, swift_targets, target_of
@@ -45,6 +46,7 @@ class Run:
         is_slow = options.long or options.filter or options.swift_arguments or options.sanitize
         self.timeout: int = options.timeout or (3600 if is_slow else 600)
         self.is_building: bool = False
+        self.passes: Passes | None = None
 
     @contextlib.contextmanager
     def phase(self, name: str) -> Iterator[None]:
@@ -111,9 +113,17 @@ class Run:
             with self.phase("benchmark and fuzz builds"):
                 self.step("build", "debug", "--package-path", "Tests/Benchmarks")
                 self.step(*fuzzing.BUILD)
+        self.conclude()
+
+    def conclude(self) -> None:
+        """Also follows an interruption, which keeps the results so far."""
+        options = self.options
         if os.environ.get("CI", "").lower() in ("true", "1"):
             expected = ["BUSBAR_CLOCK_AHEAD_DAYS"] if options.long else ["--long"]
             self.report.fail_skips(expected + options.allow_skip)
+        # After a failed step, such as the build of a former release, scenarios may have tested less.
+        if self.passes and all(result.name in self.passes.pending for result in self.report.with_status("failed")):
+            self.passes.record(self.report.results)
 
     def check_scripts(self) -> None:
         with self.attempt("script checks"):
@@ -205,6 +215,10 @@ class Run:
             rest: list[str] = pytest.collect(Tier.REST.value)
             if options.selects_everything and not scenarios:
                 self.fail("selection", "no scenario matches")
+            if options.passes:
+                self.passes = Passes(options.passes, SCENARIOS, scenarios)
+                scenarios = self.passes.pending
+                self.report.left_out = [f"{subject}: passed before" for subject in self.passes.reused]
             if marker == Tier.CORE.value:
                 self.report.left_out = left_out_by_core(sorted(swift_targets(ROOT)), len(rest))
             if set(scenarios) & set(rest):
@@ -408,6 +422,7 @@ def main() -> int:
     try:
         run.run()
     except KeyboardInterrupt:
+        run.conclude()
         run.fail("deploy/test", "interrupted")
     print(f"\n{run.report.summary()}")
     return 1 if run.report.with_status("failed") else 0

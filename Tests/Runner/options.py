@@ -21,6 +21,7 @@ class Options(argparse.Namespace):
     skip: list[str]
     allow_skip: list[str]
     timeout: int | None
+    passes: Path | None
     soak: int | None
     seed: int | None
     actions: str | None
@@ -89,6 +90,7 @@ def parse(arguments: list[str], root: Path) -> Options:
     }.items():
         parser.add_argument(flag, action="append", default=[], type=pattern, metavar="REGEX", help=text)
     parser.add_argument("--timeout", type=int, metavar="SECONDS", help="after how long a test counts as hung")
+    parser.add_argument("--passes", type=Path, metavar="DIRECTORY", help="with EndToEnd, record the subjects that pass, and reuse them")
     parser.add_argument("--soak", type=int, metavar="MINUTES", help="only run operator actions and faults against real processes")
     parser.add_argument("--seed", type=int, metavar="NUMBER", help="with --soak, decides the actions; by default a random one")
     parser.add_argument("--actions", metavar="KIND,...", help="with --soak, draw only these kinds of action")
@@ -131,6 +133,9 @@ def parse(arguments: list[str], root: Path) -> Options:
     is_other_mode: bool = bool(options.lint or options.soak or options.fuzz or options.sanitize)
     if options.no_scenarios and (is_other_mode or options.tier is Tier.CORE or not options.selects_everything):
         parser.error("--no-scenarios needs --all, --rest or --long, and takes no selection of tests")
+    if options.passes and (is_other_mode or options.targets != [END_TO_END] or options.filter or options.skip or options.rest):
+        parser.error("--passes needs EndToEnd, and takes no further selection of tests")
+    options.passes = options.passes and options.passes.resolve()
     if options.swift_arguments and END_TO_END in options.targets:
         parser.error(f"the scenarios do not take {options.swift_arguments[0]}; BUSBAR_BINARY selects their program")
     if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):

@@ -79,6 +79,16 @@ class PhaseTests(unittest.TestCase):
         self.assertLessEqual({*TESTS, "ruff"}, {result.name for result in self.report.with_status("passed")})
         self.assertIn("scenarios", self.report.left_out[0])
 
+    def test_passes_are_recorded_unless_a_step_has_failed(self):
+        arguments = ["EndToEnd", "--passes", str(self.folder / "passes")]
+        self.enterContext(mock.patch.dict(SCENARIOS, {"": ["test_a.py::journey", "cells/test_a.py::detail"]}))
+        self.assertEqual(self.failures('[ "$1" != build ]', *arguments), ["build"])
+        self.assertFalse((self.folder / "passes").exists())
+        for left_out in ([], ["cells: passed before"]):
+            self.assertEqual(self.failures("", *arguments), [])
+            self.assertEqual(self.report.left_out, left_out)
+        self.assertEqual(self.calls().count("cells/test_a.py::detail"), 1)
+
     def test_a_failing_linter_fails_the_run_and_the_tests_still_run(self):
         self.script("lint/bin/ruff", "exit 1")
         self.assertEqual(self.failures("", "--all"), ["ruff"])

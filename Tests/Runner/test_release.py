@@ -139,6 +139,32 @@ class ReleaseTests(unittest.TestCase):
         self.assertEqual(self.release(AT="build", ACTION="false", succeeds=False), STEPS[:2])
         self.assertEqual(self.pending(), STEPS[1:])
 
+    def test_a_test_repeats_only_the_steps_that_run_it(self):
+        self.release()
+        cases = {
+            "Tests/Cores/ATests/A.swift": ["tests", "fuzz", "packages"],
+            "Tests/EndToEnd/cells/a.py": ["scenarios", "tests", "thread-sanitizer", "address-sanitizer", "packages"],
+            "Tests/EndToEnd/soak/a.py": ["scenarios", "tests", "thread-sanitizer", "address-sanitizer", "soak", "packages"],
+            "Tests/EndToEnd/lib/a.py": [step for step in STEPS if step not in ("build", "fuzz")],
+        }
+        for name, repeated in cases.items():
+            self.write(name, "new")
+            self.assertEqual(self.pending(), repeated, name)
+            (self.tree / name).unlink()
+
+    def test_passed_subjects_are_kept_until_a_shared_input_changes(self):
+        options = ["--skip", "chart,speed,tests,fuzz,sanitizers,soak,packages"]
+        self.release(*options, AT="scenarios", ACTION="false", succeeds=False)
+        stem = ".build-tools/release-records/passed-subjects/cells-1"
+        self.write(f"{stem}.failed", "cells/test_a.py::failover\n")
+        self.write(f"{stem}.passed", "")
+        for name, is_kept in {"Tests/EndToEnd/edges/a.py": True, "Tests/EndToEnd/lib/a.py": False}.items():
+            self.write(name, "new")
+            self.commit()
+            self.assertEqual(self.release(*options), ["scenarios"])
+            self.assertEqual((self.tree / f"{stem}.passed").exists(), is_kept)
+            self.assertEqual("FAILED before it passed: cells/test_a.py::failover" in self.output, is_kept)
+
     def test_a_commit_repeats_the_steps_that_can_read_its_files(self):
         self.release()
         self.write("docs/changelog.md", "## 1.0.0\nMore.\n")
