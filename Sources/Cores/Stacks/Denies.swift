@@ -47,6 +47,25 @@ extension Entry {
         return holderKeys.contains(key)
     }
 
+    /// The properties of a policy without these holders in its lists, except those that `wanted` lists too.
+    static func omitting(_ holders: Set<TextKey>, from properties: JSONObject, unlessIn wanted: JSONObject)
+        -> JSONObject
+    {
+        guard !holders.isEmpty else { return properties }
+        var result: JSONObject = properties
+        for kind in holderKinds {
+            for property in kind.properties {
+                guard let names = properties[property]?.array else { continue }
+                let kept: [JSONValue] = wanted[property]?.array ?? []
+                let rest: [JSONValue] = names.filter { (name: JSONValue) -> Bool in
+                    kept.contains(name) || !holders.contains(holderKey(of: name.string ?? "", type: kind.type))
+                }
+                result[property] = .array(rest)
+            }
+        }
+        return result
+    }
+
     /// A queue is recorded as the path of its URL, and IAM ignores case.
     private static func holderKey(of name: String, type: String) -> TextKey {
         let last: String = String(name.split(separator: "/").last ?? "")

@@ -107,6 +107,9 @@ final class Deployer {
         if step.kind == .create {
             entry.identity = nil
             entry.attempts = []
+            entry.outsideParts = [:]
+        } else if let live = step.live, entry.role == .current {
+            entry.noteOutsideParts(in: live, namedBy: settings, type: step.resource.type)
         }
         if entry.role != .current { entry.policy = step.resource.policy }
         let known: Set<TextKey> = Set(entry.dependencies.map { TextKey($0) })
@@ -200,10 +203,13 @@ final class Deployer {
     private func update(_ work: Work) throws(CallFailure) -> ResourceIdentity {
         let entry: Entry = entry(of: work)
         let prior: Prior? = untouched.removeValue(forKey: entry.key)
+        let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.latest.properties).denyStatements.isEmpty
+        let spared: Set<TextKey> = keepsDenying ? leavingHolders : []
+        let wanted: Wanted = work.wanted
         let identity: ResourceIdentity?
         do throws(CallFailure) {
             identity = try site.persisting { () throws(CallFailure) -> ResourceIdentity? in
-                try run.inspector.converge(entry, to: work.wanted.settings, revealed: work.wanted.known)
+                try run.inspector.converge(entry, to: wanted.settings, revealed: wanted.known, sparing: spared)
             }
         } catch {
             // What has refused the update, such as a Deny, would also refuse to undo it.
@@ -215,6 +221,14 @@ final class Deployer {
             throw CallFailure(.missing, "It was deleted after the plan was made.")
         }
         return identity
+    }
+
+    /// The queues and identities that the cleanup will delete. That can fail, so they keep their Denies until then.
+    private var leavingHolders: Set<TextKey> {
+        let staying: Set<TextKey> = deployment.skipped.union(deployment.retained)
+            .union(deployment.steps.map(\.entry.key))
+        let leaving: [Entry] = run.record.entries.values.filter { $0.role == .current && !staying.contains($0.key) }
+        return Set(leaving.compactMap(\.holderKey))
     }
 
     private func isUnchanged(_ entry: Entry, by work: Work) -> Bool {

@@ -74,7 +74,11 @@ struct Inspector {
     }
 
     /// Gives the resource these properties, and removes what any other version has added. Nil if it is gone or foreign.
-    func converge(_ entry: Entry, to target: Settings, revealed: JSONObject) throws(CallFailure) -> ResourceIdentity? {
+    ///
+    /// A policy is not taken from the holders in `spared`.
+    func converge(_ entry: Entry, to target: Settings, revealed: JSONObject, sparing spared: Set<TextKey> = [])
+        throws(CallFailure) -> ResourceIdentity?
+    {
         var entry: Entry = entry
         var result: ResourceIdentity?
         let type: any ResourceType = try type(of: entry)
@@ -85,8 +89,9 @@ struct Inspector {
         var deferrals: Int = formers.count - 1
         while let former = queue.popFirst() {
             guard let live = try sight(entry, as: former).live else { continue }
+            let had: JSONObject = Entry.omitting(spared, from: former.properties, unlessIn: revealed)
             do throws(CallFailure) {
-                result = try type.update(live, from: spec(entry, former.properties), to: goal, at: site)
+                result = try type.update(live, from: spec(entry, had), to: goal, at: site)
                 if entry.identity != nil { entry.identity = result }
             } catch {
                 guard error.kind == .conflict, deferrals > 0 else { throw error }

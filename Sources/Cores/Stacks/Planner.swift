@@ -107,7 +107,7 @@ struct Planner {
             isNew: stored == nil,
             changes: changes,
             unchangedCount: steps.count { $0.change == nil },
-            notes: notes(for: stored) + losses.notes,
+            notes: notes(for: stored, retained: retained) + losses.notes,
             outputs: outputs,
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty
@@ -255,7 +255,7 @@ struct Planner {
             && updated.contains { Activity.brake(of: $0.entry.type) != nil }
     }
 
-    private func notes(for stored: StoredStack?) -> [String] {
+    private func notes(for stored: StoredStack?, retained: Set<TextKey>) -> [String] {
         var notes: [String] = stored?.notes(on: former) ?? []
         if !binding.reused.isEmpty {
             notes.append("These parameters keep their values: \(binding.reused.joined(separator: ", ")).")
@@ -268,6 +268,14 @@ struct Planner {
                 "The grants for \(steps[index].resource.logicalID) move to its replacement before its senders do. "
                     + "What they send in between can be refused, and become dead letters."
             )
+        }
+        for key in replaced.keys.sorted() where retained.contains(key) {
+            guard let holder = former.entries[key] else { continue }
+            for step in steps where step.change != nil && step.entry.denies && step.entry.isPolicy(of: holder) {
+                guard step.resource.source.dependencies.contains(holder.logicalID) else { continue }
+                let policy: String = "\(step.resource.logicalID), which has a Deny for it"
+                notes.append("The former \(holder.logicalID) stays, but \(policy), moves to its replacement.")
+            }
         }
         var seen: Set<TextKey> = []
         return notes + selection.notes.filter { seen.insert(TextKey($0)).inserted }
@@ -318,6 +326,7 @@ extension StackRecord {
             entry.dependencies = step.resource.source.dependencies
             entry.settled = entry.latest
             entry.attempts = []
+            entry.outsideParts = [:]
             result.entries[entry.key] = entry
         }
         result.status = result.entries.values.contains { $0.role == .unused } ? .cleaningUp : .deployed

@@ -81,7 +81,8 @@ struct Rollback {
 
     private func restore(_ entry: Entry) {
         let settled: Settings = entry.earliest
-        let restored: JSONObject = run.plan.keepingRetention(of: entry, in: vault.reveal(settled))
+        let whole: JSONObject = entry.keepingOutsideParts(in: vault.reveal(settled))
+        let restored: JSONObject = run.plan.keepingRetention(of: entry, in: whole)
         let identity: ResourceIdentity?
         do throws(CallFailure) {
             identity = try run.inspector.site.persisting { () throws(CallFailure) -> ResourceIdentity? in
@@ -100,6 +101,7 @@ struct Rollback {
             return run.leave(entry, "is restored except for \(paths), since the former secret is not recorded")
         }
         run.record.entries[entry.key]?.attempts = []
+        run.record.entries[entry.key]?.outsideParts = [:]
         if identity != nil { run.report(.note("Restored \(entry.logicalID) (\(entry.type))")) }
     }
 

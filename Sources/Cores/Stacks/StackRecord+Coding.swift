@@ -99,6 +99,7 @@ extension Entry {
         }
         object.add("settled", settled?.json)
         object.add("attempts", .array(attempts.map(\.json)))
+        object.add("outsideParts", outsideParts.members.isEmpty ? nil : .object(outsideParts))
         return .object(object)
     }
 
@@ -121,6 +122,7 @@ extension Entry {
         }
         if let value = fields.object["settled"] { settled = try Settings(RecordFields(value)) }
         for value in try fields.required("attempts", \.array) { attempts.append(try Settings(RecordFields(value))) }
+        if fields.object["outsideParts"] != nil { outsideParts = try fields.required("outsideParts", \.object) }
         guard !versions.isEmpty else { throw .corrupt("attempts") }
     }
 }

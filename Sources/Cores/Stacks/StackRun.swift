@@ -111,6 +111,8 @@ final class StackRun {
         var needed: Set<TextKey> = needed
         var staying: [Entry] = []
         let denying: [Entry] = entries.filter(\.denies)
+        // An identity that a deployment has replaced or removed still has the Denies that the stack now gives to others.
+        let recorded: [Entry] = plan.deployment == nil ? denying : record.sortedEntries.filter(\.denies)
         for entry in entries.inDeletionOrder().withDeniesLast() {
             try checkContinuation()
             let reason: String?
@@ -119,7 +121,10 @@ final class StackRun {
             } else if needed.contains(TextKey(entry.logicalID)) {
                 reason = "a resource that stays needs it"
             } else {
-                reason = obstacle(toDeleting: entry, with: denying.filter { $0.isPolicy(of: entry) })
+                let isIdentity: Bool = entry.holderKey != nil && entry.type.hasBytePrefix("AWS::IAM::")
+                let policies: [Entry] =
+                    isIdentity && entry.role == .unused ? recorded : denying.filter { $0.isPolicy(of: entry) }
+                reason = obstacle(toDeleting: entry, with: policies)
             }
             guard let reason else { continue }
             try checkContinuation()

@@ -71,6 +71,80 @@ import Testing
         #expect(try bench.inventory(isComplete: true) == [])
     }
 
+    private func names(_ operation: String, _ list: String, of user: String) throws -> [JSONValue] {
+        try bench.call(.iam, operation, "'UserName':'\(user)'")[list]?.array ?? []
+    }
+
+    @Test func whatIsReplacedKeepsItsDeniesUntilItIsDeleted() throws {
+        func resources(_ name: String, _ attributes: String = "") -> String {
+            """
+            Q SQS::Queue 'QueueName':'\(name)'\(attributes)
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            U IAM::User 'UserName':'\(name)'
+            Inline IAM::Policy 'PolicyName':'d','Users':[@U],\(Self.document("Deny"))
+            Managed IAM::ManagedPolicy 'Users':[@U],\(Self.document("Deny"))
+            """
+        }
+        try bench.deploy(resources("q"))
+        let retaining = try bench.request(resources("next", "|'UpdateReplacePolicy':'Retain'"))
+        let notes = try bench.engine().plan(retaining).notes
+        #expect(notes.contains("The former Q stays, but P, which has a Deny for it, moves to its replacement."))
+
+        let key = try bench.call(.iam, "CreateAccessKey", "'UserName':'q'")["AccessKey"]?.object?["AccessKeyId"]?.string
+        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        let failure = bench.failure { try bench.deploy(resources("next")) }
+        #expect(failure.hasPrefix("incomplete") && failure.ranges(of: "is not deleted").count == 2, "\(failure)")
+        for name in ["q", "next"] {
+            #expect(try bench.attribute("Policy", of: name)?.contains("Deny") == true)
+            #expect(try names("ListUserPolicies", "PolicyNames", of: name) == ["d"])
+            #expect(try names("ListAttachedUserPolicies", "AttachedPolicies", of: name).count == 1)
+        }
+
+        bench.scene.clearFaults()
+        try bench.call(.iam, "DeleteAccessKey", "'UserName':'q','AccessKeyId':'\(key ?? "")'")
+        try bench.deploy(resources("next"))
+        #expect(try bench.engine().plan(try bench.request(resources("next"))).changes.isEmpty)
+        try bench.delete()
+        #expect(try bench.inventory(isComplete: true) == [])
+    }
+
+    @Test func aRollbackKeepsWhatOthersHadAddedBeforeTheTemplateNamedIt() throws {
+        let managed = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
+        let target = "{'Id':'hand','Arn':'arn:aws:sqs:us-east-1:111122223333:q'}"
+        let before = """
+            Q SQS::Queue 'QueueName':'q'
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            U IAM::User 'UserName':'u'
+            R Events::Rule 'Name':'r',\(Self.pattern)
+            """
+        try bench.deploy(before)
+        try setPolicy("\(Self.statement("s")),\(Self.statement("hand", "TagQueue"))")
+        try bench.call(.iam, "CreateGroup", "'GroupName':'g'")
+        try bench.call(.iam, "AddUserToGroup", "'GroupName':'g','UserName':'u'")
+        try bench.call(.iam, "AttachUserPolicy", "'UserName':'u','PolicyArn':'\(managed)'")
+        try bench.call(.iam, "PutUserPermissionsBoundary", "'UserName':'u','PermissionsBoundary':'\(managed)'")
+        try bench.call(.events, "PutTargets", "'Rule':'r','Targets':[\(target)]")
+        let failing = """
+            Q SQS::Queue 'QueueName':'q'
+            \(Self.policy(of: "@Q", Self.statement("s"), Self.statement("hand", "TagQueue"), Self.statement("added")))
+            U IAM::User 'UserName':'u','Groups':['g'],'ManagedPolicyArns':['\(managed)'],\
+            'PermissionsBoundary':'arn:aws:iam::aws:policy/AdministratorAccess'
+            R Events::Rule 'Name':'r',\(Self.pattern),'Targets':[\(target)]
+            Bad Events::Rule 'EventBusName':'none',\(Self.pattern)|'DependsOn':['P','U','R']
+            """
+        let failure = bench.failure { try bench.deploy(failing) }
+        #expect(failure.hasPrefix("rolledBack") && failure.contains("Bad"), "\(failure)")
+        let policy = try queuePolicy()
+        #expect(policy.contains("hand") && !policy.contains("added"), "\(policy)")
+        #expect(try names("ListGroupsForUser", "Groups", of: "u").count == 1)
+        #expect(try names("ListAttachedUserPolicies", "AttachedPolicies", of: "u").count == 1)
+        let user = try bench.call(.iam, "GetUser", "'UserName':'u'")["User"]?.object
+        #expect(user?["PermissionsBoundary"]?.object?["PermissionsBoundaryArn"]?.string == managed)
+        #expect(try bench.call(.events, "ListTargetsByRule", "'Rule':'r'")["Targets"]?.array?.count == 1)
+        // They are still not the stack's.
+        #expect(try bench.engine().plan(try bench.request(before)).changes.isEmpty)
+    }
+
     @Test func aRoleLosesItsDeniesAfterItsRights() throws {
         let policies =
             "{'PolicyName':'a',\(Self.document("Deny"))},{'PolicyName':'b',\(Self.document("Allow"))}"

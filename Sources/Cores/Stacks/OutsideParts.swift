@@ -1,0 +1,101 @@
+import EventModel
+import SansIO
+import StackResources
+
+/// A property of which others may own a part: a list, or the statements of a merged policy.
+private struct SharedProperty {
+    let name: String
+    var isPolicy: Bool = false
+
+    static func all(of type: String) -> [SharedProperty] {
+        switch type {
+        case "AWS::Events::Rule":
+            return [SharedProperty(name: "Targets")]
+        case "AWS::Events::EventBus":
+            return [SharedProperty(name: "Policy", isPolicy: true)]
+        case "AWS::SQS::QueuePolicy", "AWS::SQS::QueueInlinePolicy":
+            return [SharedProperty(name: "PolicyDocument", isPolicy: true)]
+        case "AWS::IAM::Role", "AWS::IAM::User", "AWS::IAM::Group":
+            return ["Policies", "ManagedPolicyArns", "Groups"].map { SharedProperty(name: $0) }
+        case "AWS::IAM::ManagedPolicy":
+            return ["Roles", "Users", "Groups"].map { SharedProperty(name: $0) }
+        default:
+            return []
+        }
+    }
+
+    func parts(in properties: JSONObject) -> [JSONValue] {
+        let list: JSONValue? = isPolicy ? properties[name]?.object?["Statement"] : properties[name]
+        return list?.array ?? []
+    }
+
+    /// The property with these parts. A policy has the other fields of the one in `properties`.
+    func value(with parts: [JSONValue], like properties: JSONObject) -> JSONValue {
+        guard isPolicy else { return .array(parts) }
+        var document: JSONObject = properties[name]?.object ?? [:]
+        document["Statement"] = .array(parts)
+        return .object(document)
+    }
+
+    static func isSame(_ part: JSONValue, as other: JSONValue) -> Bool {
+        if let name = part.string, let otherName = other.string {
+            return TextKey(name.lowercased()) == TextKey(otherName.lowercased())
+        }
+        for field in ["Id", "PolicyName", "Sid"] {
+            guard let key = part.object?[field], key.string?.isEmpty == false else { continue }
+            let otherKey: JSONValue = other.object?[field] ?? .string("")
+            return field == "PolicyName" ? isSame(key, as: otherKey) : key == otherKey
+        }
+        return PropertyShape.document.matches(part, other)
+    }
+}
+
+extension Entry {
+    private static let boundary: String = "PermissionsBoundary"
+
+    /// Before an attempt with `settings`, adds the parts that it names and that the resource has from others to `outsideParts`.
+    mutating func noteOutsideParts(in live: LiveResource, namedBy settings: Settings, type: any ResourceType) {
+        let recorded: [JSONObject] = versions.map(\.properties)
+        if settings.properties[Self.boundary] != nil, recorded.allSatisfy({ $0[Self.boundary]?.isBlank != false }) {
+            outsideParts[Self.boundary] = live.properties[Self.boundary]
+        }
+        // `live` has the policy of only one queue, and a rollback must not grant anything on the others.
+        let hasSeveralQueues: Bool = (earliest.properties["Queues"]?.array?.count ?? 0) > 1
+        for property in SharedProperty.all(of: self.type) {
+            let known: [JSONValue] = (recorded + [outsideParts]).flatMap { property.parts(in: $0) }
+            let found: [JSONValue] = property.parts(in: settings.properties).filter { (part: JSONValue) -> Bool in
+                guard !part.hasSecret, !hasSeveralQueues || !part.denyStatements.isEmpty,
+                    !known.contains(where: { SharedProperty.isSame(part, as: $0) })
+                else { return false }
+                var probe: JSONObject = settings.properties
+                probe[property.name] = property.value(with: [part], like: settings.properties)
+                return !type.drift(of: live, from: ResourceSpec(owner: "", properties: probe)).contains(property.name)
+            }
+            guard !found.isEmpty else { continue }
+            let parts: [JSONValue] = property.parts(in: outsideParts) + found
+            outsideParts[property.name] = property.value(with: parts, like: settings.properties)
+        }
+    }
+
+    /// The properties to which a rollback returns, with `outsideParts`.
+    func keepingOutsideParts(in restored: JSONObject) -> JSONObject {
+        var result: JSONObject = restored
+        if let boundary = outsideParts[Self.boundary] { result[Self.boundary] = boundary }
+        for property in SharedProperty.all(of: type) {
+            let found: [JSONValue] = property.parts(in: outsideParts)
+            // A null secret keeps its value.
+            guard !found.isEmpty, restored[property.name]?.isNull != true else { continue }
+            let model: JSONObject = restored[property.name] == nil ? outsideParts : restored
+            result[property.name] = property.value(with: property.parts(in: restored) + found, like: model)
+        }
+        return result
+    }
+}
+
+extension JSONValue {
+    /// In the properties of a record, secrets are null.
+    fileprivate var hasSecret: Bool {
+        if let object { return object.members.contains { $0.value.hasSecret } }
+        return isNull || (array ?? []).contains { $0.hasSecret }
+    }
+}
