@@ -38,7 +38,7 @@ public struct FunctionCatalog {
         router.roleSources.append { catalog.state.functionRoles(of: $0) }
         router.registerPolicies { [unowned router] in Self.policies(in: router) }
         router.inboxes["lambda"] = FunctionInbox(resources: router.resources, queues: queues)
-        router.register(RemoteFunctionTarget.self, backend: router.context)
+        router.register(RemoteFunctionTarget.self, backend: queues)
         router.register(FunctionTarget.self, backend: queues)
         // A copy of this value would keep the router alive.
         router.deadLetters.plans[.invocation] = { [unowned router, queues, code, port] letter, _ in

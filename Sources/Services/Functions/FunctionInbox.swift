@@ -57,7 +57,7 @@ struct FunctionInbox: TargetInbox {
             if let settings, !delivery.isOrdered, keepsFailures(of: reference, settings) {
                 store(invocation, finish: delivery.finish)
             } else {
-                run(invocation, under: settings, finish: delivery.finish)
+                run(invocation, under: settings, of: delivery)
             }
         }
     }
@@ -76,9 +76,16 @@ struct FunctionInbox: TargetInbox {
         }
     }
 
-    private func run(_ invocation: Invocation, under settings: AsyncSettings?, finish: @escaping (PeerVerdict) -> Void)
-    {
-        let refusal: InvocationRefusal? = queues.run(invocation, under: settings, count: 1, settling: []) {
+    private func run(_ invocation: Invocation, under settings: AsyncSettings?, of delivery: IncomingDelivery) {
+        let finish: (PeerVerdict) -> Void = delivery.finish
+        let clearance: Clearance = Clearance(isAllowed: delivery.mayBegin)
+        let refusal: InvocationRefusal? = queues.run(
+            invocation,
+            under: settings,
+            count: 1,
+            settling: [],
+            clearance: clearance
+        ) {
             finish(Self.verdict(on: $1))
         }
         if let refusal {

@@ -14,16 +14,18 @@ final class RemoteFunctionTarget: TargetKind {
     let target: RuleTarget
     private let context: RouterContext
     private let sender: TargetSender
+    private weak var dispatcher: TargetDispatcher?
 
-    init(_ target: RuleTarget, host: any TargetHost, backend context: RouterContext) {
+    init(_ target: RuleTarget, host: any TargetHost, backend queues: InvocationQueues) {
         self.target = target
-        self.context = context
+        context = queues.context
+        dispatcher = queues.dispatcher
         let function = host.resources.resource(named: target.revision.target.arn, caller: target.account, region: nil)
-        sender = TargetSender(target, action: Self.action, on: function, context: context)
+        sender = TargetSender(target, action: Self.action, on: function, context: queues.context)
     }
 
-    static func covers(_ arn: ARN, backend: RouterContext) -> Bool {
-        FunctionReference(arn).map { backend.isRemote($0.function.account) } ?? false
+    static func covers(_ arn: ARN, backend: InvocationQueues) -> Bool {
+        FunctionReference(arn).map { backend.context.isRemote($0.function.account) } ?? false
     }
 
     static func scheduledInput(for arn: ARN) -> InputFormat { .json }
@@ -39,6 +41,12 @@ final class RemoteFunctionTarget: TargetKind {
     /// Each attempt is polled.
     var concurrency: Int? { 256 }
 
+    /// Whether invocations that wait for a worker of the other cell may still begin.
+    private var isCleared: Bool {
+        let clearance: Clearance = Clearance(of: self, dispatcher: dispatcher) { [sender] in sender.refusal == nil }
+        return clearance.holds()
+    }
+
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
         if let failure = sender.refusal { return report(.all(attempts.count, .failed(failure))) }
         let results = TurnResults(attempts.count, context.clock, report)
@@ -51,7 +59,7 @@ final class RemoteFunctionTarget: TargetKind {
             items.append(item)
             return nil
         }
-        sender.send(items)
+        sender.send(items, until: { [self] in isCleared ? nil : DeliveryFailure.withdrawn })
         for result in known { results.add(result) }
     }
 

@@ -13,29 +13,30 @@ package final class Clearance {
     }
 
     package private(set) var isRevoked: Bool = false
-    private weak var kind: (any TargetKind)?
-    private weak var dispatcher: TargetDispatcher?
     private let isAllowed: () -> Bool
     private var passed: Round?
 
+    /// For a delivery whose target is in another cell's catalog.
+    package init(isAllowed: @escaping () -> Bool) { self.isAllowed = isAllowed }
+
     /// `isAllowed` repeats the checks of the kind itself, and must not keep it alive. Accounts and keys are checked here.
     package init(of kind: any TargetKind, dispatcher: TargetDispatcher?, isAllowed: @escaping () -> Bool) {
-        self.kind = kind
-        self.dispatcher = dispatcher
-        self.isAllowed = isAllowed
+        self.isAllowed = { [weak kind, weak dispatcher] in
+            guard let kind, let dispatcher else { return false }
+            return Clearance.isRunning(kind, in: dispatcher) && isAllowed()
+        }
     }
 
     /// Whether a waiting delivery may begin now.
     package func holds(in round: Round = Round()) -> Bool {
         guard !isRevoked, passed !== round else { return !isRevoked }
-        isRevoked = !isRunning || !isAllowed()
+        isRevoked = !isAllowed()
         passed = round
         return !isRevoked
     }
 
-    private var isRunning: Bool {
-        guard let kind, let dispatcher else { return false }
-        return !dispatcher.context.catalog.state.paused.contains(kind.target.account)
+    private static func isRunning(_ kind: any TargetKind, in dispatcher: TargetDispatcher) -> Bool {
+        !dispatcher.context.catalog.state.paused.contains(kind.target.account)
             && dispatcher.suspendedAccount(of: kind) == nil && dispatcher.keyFault(of: kind) == nil
     }
 }

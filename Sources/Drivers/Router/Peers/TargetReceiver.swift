@@ -36,6 +36,7 @@ final class TargetReceiver {
         let arn: ARN
         let inbox: any TargetInbox
         let principal: RemotePrincipal
+        let organization: RemoteOrganization
         /// Why new deliveries are refused.
         var refusal: PeerVerdict?
         /// Set if the resource or a policy that allows the delivery is missing, and the account is new on this edge.
@@ -48,6 +49,10 @@ final class TargetReceiver {
     private let context: RouterContext
     /// The deliveries that an inbox has. The sender's share or the limits of the inbox bound them.
     private var running: Set<Key> = []
+    /// Those of ``running`` that must not begin if they still wait.
+    private var withdrawn: Set<Key> = []
+    /// How often a waiting delivery of an account was refused. Its others return too, so that a long line costs one decision.
+    private var lateRefusals: [AccountID: Int] = [:]
     /// The failures that no poll has fetched, in two generations. A delivery whose failure is forgotten runs again.
     private var failures: (new: [Key: PeerVerdict], old: [Key: PeerVerdict]) = ([:], [:])
 
@@ -109,7 +114,7 @@ final class TargetReceiver {
             trustDomain: authority.trustDomain
         )
         context.statedOrganizations.note(organization, of: source)
-        var destination = Destination(arn: arn, inbox: inbox, principal: principal)
+        var destination = Destination(arn: arn, inbox: inbox, principal: principal, organization: organization)
         switch inbox.resource(arn) {
         case _ where context.isPaused(owner):
             let reason: String = context.suspensionNotice(of: owner) ?? "Account \(owner) is moving."
@@ -185,9 +190,11 @@ final class TargetReceiver {
                 message: message,
                 payload: message.payload ?? [],
                 traceHeader: entry.traceHeader,
-                isOrdered: entry.epoch != 0
+                isOrdered: entry.epoch != 0,
+                mayBegin: permission(for: key, to: destination)
             ) { [self] verdict in
                 running.remove(key)
+                withdrawn.remove(key)
                 if verdict.isTaken { context.inboxWindow.remember(key.id, from: key.sender, on: key.arn) }
                 if !answer(verdict, index), !verdict.isTaken { keep(verdict, of: key) }
             }
@@ -196,6 +203,31 @@ final class TargetReceiver {
         destination.inbox.accept(deliveries, to: destination.arn)
         guard destination.inbox.isLongRunning else { return }
         for index in unanswered.keys.sorted() { _ = answer(.target(.running, ""), index) }
+    }
+
+    /// Makes ``IncomingDelivery/mayBegin``.
+    private func permission(for key: Key, to destination: Destination) -> () -> Bool {
+        let refusals: Int? = lateRefusals[key.account]
+        return { [weak self] in
+            guard let self, !withdrawn.contains(key), lateRefusals[key.account] == refusals else { return false }
+            if isAllowed(destination) { return true }
+            lateRefusals[key.account, default: 0] += 1
+            return false
+        }
+    }
+
+    private func isAllowed(_ destination: Destination) -> Bool {
+        guard case .success(let resource) = destination.inbox.resource(destination.arn),
+            !context.isPaused(resource.account)
+        else { return false }
+        let request: AccessRequest = destination.principal.request(
+            destination.inbox.action,
+            on: resource,
+            organization: destination.organization,
+            host: context
+        )
+        if case .denied = context.decider.decide(request, work: context.work(of: resource.account)) { return false }
+        return true
     }
 
     /// A transformed message does not show whether it has waited, so an enrolled edge lets all messages wait.
@@ -210,7 +242,10 @@ final class TargetReceiver {
     private func state(of key: Key, _ message: TargetMessage) -> PeerVerdict? {
         let isPoll = message.payload == nil
         if isAccepted(key) { return isPoll ? .accepted : .duplicate }
-        if running.contains(key) { return .target(.running, "") }
+        if running.contains(key) {
+            if message == .withdrawal { withdrawn.insert(key) }
+            return .target(.running, "")
+        }
         let failure = failures.new.removeValue(forKey: key) ?? failures.old.removeValue(forKey: key)
         return failure ?? (isPoll ? .target(.resend, "") : nil)
     }

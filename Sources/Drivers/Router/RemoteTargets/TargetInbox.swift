@@ -36,5 +36,12 @@ package struct IncomingDelivery {
     package let traceHeader: String
     /// Whether it comes from an ordered rule.
     package var isOrdered: Bool = false
+    /// Whether it may still begin after a wait: its sender has not withdrawn it, and the policies of this cell allow it.
+    package let mayBegin: () -> Bool
     package let finish: (PeerVerdict) -> Void
+}
+
+extension TargetMessage {
+    /// A poll that also asks not to begin the delivery if it still waits. Earlier releases take it for a plain poll.
+    static let withdrawal: TargetMessage = TargetMessage(payload: nil, id: "withdrawn")
 }

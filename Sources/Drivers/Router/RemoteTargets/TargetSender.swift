@@ -112,7 +112,12 @@ package final class TargetSender {
 
     /// Sends deliveries in any order. New events pass those of a backlog.
     func send(_ items: [Item], isBacklog: Bool) {
-        sendUnordered(fitting(items), arePolls: false, isBacklog: isBacklog)
+        sendUnordered(fitting(items), as: nil, isBacklog: isBacklog, until: { nil })
+    }
+
+    /// Sends deliveries that may wait at the receiver. Once `obstacle` has a failure, those that have not begun are withdrawn.
+    package func send(_ items: [Item], until obstacle: @escaping () -> DeliveryFailure?) {
+        sendUnordered(fitting(items), as: nil, until: obstacle)
     }
 
     /// Fails the messages that are too large, and returns the others.
@@ -124,14 +129,24 @@ package final class TargetSender {
         return items.filter { $0.message.fits }
     }
 
-    private func sendUnordered(_ items: [Item], arePolls: Bool, isBacklog: Bool = false) {
-        let messages: [TargetMessage] = items.map { arePolls ? TargetMessage(payload: nil) : $0.message }
+    /// Sends `poll` for each item, or else its message.
+    private func sendUnordered(
+        _ items: [Item],
+        as poll: TargetMessage?,
+        isBacklog: Bool = false,
+        until obstacle: @escaping () -> DeliveryFailure?
+    ) {
+        let messages: [TargetMessage] = items.map { poll ?? $0.message }
         exchange(items, messages, isBacklog: isBacklog) { [self] open, _ in
             guard let first = open.first else { return }
             _ = context.clock.schedule(after: Self.delay(after: first.item.rounds), for: .account(target.account)) {
                 [self] in
-                sendUnordered(open.filter(\.isRunning).map(\.item), arePolls: true)
-                sendUnordered(open.filter { !$0.isRunning }.map(\.item), arePolls: false)
+                let failure: DeliveryFailure? = obstacle()
+                let next: TargetMessage = failure == nil ? TargetMessage(payload: nil) : .withdrawal
+                sendUnordered(open.filter(\.isRunning).map(\.item), as: next, until: obstacle)
+                let unknown: [Item] = open.filter { !$0.isRunning }.map(\.item)
+                guard let failure else { return sendUnordered(unknown, as: nil, until: obstacle) }
+                for item in unknown { item.completion(.failed(failure)) }
             }
         }
     }
