@@ -173,8 +173,10 @@ class Run:
                 is_built = self.build_program_beside(lambda: scenarios.extend(self.prepare_scenarios(options.tier.value)))
         if not is_built:
             scenarios.clear()
+        exclusive: list[str] = []
         if options.long and scenarios:
             self.build_for_long_scenarios(scenarios)
+            exclusive = self.take_exclusive(scenarios)
         with contextlib.ExitStack() as running:
             running.enter_context(self.pytest(self.environment).running(scenarios, SCENARIO_WORKERS, self.report))
             if options.selects_everything and options.tier is not Tier.CORE:
@@ -185,8 +187,20 @@ class Run:
             if scenarios:
                 with self.phase("scenarios that are still running"):
                     running.close()
+        if exclusive:
+            with self.phase("scenarios that run alone"), self.pytest(self.environment).running(exclusive, 1, self.report):
+                pass
         if not self.report.results:
             self.fail("selection", "no test matches")
+
+    def take_exclusive(self, scenarios: list[str]) -> list[str]:
+        """Removes the scenarios that need the machine for themselves, and returns them."""
+        exclusive: list[str] = []
+        with self.attempt("scenarios that run alone"):
+            exclusive = [scenario for scenario in self.pytest(self.environment).collect("exclusive") if scenario in scenarios]
+        for scenario in exclusive:
+            scenarios.remove(scenario)
+        return exclusive
 
     def run_swift_tests(self) -> None:
         options = self.options
@@ -217,7 +231,7 @@ class Run:
                 self.fail("selection", "no scenario matches")
             if options.passes:
                 self.passes = Passes(options.passes, SCENARIOS, scenarios)
-                scenarios = self.passes.pending
+                scenarios = list(self.passes.pending)
                 self.report.left_out = [f"{subject}: passed before" for subject in self.passes.reused]
             if marker == Tier.CORE.value:
                 self.report.left_out = left_out_by_core(sorted(swift_targets(ROOT)), len(rest))

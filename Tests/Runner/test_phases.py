@@ -89,6 +89,11 @@ class PhaseTests(unittest.TestCase):
             self.assertEqual(self.report.left_out, left_out)
         self.assertEqual(self.calls().count("cells/test_a.py::detail"), 1)
 
+    def test_an_exclusive_scenario_runs_last_and_once(self):
+        self.enterContext(mock.patch.dict(SCENARIOS, exclusive=["test_a.py::journey"], former_release=[], release_build=[]))
+        self.assertEqual(self.failures("", "EndToEnd", "--long"), [])
+        self.assertEqual([call for call in self.calls() if ".py::" in call], ["test_a.py::detail", "test_a.py::journey"])
+
     def test_a_failing_linter_fails_the_run_and_the_tests_still_run(self):
         self.script("lint/bin/ruff", "exit 1")
         self.assertEqual(self.failures("", "--all"), ["ruff"])

@@ -11,6 +11,7 @@ def test_a_group_is_installed_and_joined_with_one_token(workspace):
 
 @pytest.mark.long
 @pytest.mark.needs("mounts", "networks")
+@pytest.mark.exclusive
 @pytest.mark.deadline(1_800)
 def test_a_group_loses_a_host_and_gains_a_cell_under_load(workspace):
     workspace.script("group_growth.py")

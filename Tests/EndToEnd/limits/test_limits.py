@@ -32,6 +32,7 @@ def test_an_event_stays_within_its_allocations_and_writes(workspace):
 
 @pytest.mark.long
 @pytest.mark.release_build
+@pytest.mark.exclusive
 @pytest.mark.deadline(1_800)
 @pytest.mark.parametrize("workload", ["batches", "single-entry", "production"])
 def test_the_release_build_stays_within_its_budgets(workspace, workload):
