@@ -12,8 +12,10 @@ package struct DeclaredPolicy: Sendable {
 }
 
 extension NodeConfiguration {
-    /// ``warnings``, and the likely mistakes of the policies.
+    /// ``warnings``, the likely mistakes of the policies, and rotated secrets that cannot move.
     package func allWarnings(with vocabulary: PolicyVocabulary) -> [String] {
-        warnings + declaredPolicies.flatMap { $0.warnings(with: vocabulary) }
+        var all: [String] = warnings + declaredPolicies.flatMap { $0.warnings(with: vocabulary) }
+        if let warning: String = secrets.warning { all.append(warning) }
+        return all
     }
 }

@@ -157,6 +157,12 @@ package struct RotatedSecrets: Equatable, Sendable {
         return nil
     }
 
+    /// Why the secrets stay in their former place, which may be the only copy; nil if they do not.
+    package var warning: String? {
+        guard let source, source != file, let obstacle else { return nil }
+        return "do not delete \(source), because the rotated secrets cannot move from there: \(obstacle)"
+    }
+
     /// Why a root key there would be less safe than the one in a configured file; nil if it would not.
     package func obstacle(toRootKeyOf keyFile: String) -> String? {
         let stored: dev_t? = Self.device(of: data)

@@ -117,6 +117,20 @@ import Testing
         #expect(try usual.load() == held)
     }
 
+    @Test func secretsThatCannotMoveAreReported() throws {
+        try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
+        let usual = try rotate().secrets
+        let node = try read("secrets: no/such").configuration
+        #expect(try node.secrets.loadAndSettle() == usual.load())
+        let warning = try #require(node.secrets.warning)
+        #expect(warning.hasPrefix("do not delete \(usual.file),") && warning.contains("no/such cannot be written"))
+        #expect(node.allWarnings(with: PolicyCommand.vocabulary()).contains(warning))
+
+        try FileManager.default.createDirectory(atPath: node.secrets.directory, withIntermediateDirectories: true)
+        _ = try node.secrets.loadAndSettle()
+        #expect(node.secrets.source == node.secrets.file && node.secrets.warning == nil)
+    }
+
     @Test func aLostFileBringsNoReplacedSecretBack() throws {
         try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
         let node = try rotate()

@@ -184,6 +184,7 @@ package struct NodeListeners: Sendable {
         if let webhooks { log.info("serving webhooks", metadata: ["address": "\(webhooks.host):\(webhooks.port)"]) }
         if let admin { log.info("serving health and metrics", metadata: ["address": "\(admin.host):\(admin.port)"]) }
         if let warning = configuration.adminWarning { log.warning("\(warning)") }
+        if let warning: String = configuration.secrets.warning { log.warning("\(warning)") }
         if let monitoring {
             log.info(
                 "serving health and metrics alone",
