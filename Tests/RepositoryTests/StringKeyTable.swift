@@ -75,10 +75,9 @@ enum StringKeyTable {
         "Trust": [
             "EdgeSerial", "accounts", "adding", "addresses", "all", "cells", "changedCells", "credentials", "done",
             "edges", "gateways", "granted", "grantees", "handlers", "heard", "held", "image", "keys", "kinds", "known",
-            "labels",
-            "members", "names", "nodes", "obstacles", "others", "peers", "permits", "retired", "retiring",
-            "revokedNames", "routes", "seeds", "seen", "settled", "subtrees", "taken", "unsavedPermits", "versions",
-            "withdrawals",
+            "labels", "malformedRows", "members", "names", "nodes", "obstacles", "others", "peers", "permits",
+            "retired", "retiring", "revokedNames", "routes", "seeds", "seen", "settled", "subtrees", "taken",
+            "unsavedPermits", "versions", "withdrawals",
         ],
         "WebhookSources": ["changed"],
         "Webhooks": ["texts"],
