@@ -7,6 +7,7 @@ import shutil
 import signal
 import time
 
+import cluster
 import harness
 import installed_hosts
 import namespaces
@@ -24,11 +25,10 @@ class Machine(Host):
 
     def _stop_unit(self):
         if self.is_running:
+            # A leader without a quorum restarts in place, and SIGTERM would kill it until it traps the signal again.
+            until(f"{self.name} traps SIGTERM", lambda: not self.is_running or cluster.Node.handles(self, signal.SIGTERM), 60)
             self.process.terminate()
-            status = self.process.wait(60 * harness.SLOWDOWN)
-            # A leader without a quorum restarts in place, and SIGTERM ends a starting node at once. systemd counts that as a clean stop.
-            is_last = not any(other.is_running for other in machines)
-            check(status == 0 or (is_last and status == -signal.SIGTERM), f"the exit status of {self.name} is {status}")
+            equal(self.process.wait(60 * harness.SLOWDOWN), 0, f"the exit status of {self.name}")
 
 
 class Manual(Runbook):
