@@ -18,8 +18,8 @@ package struct Request<Address: Sendable, Fields> {
     /// Asks about the further actions that the operation declares.
     package var access: CallAuthorizer { CallAuthorizer(call, policies) }
 
-    /// Whether another cell may host an account.
-    package func isInAnotherCell(_ account: AccountID) -> Bool { policies.routing.isRemote(account) }
+    /// Whether a second resource of this account needs a routed call: another cell may host it, or it is suspended.
+    package func isOutOfReach(_ account: AccountID) -> Bool { policies.routing.isOutOfReach(account) }
 }
 
 /// Everything that there is to say about an operation (architecture §13), and the pipeline that runs it.

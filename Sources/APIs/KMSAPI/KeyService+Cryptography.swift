@@ -84,11 +84,11 @@ extension KeyService {
             }
     }
 
-    /// Whether no cell is known to have both keys of a ReEncrypt.
+    /// Whether no cell is known to serve both keys of a ReEncrypt.
     private func isDivided(_ request: Request<ResourceKey, (data: KeyCiphertext, use: Use)>) -> Bool {
         let source: AccountID = request.fields.data.address(in: request.call.region).account
         let destination: AccountID = request.address.account
-        return source != destination && (router.context.isRemote(source) || router.context.isRemote(destination))
+        return source != destination && (request.isOutOfReach(source) || request.isOutOfReach(destination))
     }
 
     private func reEncrypt(from part: @escaping APIOperation) -> DeclaredOperation {

@@ -69,7 +69,7 @@ extension QueueService {
         -> RemoteMoveDestination?
     {
         guard let key = request.fields.destination.flatMap({ Self.key($0, request.call) }),
-            request.isInAnotherCell(key.account)
+            request.isOutOfReach(key.account)
         else { return nil }
         return RemoteMoveDestination(key: key, call: request.call, sender: sender)
     }

@@ -264,6 +264,12 @@ extension QueueDriver {
             for left in groups { handBack(left.keys, to: move.state) }
             return done("AWS.SimpleQueueService.NonExistentQueue")
         }
+        // An account that moves would leave behind what arrives after its queue was copied.
+        let owner: AccountID = group.destination.queue.key.account
+        guard owner == move.state.queue.key.account || !paused.contains(owner) else {
+            for left in groups { handBack(left.keys, to: move.state) }
+            return done("Account \(owner) is suspended or moving. Start the task again later.")
+        }
         // Within an account, the messages only move.
         let usage = group.destination.usage
         let added = usage === move.state.usage ? 0 : group.messages.reduce(0) { $0 + $1.content.count }

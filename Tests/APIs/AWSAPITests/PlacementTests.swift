@@ -168,6 +168,28 @@ import Testing
         }
     }
 
+    @Test(arguments: TestScale.isLong ? [PlacementScene.Placement.oneCell, .twoCells] : [.oneCell])
+    func aSuspensionStopsEveryCallThatNeedsTheOwnersPermission(placement: PlacementScene.Placement) throws {
+        let open = try PlacementScene(placement)
+        let closed = try PlacementScene(placement)
+        try open.open()
+        var seen: Set<String> = []
+        let crossing = Self.calls().filter { call in
+            seen.insert(call.operation + call.fields).inserted && outcome(of: call, in: open)["error.code"] == nil
+                && outcome(of: call, in: closed)["error.code"] != nil
+        }
+        #expect(Set(crossing.map(\.operation)).isSuperset(of: ["kms:ReEncrypt", "sqs:StartMessageMoveTask"]))
+        open.cell(of: open.owner).router.suspend(open.owner, reason: "unpaid") { #expect($0 == .success(true)) }
+        open.world.run(for: .seconds(1))
+        for call in crossing {
+            let leaves = outcome(of: call, in: open)
+            #expect(
+                leaves.values.contains { $0.contains("is suspended") },
+                "\(call.operation) \(call.fields): \(leaves)"
+            )
+        }
+    }
+
     @Test func everyOperationGivesTheSameResultInEachPlacement() throws {
         let calls = Self.calls()
         let first = try outcomes(of: calls, working: [], in: PlacementScene(.oneCell))

@@ -89,6 +89,25 @@ import Testing
         #expect(try scene.count(of: scene.base.owner) == 1)
     }
 
+    @Test(arguments: placements) func aRunningMoveTaskKeepsTheRest(placement: PlacementScene.Placement) throws {
+        let scene = try Scene(placement)
+        for _ in 0..<8 { try scene.call("sqs:SendMessage", "'QueueUrl':'K','MessageBody':'x'") }
+        let source = "'SourceArn':'\(scene.base.arn("sqs", "K", of: scene.base.caller))'"
+        try scene.call(
+            "sqs:StartMessageMoveTask",
+            "\(source),'DestinationArn':'\(scene.queue)','MaxNumberOfMessagesPerSecond':1"
+        )
+        scene.suspend()
+        scene.wait(30)
+        let tasks = try scene.base.root("sqs:ListMessageMoveTasks", source, of: scene.base.caller)
+        let task = try #require(tasks["Results"]?.array?.first?.object)
+        #expect(task["Status"] == "FAILED" && task["FailureReason"]?.string?.contains("is suspended") == true)
+        let kept = try scene.count(of: scene.base.caller)
+        scene.resume()
+        #expect(kept >= 6)
+        #expect(try kept + scene.count(of: scene.base.owner) == 8)
+    }
+
     @Test(arguments: placements) func policyQuestionsNameTheSuspension(placement: PlacementScene.Placement) throws {
         let scene = try Scene(placement)
         let (owner, caller) = (scene.base.owner, scene.base.caller)
