@@ -85,6 +85,8 @@ class Changes:
         hub, machine = self.world.at("hub"), self.world.sites[site][-1]
         former = Operator.copies(*machine.identity)
         if site == "shop":
+            # Until the former edge CA is revoked, the command warns.
+            self.await_rotations()
             hub.run("busbar edge revoke shop")
         token = hub.run("busbar edge invite --name shop" if site == "shop" else f"busbar cell invite {site}/{machine.name} --again").strip()
         machine.run(f"busbar join {token} --start")

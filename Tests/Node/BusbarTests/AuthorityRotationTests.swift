@@ -133,6 +133,41 @@ import Testing
         #expect(scene.disks[2].authorities.allSatisfy { scene.disks[2].stored.replacement(for: $0)?.former == [$0] })
     }
 
+    @Test(arguments: [Rotation.Subject.edgeAuthority, .rootAuthority])
+    func aRevokedEdgeKeepsItsFormerCertificateOnlyUntilTheEnd(subject: Rotation.Subject) throws {
+        let (disk, now) = (scene.disks[0], scene.shard.now)
+        func signer() throws -> Signer {
+            let held = try disk.stored.authority(for: disk.authorities[1], certificates: port)
+            let roots = try port.certificates(in: disk.state.withLock { $0.roots }, name: "")
+            var signer = Signer(.edge, key: held.key, roots: roots, trustDomain: "t.test", certificates: port)
+            signer.former = held.former
+            return signer
+        }
+        func enroll(with signer: Signer) throws -> Enrollee {
+            let name = try signer.identity(cell: "shop", node: "shop")
+            let leaf = try signer.peer(name, port.request(forKey: port.makeKey()), names: [], start: now, now: now)
+            return Enrollee(role: .edge, identity: name, peer: IssuedCertificate(leaf, authority: signer.fingerprint))
+        }
+        func canRevokeAll(of edge: Enrollee, knowsFormer: Bool = true) throws -> Bool {
+            var present = try signer()
+            if !knowsFormer { present.former = [] }
+            let lists = try port.lists(in: disk.state.withLock { $0.lists }, name: "")
+            return try present.canRevokeAll(of: edge, lists: lists, now: scene.shard.now)
+        }
+        let offline = try enroll(with: signer())
+        let new = try order("e", subject, root: subject == .rootAuthority ? forge.makeRoot { 7 } : nil)
+        try scene.ask { $0.begin(new, completion: $1) }
+        #expect(stage(after: 110) == .switching)
+        var renewed = try enroll(with: signer())
+        #expect(try canRevokeAll(of: renewed))
+        renewed.formerAuthorityUntil = offline.peer.end
+        #expect(try [offline, renewed].map { try canRevokeAll(of: $0) } == [false, false])
+        #expect(stage() == nil)
+        #expect(try [offline, renewed].map { try canRevokeAll(of: $0) } == [true, true])
+        // As after a replacement by hand.
+        #expect(try [offline, renewed].map { try canRevokeAll(of: $0, knowsFormer: false) } == [false, false])
+    }
+
     @Test func forceSkipsOthersButNoMember() throws {
         var new = try order("n", .nodeAuthority)
         new.isForced = true

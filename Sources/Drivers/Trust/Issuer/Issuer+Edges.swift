@@ -255,8 +255,13 @@ extension Issuer {
         var warnings: [String] = view.members.filter(\.isOutdated).map {
             "\($0.name) runs an earlier release, and would accept the edge as leader; see `busbar edge crl`"
         }
-        if let record = registry.edges[name], try !signer(.edge).canRevokeAll(of: record, now: now) {
-            warnings.append("\(name) has a valid certificate of an earlier edge CA: revoke that CA with its root")
+        if let record = registry.edges[name],
+            try !signer(.edge).canRevokeAll(of: record, lists: ports.trust.lists, now: now)
+        {
+            warnings.append(
+                "\(name) has a valid certificate of an earlier edge CA, until the root revokes that CA. A rotation does "
+                    + "that at its end; if you have replaced the CA by hand, make sure that you have revoked it"
+            )
         }
         return warnings
     }

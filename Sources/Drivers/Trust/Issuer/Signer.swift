@@ -230,9 +230,25 @@ package struct Signer: Sendable {
         return isUnderFormerRoot ? .outdated : record.anchors.map { $0 == anchors ? .current : .outdated }
     }
 
-    /// Whether all valid certificates of an edge are from this CA.
-    func canRevokeAll(of record: Enrollee, now: Timestamp) throws -> Bool {
-        (hasIssued(try leaf(record.peer)) ? record.formerAuthorityUntil ?? 0 : record.peer.end) < now.milliseconds
+    /// Whether all valid certificates of an edge are from this CA. `lists` are the revocation lists in force.
+    ///
+    /// A record does not name the CAs of its earlier certificates, so all that rotations have replaced must be void.
+    func canRevokeAll(of record: Enrollee, lists: [CRL], now: Timestamp) throws -> Bool {
+        let latest: Certificate = try leaf(record.peer)
+        let isOwn: Bool = hasIssued(latest)
+        if (isOwn ? record.formerAuthorityUntil ?? 0 : record.peer.end) < now.milliseconds { return true }
+        let replaced: [Certificate] = former.map(\.certificate)
+        let isKnown: Bool = replaced.contains { isOwn || certificates.isSigned(latest, by: $0) }
+        return isKnown && replaced.allSatisfy { isVoid($0, lists: lists) }
+    }
+
+    /// Whether the root of a CA has revoked it, or is no longer trusted.
+    private func isVoid(_ authority: Certificate, lists: [CRL]) -> Bool {
+        roots.filter { certificates.isSigned(authority, by: $0) }.allSatisfy { root in
+            lists.contains {
+                certificates.isSigned($0, by: root) && certificates.serials(of: $0).contains(authority.serial)
+            }
+        }
     }
 
     /// What an edge reports of its CA, roots and list files.
