@@ -1,9 +1,11 @@
 import ArgumentParser
+import Backups
 import Glibc
 import NodeSettings
 
 extension ConfigurationFile.Invalid: MultilineError {}
 extension IdentityFile.Failure: MultilineError {}
+extension PromotionFailure: MultilineError {}
 
 extension BusbarCommand {
     /// Runs the command as ArgumentParser does, but escapes error messages, which may quote a tenant.
@@ -24,9 +26,10 @@ extension BusbarCommand {
             let status = exitCode(for: error)
             if status.isSuccess { exit(withError: error) }
             var text = fullMessage(for: error)
-            if isParsed, !(error is any MultilineError), !text.isEmpty {
+            if isParsed, !text.isEmpty {
                 let message = message(for: error)
-                let bytes = Array(text.utf8).replacing(Array(message.utf8), with: TerminalText.escaped(message).utf8)
+                let shown: String = TerminalText.shown(error, message: message)
+                let bytes = Array(text.utf8).replacing(Array(message.utf8), with: shown.utf8)
                 text = String(decoding: bytes, as: UTF8.self)
             }
             for shown in TerminalText.lines(line.hiding(text)) { StandardStreams.say(shown) }

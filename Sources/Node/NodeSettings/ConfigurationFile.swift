@@ -19,9 +19,13 @@ package enum ConfigurationFile {
             self.file = file
             self.problems = problems
         }
+
+        /// One line, because other messages quote it.
         package var description: String {
-            "\(file) cannot be used:\n" + problems.map { "  - \(TerminalText.escaped($0))" }.joined(separator: "\n")
+            "\(file) cannot be used: " + problems.map(TerminalText.escaped).joined(separator: "; ")
         }
+
+        package var lines: [String] { ["\(file) cannot be used:"] + problems.map { "  - \($0)" } }
     }
 
     package static func load(_ file: String) throws -> NodeConfiguration {

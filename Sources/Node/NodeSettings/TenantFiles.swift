@@ -67,7 +67,7 @@ package struct TenantFiles {
             let folder = URL(fileURLWithPath: path).deletingLastPathComponent().path
             throw Failure(
                 description:
-                    "\(path) names no identity file with a sealing key. Add this line, and run the command again:\n"
+                    "\(path) names no identity file with a sealing key. Add this line, and run the command again: "
                     + "identities: {file: \(configuration.dataDirectory)/identities.json, "
                     + "sealingKeyFile: \(folder)/identities.key}"
             )

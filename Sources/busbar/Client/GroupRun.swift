@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeSettings
 
 /// How the outputs of several cells are joined.
 enum GroupOutput {
@@ -55,7 +56,7 @@ extension LocalGroup {
                 outcome.status = AdminOptions.exitCode(for: error).rawValue
                 outcome.error = AdminOptions.message(for: error)
                 _ = StandardStreams.flush()
-                Self.report(outcome, hasLines: error is any MultilineError)
+                Self.report(error, as: outcome)
             }
             outcome.printed = kept?.text ?? ""
             outcomes.append(outcome)
@@ -69,9 +70,9 @@ extension LocalGroup {
         throw ExitCode(status)
     }
 
-    private static func report(_ outcome: CellOutcome, hasLines: Bool) {
+    private static func report(_ error: any Error, as outcome: CellOutcome) {
         guard !outcome.error.isEmpty else { return }
-        let text: String = "Error: cell \(outcome.cell): \(outcome.error)"
-        for line in hasLines ? text.split(separator: "\n").map(String.init) : [text] { StandardStreams.say(line) }
+        let text: String = "Error: cell \(outcome.cell): \(TerminalText.shown(error, message: outcome.error))"
+        for line in TerminalText.lines(text) { StandardStreams.say(line) }
     }
 }

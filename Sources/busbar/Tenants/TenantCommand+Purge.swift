@@ -45,7 +45,8 @@ extension TenantCommand.Remove {
             try await waitForPurge(of: account, client)
         } catch let failure as AdminClient.Failure {
             let advice = "The node continues the purge by itself; run the command again to confirm its end."
-            throw AdminClient.Failure(description: "\(failure.description)\n\(advice)")
+            let stop: String = failure.description.hasSuffix(".") ? "" : "."
+            throw AdminClient.Failure(description: "\(failure)\(stop) \(advice)")
         }
         let wasKnown: Bool = isListed || status.isPending || status.resources.object?.members.isEmpty == false
         TenantCommand.say(

@@ -32,7 +32,7 @@ def restore(host):
 
 def refusal(host):
     status, printed, error = host.attempt(PROMOTE)
-    check(status == 1 and "would not serve" in error, printed, error)
+    check(status == 1 and "would not serve:\n  - " in error, printed, error)
     equal([name for name in bucket.objects() if "incarnations/" in name], [])
     return error
 

@@ -1,3 +1,4 @@
+import Backups
 import EventModel
 import NodeSettings
 import Testing
@@ -22,6 +23,19 @@ import Testing
         #expect(TerminalText.escaped("a\u{1B}[2J\n\u{202E}") == #"a\u001b[2J\n\u202e"#)
         let plain = "Größe 日本 שלום 👩\u{200D}💻 \\n"
         #expect(TerminalText.escaped(plain) == plain)
+    }
+
+    @Test func anErrorHasOnlyItsOwnLineBreaksAndNoneWhenQuoted() {
+        let items = ["a\nb", "c"]
+        let errors: [any Error] = [
+            PromotionFailure(obstacles: items), ConfigurationFile.Invalid(file: "f", problems: items),
+        ]
+        for error in errors {
+            let lines = TerminalText.lines(TerminalText.shown(error, message: ""))
+            #expect(Array(lines.dropFirst().prefix(2)) == [#"  - a\nb"#, "  - c"])
+            #expect(TerminalText.escaped("\(error)").contains(#": a\nb; c"#))
+        }
+        #expect(TerminalText.shown(CancellationError(), message: "a\nb") == #"a\nb"#)
     }
 
     @Test func jsonKeepsItsValue() throws {

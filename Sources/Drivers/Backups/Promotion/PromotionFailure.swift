@@ -1,7 +1,12 @@
 package struct PromotionFailure: Error, CustomStringConvertible {
+    /// One line, because other messages quote it.
     package let description: String
+    package let lines: [String]
 
-    package init(_ description: String) { self.description = description }
+    package init(_ description: String) {
+        self.description = description
+        lines = [description]
+    }
 
     init(rival: Incarnation) {
         self.init(
@@ -11,11 +16,11 @@ package struct PromotionFailure: Error, CustomStringConvertible {
     }
 
     package init(obstacles: [String]) {
-        self.init(
-            "the copy is not promoted, because its node would not serve:\n"
-                + obstacles.map { "  - \($0)\n" }.joined()
-                + "Correct that, or use `busbar recover`, which gives the node a fresh identity. "
-                + "`busbar promote --force` supersedes the original all the same"
-        )
+        let title: String = "the copy is not promoted, because its node would not serve:"
+        let advice: String =
+            "Correct that, or use `busbar recover`, which gives the node a fresh identity. "
+            + "`busbar promote --force` supersedes the original all the same"
+        description = "\(title) \(obstacles.joined(separator: "; ")). \(advice)"
+        lines = [title] + obstacles.map { "  - \($0)" } + [advice]
     }
 }

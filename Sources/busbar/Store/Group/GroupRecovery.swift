@@ -221,8 +221,7 @@ struct GroupRecovery {
 
     private static func report(_ error: any Error, of source: RecoverySource) {
         _ = StandardStreams.flush()
-        let text: String = "Error: cell \(source.kit.cell): \(RecoverCommand.explained(error))"
-        let lines: [String] = error is any MultilineError ? text.split(separator: "\n").map(String.init) : [text]
-        for line in lines { StandardStreams.say(line) }
+        let text: String = TerminalText.shown(error, message: "\(RecoverCommand.explained(error))")
+        for line in TerminalText.lines("Error: cell \(source.kit.cell): \(text)") { StandardStreams.say(line) }
     }
 }
