@@ -33,6 +33,9 @@ struct FileHolder: RootKeyHolder {
         return message
     }
 
+    /// Where the key is now, with its fingerprint.
+    func name() throws(RootKeyFailure) -> String { try read().name }
+
     private struct Key {
         let bytes: [UInt8]
         let place: String
@@ -50,7 +53,7 @@ struct FileHolder: RootKeyHolder {
         }
         return Key(
             bytes: Hexadecimal.bytes(present.key) ?? [],
-            place: present == configured ? path : secrets?.file ?? path
+            place: present == configured ? path : secrets?.source ?? path
         )
     }
 

@@ -59,6 +59,9 @@ package final class RootKeyRing {
         )
     }
 
+    /// The name of the current root key if it is in a file. That may have moved since the key has wrapped something.
+    func nameOfKeyFile() throws(RootKeyFailure) -> String? { try (holders.first?.holder as? FileHolder)?.name() }
+
     /// Tries the keys that rotations have replaced or not yet taken into use. Nil if none of them opens it.
     private static func unwrap(_ wrapped: WrappedStoreKey, withSpareKeysIn secrets: RotatedSecrets)
         throws(RootKeyFailure) -> StoreKey?

@@ -16,10 +16,22 @@ package final class StoreKeyCache: Sendable {
         package var usesPreviousKey: Bool = false
         package var calls: UInt64 = 0
         fileprivate var cached: StoreKey?
+        /// Where the last successful check has found the root key, if that is the current one and in a file.
+        fileprivate var keyFile: String?
         fileprivate var nextCheck: ContinuousClock.Instant = .now
 
         /// The key of the store, if it is in memory.
         package var key: StoreKey? { cached?.id == wrapped?.keyID ? cached : nil }
+
+        /// The root key of the store, for operators. ``wrapped`` names the place that it had at the last rotation.
+        package var rootKey: String? { keyFile ?? wrapped?.rootKey }
+    }
+
+    private struct Check {
+        let key: StoreKey
+        let isPrevious: Bool
+        let keyFile: String?
+        let fileError: RootKeyFailure?
     }
 
     private let state: Mutex<Status>
@@ -67,16 +79,20 @@ package final class StoreKeyCache: Sendable {
     /// Unwraps the store key as a restart would, and updates the status.
     package func check() async {
         guard let wrapped = status.wrapped else { return }
-        let result = await call { ring, fileError throws(RootKeyFailure) in
+        let result: Result<Check, RootKeyFailure> = await call { ring, fileError throws(RootKeyFailure) in
             // With errors in the file, the last good settings still get the key, but a restart would fail.
-            (found: try ring.unwrap(wrapped), fileError: fileError)
+            let found = try ring.unwrap(wrapped)
+            let keyFile: String? = found.isPrevious ? nil : try ring.nameOfKeyFile()
+            return Check(key: found.key, isPrevious: found.isPrevious, keyFile: keyFile, fileError: fileError)
         }
         let (before, after) = state.withLock { status -> (RootKeyFailure?, RootKeyFailure?) in
             guard status.wrapped == wrapped else { return (nil, nil) }
             let before = status.failure
             switch result {
             case .success(let value):
-                (status.cached, status.usesPreviousKey) = (value.found.key, value.found.isPrevious)
+                status.cached = value.key
+                status.usesPreviousKey = value.isPrevious
+                status.keyFile = value.keyFile
                 status.failure = value.fileError
             case .failure(let failure): status.failure = failure
             }

@@ -117,6 +117,20 @@ import Testing
         #expect(try usual.load() == held)
     }
 
+    @Test func theRootKeyIsNamedWhereItIsNow() async throws {
+        try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
+        let before = try rotate()
+        let wrapped = try RootKeyRing(before.encryption, proxy: ProxySettings()).wrap(StoreKey(bytes: Array(1...32)))
+        let node = try read("secrets: kept").configuration
+        let cache = StoreKeyCache(node, file: file, log: Logger(label: "") { _ in SwiftLogNoOpLogHandler() })
+        cache.follow(wrapped)
+        await cache.check()
+        #expect(cache.status.rootKey == wrapped.rootKey && wrapped.rootKey.hasPrefix(before.secrets.file))
+        _ = try node.secrets.loadAndSettle()
+        await cache.check()
+        #expect(cache.status.rootKey == wrapped.rootKey.replacing(before.secrets.file, with: node.secrets.file))
+    }
+
     @Test func secretsThatCannotMoveAreReported() throws {
         try FileManager.default.createDirectory(atPath: folder + "/data", withIntermediateDirectories: true)
         let usual = try rotate().secrets

@@ -19,7 +19,8 @@ extension NodeEncryption {
             obstacle: status.obstacle
         )
         guard let wrapped = root.wrapped else { return view }
-        (view.rootKey, view.rootKeySince) = (wrapped.rootKey, wrapped.time)
+        view.rootKey = root.rootKey
+        view.rootKeySince = wrapped.time
         (view.rootKeyError, view.needsRotation) = (root.failure?.description, root.usesPreviousKey)
         return view
     }

@@ -35,7 +35,7 @@ struct EncryptionStart: Sendable {
                 eventLoop: core.eventLoop,
                 log: log
             )
-            node.admin.backup.rootKey = { [keys] in keys.status.wrapped?.rootKey }
+            node.admin.backup.rootKey = { [keys] in keys.status.rootKey }
         }.get()
     }
 
