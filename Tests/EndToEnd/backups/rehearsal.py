@@ -168,7 +168,8 @@ if IS_FORMER:
     CONFIG = WORK / "other/etc/hub.yaml"
     recover = ("recover", WORK / "backup", "--kit", WORK / "later.kit", *recover[4:], "--config", CONFIG, "--data", WORK / "other/data", "--yes")
     check("add --without-bucket" in busbar(*recover, status=1))
-    check("Promoted cell hub" in busbar(*recover, "--without-bucket"))
+    printed = busbar(*recover, "--without-bucket")
+    check("Promoted cell hub" in printed and "with the new backup and --set-aside" in printed, printed)
     serve()
     equal(harness.receive(queues(), queue)["Body"], "before the loss")
     check(not (WORK / "site").exists())
