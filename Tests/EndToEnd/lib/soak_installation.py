@@ -17,7 +17,7 @@ from harness import check
 from installed_hosts import WORK, Host
 from soak_audit import Audit, try_certificate
 from soak_load import Load
-from soak_machines import API, CERTS, wait
+from soak_machines import API, CERTS, last_words, wait
 from soak_operator import Operator
 from soak_world import ACCOUNTS, Client
 
@@ -32,7 +32,7 @@ class Machine(Host):
     """A host for a node of `cell`. While `is_former` is set, its package is that of the last release."""
 
     def __init__(self, number, cell, is_former):
-        self.cell, self.is_former = cell, is_former
+        self.cell, self.is_former, self._killed = cell, is_former, None
         super().__init__(namespaces.Place(number))
         self.file = self.etc / f"busbar/{cell}.yaml"
 
@@ -57,8 +57,25 @@ class Machine(Host):
         paths = [os.path.join("/etc/busbar", peers[part]) for part in ("certificate", "key")]
         return [self.root / path.removeprefix("/var").lstrip("/") for path in paths]
 
+    @property
+    def death(self):
+        """How its node has ended by itself; `None` if it has not."""
+        if self.process in (None, self._killed) or self.is_running:
+            return None
+        return f"the node on {self.place.host} ended with {self.process.returncode}; {last_words(self.log)}"
+
     def check_process(self):
-        check(self.is_running, f"the node on {self.place.host} has ended:", self.log.read_text()[-4000:])
+        check(self.is_running, self.death or f"the node on {self.place.host} does not run")
+
+    def kill(self):
+        if self.is_running:
+            self._killed = self.process
+        super().kill()
+
+    def _stop_unit(self):
+        """A restart must not hide that the node had ended."""
+        check(not self.death, self.death)
+        super()._stop_unit()
 
 
 class Sequence(soak_flows.Ordered):
@@ -92,6 +109,10 @@ class Installation:
     def machines(self):
         """Those that are meant to run."""
         return {machine.place.host: machine for site in self.sites.values() for machine in site}
+
+    def wait(self, what, condition):
+        """Fails at once if a node has ended by itself."""
+        wait(what, lambda: self.check_deaths() or condition())
 
     def number(self):
         return next(self._numbers)
@@ -168,11 +189,11 @@ class Installation:
             found.extend(machine for machine in self.sites[site] if view.get("serving") and view.get("active") == machine.name)
             return found
 
-        wait(f"{site} has a leader", look)
+        self.wait(f"{site} has a leader", look)
         return found[0]
 
     def await_health(self):
-        wait("any member of the hub may fail", lambda: self.at("hub").attempt("busbar cell status")[0] == 0)
+        self.wait("any member of the hub may fail", lambda: self.at("hub").attempt("busbar cell status")[0] == 0)
 
     def await_upload(self, site):
         """Waits until the bucket has all that a site has acknowledged."""
@@ -182,7 +203,7 @@ class Installation:
             status = self.at(site).ask("backup --status")
             return status.get("state") == "current" and time.time() - status["lagMilliseconds"] / 1000 > now + 3
 
-        wait(f"the backup of {site} is current", lambda: time.sleep(2) or is_current())
+        self.wait(f"the backup of {site} is current", lambda: time.sleep(2) or is_current())
 
     def enroll_edge(self, invitation=None, **options):
         """Returns a machine that has got an edge's certificate, but runs no node."""
@@ -200,11 +221,19 @@ class Installation:
         for site in ("hub", "east"):
             what = f"the certificate {files[0]} of {machine.name} at {site}"
             self.revoked[what] = lambda site=site: try_certificate(self.at(site), files)
-            wait(f"{what} is refused", lambda what=what: self.revoked[what]() == "refused")
+            self.wait(f"{what} is refused", lambda what=what: self.revoked[what]() == "refused")
 
     def destroy(self, site):
         for machine in self.sites[site]:
             machine.kill()
+
+    def deaths(self):
+        """Describes the nodes that have ended without being killed. They may be the cause of any other failure."""
+        return [machine.death for machine in self._all if machine.death]
+
+    def check_deaths(self):
+        deaths = self.deaths()
+        check(not deaths, *deaths)
 
     def end(self):
         self.load.end()

@@ -34,6 +34,11 @@ def wait(what, condition):
     wait_until_empty(lambda: [] if condition() else [f"still waiting until {what}"])
 
 
+def last_words(file):
+    log = file.read_text(errors="replace")
+    return f"{file} has:\n" + (log.partition(" crashed:\n")[2][:800] or log[-800:])
+
+
 class Machine(cluster.Node):
     """A node of a cell. `extra` has its settings beyond those of a new installation."""
 
@@ -90,9 +95,7 @@ class Machine(cluster.Node):
 
     def check_process(self):
         if self.is_meant_to_run and self.process.poll() is not None:
-            log = self.log_file.read_text(errors="replace")
-            last_words = log.partition(" crashed:\n")[2][:800] or log[-800:]
-            raise AssertionError(f"{self.name} ended with {self.process.returncode}; {self.log_file} has:\n{last_words}")
+            raise AssertionError(f"{self.name} ended with {self.process.returncode}; {last_words(self.log_file)}")
 
     def responds(self, path):
         try:

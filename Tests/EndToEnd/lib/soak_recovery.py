@@ -21,7 +21,6 @@ from installed_hosts import WORK
 from recovery_scene import refused
 from soak_audit import try_key
 from soak_installation import ROOTS, TENANTS, Installation
-from soak_machines import wait
 from soak_offsite import Front
 from soak_operator import Operator
 
@@ -182,7 +181,7 @@ class Recoveries(Changes):
         self.note(site, "in the backup")
         if kind == "until":
             world.add_tenant(site, account := world.new_account())
-        wait("the kit is in force", lambda: world.at(site).ask("kit list").get("pending") == [])
+        world.wait("the kit is in force", lambda: world.at(site).ask("kit list").get("pending") == [])
         began = time.monotonic()
         if kind == "directory":
             leader, source = world.leader(site), WORK / f"backup-{world.number()}"
@@ -255,11 +254,14 @@ def run(options):
                 print(f"{time.strftime('%T')} {card}")
                 operator.perform(card)
         operator.finish()
+        world.check_deaths()
         # It writes into the directory that a clean run removes.
         world.end()
         bucket.stop()
     except (Exception, KeyboardInterrupt):  # noqa: BLE001 (whatever ends the run, the report must follow)
         traceback.print_exc()
+        for death in world.deaths():
+            print(f"\nBefore that, {death}", file=sys.stderr)
         print(f"\nThe soak test failed with seed {options.seed}, in the last of these: {' '.join(done)}", file=sys.stderr)
         print(f"Repeat it with: deploy/test --soak {options.minutes or 10} --seed {options.seed} --actions recovery", file=sys.stderr)
         print(f"The logs are in {WORK}: commands.log, clients.log, and node.log of each machine.", file=sys.stderr)
