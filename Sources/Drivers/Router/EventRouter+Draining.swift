@@ -17,6 +17,8 @@ extension EventRouter {
         public var parked: UInt64
         /// The latest failure on the way to a bus of a remote cell, or nil.
         public var trouble: String?
+        /// Whether that failure suggests that the cell cannot be reached. Otherwise the cell has given a reason.
+        public var isUnreachable: Bool
     }
 
     /// Whether the node takes nothing new: no events and messages of callers, and no events of remote cells. Their senders keep
@@ -40,7 +42,8 @@ extension EventRouter {
                 rule: revision?.ruleARN ?? "",
                 fresh: waiting.fresh.count,
                 parked: waiting.parked.count,
-                trouble: arn.flatMap(remoteTrouble)
+                trouble: arn.flatMap(remoteTrouble),
+                isUnreachable: arn.map(context.recentVerdicts.isUnreachable) == true
             )
         }
         return found.sorted { left, right in

@@ -18,13 +18,16 @@ import Testing
         return scene
     }
 
-    @Test func otherCellsKeepTheirEventsAndReturnWithinSeconds() {
+    @Test func otherCellsKeepTheirEventsAndReturnWithinSeconds() throws {
         let scene = twoCells()
         scene.cell(1).router.isDraining = true
         for number in 0..<20 { scene.put("\(number)", by: a, on: 0) }
         scene.run(.seconds(1_800))
         #expect(scene.book(a, on: 0).waiting == 20)
         #expect(scene.book(b, on: 1).accepted == 0)
+        // The doctor must not suspect the link.
+        let waiting = try #require(scene.cell(0).router.waitingTargets.first)
+        #expect(waiting.trouble != nil && !waiting.isUnreachable)
         // Nothing tells the other cell, which must ask often enough.
         scene.cell(1).router.isDraining = false
         scene.run(.seconds(20))
@@ -44,7 +47,7 @@ import Testing
         #expect(waiting.target == scene.bus(b).arn)
         #expect(waiting.rule.hasSuffix("rule/out"))
         #expect(waiting.fresh + waiting.parked == 20)
-        #expect(waiting.trouble?.contains("last trouble") == true)
+        #expect(waiting.trouble?.contains("last trouble") == true && waiting.isUnreachable)
         scene.restart(1)
         router.retryEverything()
         scene.run(.seconds(5))

@@ -219,7 +219,12 @@ package final class TargetSender {
             {
                 open[index] = (item, verdict == .running)
             } else if let failure = DeliveryFailure(result, fromTarget: resource.arn) {
-                context.recentVerdicts.note(failure.message.withoutQuotes, of: resource.arn, at: context.clock.now)
+                context.recentVerdicts.note(
+                    failure.message.withoutQuotes,
+                    of: resource.arn,
+                    at: context.clock.now,
+                    isUnreachable: RecentVerdicts.isUnreachable(result)
+                )
                 if failure.isOfLink { outage = failure }
                 item.completion(.failed(failure))
             } else {

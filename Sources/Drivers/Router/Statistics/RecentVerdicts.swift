@@ -8,6 +8,7 @@ package struct RecentVerdicts {
         var text: String
         var at: Timestamp
         var count: UInt64
+        var isUnreachable: Bool
     }
 
     private var entries: [String: Entry] = [:]
@@ -21,18 +22,31 @@ package struct RecentVerdicts {
         case .success(let verdict):
             let reason = verdict.reason.isEmpty ? "" : ": \(verdict.reason)"
             note("the cell responded with \(verdict.kind)\(reason)", of: bus, at: now)
-        case .failure(let failure): note("no response: \(failure.message)", of: bus, at: now)
+        case .failure(let failure):
+            note("no response: \(failure.message)", of: bus, at: now, isUnreachable: Self.isUnreachable(result))
         }
     }
 
-    mutating func note(_ text: String, of bus: String, at now: Timestamp) {
+    /// Whether a result suggests that the cell is down, or that the way to it is.
+    static func isUnreachable(_ result: Result<PeerVerdict, ForwardFailure>) -> Bool {
+        guard case .failure(let failure) = result, failure != .guardrailsChanged else { return false }
+        switch failure.code {
+        case .noRoute, .offline, .unreachable, .timedOut, .overloaded, .refused: return true
+        case .misunderstood, .untrusted: return false
+        }
+    }
+
+    mutating func note(_ text: String, of bus: String, at now: Timestamp, isUnreachable: Bool = false) {
         if entries[bus] == nil, entries.count >= Self.maximum,
             let quietest = entries.min(by: { ($0.value.at, $0.key) < ($1.value.at, $1.key) })
         {
             entries[quietest.key] = nil
         }
-        entries[bus] = Entry(text: text, at: now, count: (entries[bus]?.count ?? 0) + 1)
+        entries[bus] = Entry(text: text, at: now, count: (entries[bus]?.count ?? 0) + 1, isUnreachable: isUnreachable)
     }
+
+    /// Whether the latest failure for a bus suggests that its cell cannot be reached.
+    func isUnreachable(_ bus: String) -> Bool { entries[bus]?.isUnreachable == true }
 
     /// The latest failure for a bus, in words; nil when there was none.
     package func line(of bus: String, now: Timestamp) -> String? {

@@ -140,13 +140,16 @@ extension NodeCore {
         }
         for target in router.waitingTargets.filter({ $0.parked > 0 && $0.trouble != nil }).prefix(Self.maximumTargets) {
             let problem = "events in its retry queue: \(target.parked); \(target.trouble ?? "")"
-            var remedy =
-                problem.contains(PeerVerdict.fullTargetReason)
-                ? "Run `busbar doctor` in the receiving cell, whose log names the full target. Other events go on."
-                : "Check that its cell runs, and that gossip.seeds, uplink.seeds or cells lead to a present member."
-            if SuspensionNotice.isMentioned(in: problem) {
-                remedy = "They are delivered after `busbar tenant resume`, unless they reach their maximum age first."
-            }
+            let remedy: String =
+                if target.isUnreachable {
+                    "Check that its cell runs, and that gossip.seeds, uplink.seeds or cells lead to a present member."
+                } else if SuspensionNotice.isMentioned(in: problem) {
+                    "They are delivered after `busbar tenant resume`, unless they reach their maximum age first."
+                } else if problem.contains(PeerVerdict.fullTargetReason) {
+                    "Run `busbar doctor` in the receiving cell, whose log names the full target. Other events go on."
+                } else {
+                    "The events are retried. If this cause lasts, run `busbar doctor` in the receiving cell."
+                }
             findings.append(Finding(.warning, "forwarding", target.target, problem, remedy: remedy))
         }
         for account in router.catalog.state.moving.sorted() {
