@@ -168,6 +168,17 @@ import Testing
         #expect(try [offline, renewed].map { try canRevokeAll(of: $0, knowsFormer: false) } == [false, false])
     }
 
+    @Test func aMachineWhoseFilesHaveTheNewCAKnowsTheFormerOne() throws {
+        let new = try order("e", .edgeAuthority)
+        try scene.ask { $0.begin(new, completion: $1) }
+        #expect(stage() == nil)
+        let (held, first) = (scene.disks[0].stored, scene.disks[0].authorities[1])
+        for configured in [first, held.present(for: first)] {
+            let former = try held.authority(for: configured, certificates: port).former
+            #expect(former.map { $0.certificate.pem } == [first.certificate ?? ""])
+        }
+    }
+
     @Test func forceSkipsOthersButNoMember() throws {
         var new = try order("n", .nodeAuthority)
         new.isForced = true

@@ -68,9 +68,9 @@ extension HeldSecrets {
         let load: (Secret) throws -> any AuthorityKey = {
             try certificates.authority(certificate: $0.certificate ?? "", key: $0.key)
         }
-        return HeldAuthority(
-            key: try load(present(for: configured)),
-            former: try replacement(for: configured)?.former.map(load) ?? []
-        )
+        let used: Secret = present(for: configured)
+        // On a machine that has joined or was recovered after a rotation, the files themselves have the new CA.
+        let former: [Secret] = replacements.first { $0.secret.digest == used.digest }?.former ?? []
+        return HeldAuthority(key: try load(used), former: try former.map(load))
     }
 }
