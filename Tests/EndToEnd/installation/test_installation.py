@@ -66,3 +66,10 @@ def test_every_secret_is_rotated_while_events_flow(workspace):
 @pytest.mark.deadline(800)
 def test_cells_and_edges_join_again_with_their_data(workspace):
     workspace.script("joining_again.py")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_200)
+def test_a_recovered_cell_knows_its_former_authorities(workspace):
+    workspace.script("recovered_rotation.py")
