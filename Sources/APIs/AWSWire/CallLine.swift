@@ -139,12 +139,17 @@ final class CallLine {
     }
 }
 
+extension AWSError {
+    /// The error for a call of a suspended account.
+    package static func suspended(_ account: AccountID, reason: String, as denied: AWSErrorKind) -> AWSError {
+        AWSError(denied, "Account \(account) is suspended: \(reason)")
+    }
+}
+
 extension APIFront {
     /// The error for a call of an account that stands still. Clients retry it for a move, and not for a suspension.
     func refusal(ofPaused account: AccountID, _ throttling: AWSErrorKind, denied: AWSErrorKind) -> AWSError {
-        if let reason = suspensionReason(account) {
-            return AWSError(denied, "Account \(account) is suspended: \(reason)")
-        }
+        if let reason = suspensionReason(account) { return .suspended(account, reason: reason, as: denied) }
         return AWSError(
             throttling,
             "Account \(account) is moving to another cell, or its data is being purged. Try again in a moment."

@@ -1,4 +1,5 @@
 import AWSWire
+import Authorization
 import EventModel
 import Functions
 import Router
@@ -7,6 +8,8 @@ import Router
 extension FunctionService {
     /// The longest event of an invocation that this cell keeps until a worker takes it.
     private static let maximumEventBytes = 1 << 20
+
+    private static let invokeAction: String = "lambda:InvokeFunction"
 
     private typealias Call = (type: String?, context: String?, trace: String, payload: String)
 
@@ -35,7 +38,7 @@ extension FunctionService {
             ],
             payload: Self.payload
         )
-        return AWSOperation("Invoke", action: "lambda:InvokeFunction", on: anyFunction, audit: .data, rest: rest) {
+        return AWSOperation("Invoke", action: Self.invokeAction, on: anyFunction, audit: .data, rest: rest) {
             input -> Call in
             (
                 input.string("InvocationType", oneOf: ["Event", "RequestResponse", "DryRun"]),
@@ -82,11 +85,49 @@ extension FunctionService {
             invocation.isUnderKey = request.call.caller.sendsKeyedData
             invocation.wantsAnswer = true
             invocation.version = functions.workers.version(of: invocation)?.name
-            let refusal = functions.workers.invoke(invocation) { [functions] outcome in
-                answer(Self.answer(outcome, to: invocation, functions.workers))
-            }
-            if let refusal { answer(Self.answer(.returned(refusal), to: invocation, functions.workers)) }
+            run(invocation, of: request, answer)
         }
+    }
+
+    private func run(
+        _ invocation: Invocation,
+        of request: Request<FunctionReference, Call>,
+        _ answer: @escaping Respond
+    ) {
+        var withdrawal: AWSError?
+        func clearance() -> Clearance {
+            Clearance { [weak self] in
+                guard let self else { return false }
+                withdrawal = error(afterWaitOf: request)
+                return withdrawal == nil
+            }
+        }
+        let refusal: InvocationRefusal? = functions.workers.invoke(invocation, under: clearance()) {
+            [functions] outcome in
+            if let withdrawal { return answer(.failure(withdrawal)) }
+            answer(Self.answer(outcome, to: invocation, functions.workers))
+        }
+        if let refusal { answer(Self.answer(.returned(refusal), to: invocation, functions.workers)) }
+    }
+
+    /// Why a call that has waited for a worker may no longer run; nil if it may.
+    private func error(afterWaitOf request: Request<FunctionReference, Call>) -> AWSError? {
+        let caller: Caller = request.call.caller
+        let context: RouterContext = router.context
+        // Pipes and schedules get the notice instead, for which they keep their events.
+        if caller.source == nil, context.catalog.state.suspended.contains(caller.account),
+            let reason: String = router.suspension(of: caller.account)?.reason
+        {
+            return .suspended(caller.account, reason: reason, as: .functionAccessDenied)
+        }
+        for account: AccountID in [caller.account, request.resource.account] {
+            if let notice: String = context.suspensionNotice(of: account) {
+                return AWSError(.functionThrottled, notice)
+            }
+        }
+        let function: PolicyResource = router.resources.function(request.address).resource
+        let denial: String? = request.access.forBackgroundStep.refusal(of: Self.invokeAction, on: function)
+        return denial.map { AWSError(.functionAccessDenied, $0) }
     }
 
     private static func answer(_ outcome: InvocationOutcome, to invocation: Invocation, _ workers: FunctionWorkers)

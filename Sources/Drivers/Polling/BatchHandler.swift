@@ -8,12 +8,15 @@ package protocol BatchHandler: AnyObject {
     /// How many batches it can run at once, or why it can run none. The poller then receives nothing, so that messages do not
     /// use up their receive counts.
     var capacity: Result<Int, DeliveryFailure> { get }
+    /// Why messages that were received some time ago may no longer be handled; nil if they may, or if the handler checks each batch.
+    var refusalAfterWait: DeliveryFailure? { get }
     /// Runs a batch. Completes exactly once and within a bounded time, possibly inside this call.
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void)
 }
 
 extension BatchHandler {
     package var capacity: Result<Int, DeliveryFailure> { .success(.max) }
+    package var refusalAfterWait: DeliveryFailure? { nil }
 }
 
 /// The result of a batch. Failed messages return after their visibility timeout, and the others are deleted.

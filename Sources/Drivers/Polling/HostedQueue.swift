@@ -46,16 +46,9 @@ package final class HostedQueue: QueueSource {
         guard case .success(let reader) = assumeRole(in: router) else {
             return visibilityTimeout(completion: completion)
         }
-        let resource = Resolved(key, in: router.queues).resource
         let work = router.context.work(of: reader.account)
         for action in Self.actions {
-            let request = AccessRequest(
-                subject: reader.subject,
-                action: "sqs:\(action)",
-                resource: router.context.isRemote(key.account) ? resource.inRemoteCell : resource,
-                origin: .node(in: key.region)
-            )
-            guard case .denied(let reason) = router.decider.decide(request, work: work) else { continue }
+            guard let reason: String = reader.denial(of: action, on: key, in: router, work: work) else { continue }
             if GuardrailRefusal.isUndecided(reason) { return completion(.failure(.refusal(reason))) }
             let text = "The provided execution role does not have permissions to call \(action) on SQS. \(reason)"
             return completion(.failure(.permanent("NO_PERMISSIONS", text)))
@@ -64,13 +57,10 @@ package final class HostedQueue: QueueSource {
     }
 
     private func assumeRole(in router: EventRouter) -> Result<QueueReader, DeliveryFailure> {
-        let code = "FAILED_TO_ASSUME_ROLE"
-        guard let one = reader() else { return .failure(.permanent(code, "There is no role to read the queue with.")) }
-        let work = router.context.work(of: one.account)
-        switch router.decider.assume(role: one.role, of: one.account, by: one.service, for: one.sourceARN, work: work) {
-        case .allowed: return .success(one)
-        case .denied(let text): return .failure(.refusal(text, code: code))
+        guard let one = reader() else {
+            return .failure(.permanent("FAILED_TO_ASSUME_ROLE", "There is no role to read the queue with."))
         }
+        return one.refusalToAssume(in: router).map { .failure($0) } ?? .success(one)
     }
 
     package var hasTenantKey: Bool { router?.hasTenantKey(key) == true }

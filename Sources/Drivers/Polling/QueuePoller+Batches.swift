@@ -16,11 +16,16 @@ extension QueuePoller {
             guard !batch.isEmpty else { return }
             runningBatches += 1
             share.batches += 1
-            handler.handle(batch) { [self] outcome in
+            let end: (BatchOutcome) -> Void = { [self] outcome in
                 runningBatches -= 1
                 share.batches -= 1
                 finish(batch, outcome, after: clock.now - now)
                 scheduleAdvance()
+            }
+            if now - since >= Self.reviewInterval, let failure: DeliveryFailure = handler.refusalAfterWait {
+                end(.failed(failure))
+            } else {
+                handler.handle(batch, completion: end)
             }
         }
     }

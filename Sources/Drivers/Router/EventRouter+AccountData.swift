@@ -58,5 +58,6 @@ extension EventRouter {
 
     func accountChanged(_ account: AccountID) {
         for service in durableServices.all { service.accountChanged(account) }
+        for observer in accountObservers { observer(account) }
     }
 }

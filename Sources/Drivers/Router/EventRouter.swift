@@ -71,6 +71,8 @@ public final class EventRouter {
     package var inboxes: [String: any TargetInbox] = [:]
     /// Each lists the role ARNs in the resources that a service has for an account.
     package var roleSources: [(AccountID) -> [String]] = []
+    /// Called when an account may have been added, removed, paused or resumed.
+    package var accountObservers: [(AccountID) -> Void] = []
 
     /// The figures for CloudWatch.
     public private(set) lazy var metrics = MetricStore(context)

@@ -45,6 +45,7 @@ final class LocalFunctions: FunctionPort {
         payload: [UInt8],
         traceHeader: String,
         isUnderKey: Bool,
+        under clearance: @autoclosure () -> Clearance,
         completion: @escaping (FunctionResult) -> Void
     ) {
         guard let reference = resolve(arn) else {
@@ -59,7 +60,7 @@ final class LocalFunctions: FunctionPort {
         let finish = { [workers] (outcome: InvocationOutcome) in
             completion(FunctionResult(outcome, of: reference, workers))
         }
-        guard let refusal = workers.invoke(invocation, completion: finish) else { return }
+        guard let refusal = workers.invoke(invocation, under: clearance(), completion: finish) else { return }
         context.clock.yield(for: context.clock.turns.owner) { finish(.returned(refusal)) }
     }
 

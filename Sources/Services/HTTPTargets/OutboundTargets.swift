@@ -18,7 +18,7 @@ public final class OutboundTargets {
         let http = OutboundHTTP(clients, networks: networks, isStrict: router.isStrict) { [weak router] key in
             router?.targets.delivery.refill(key)
         }
-        external = ExternalServices(http: http)
+        external = ExternalServices(http: http, dispatcher: router.targets)
         endpoints = Endpoints(router, http: http, digest: digest)
         let (signing, pausing) = endpoints.requirements
         router.durableServices.add(endpoints.connections, endpoints.destinations, signing, pausing)

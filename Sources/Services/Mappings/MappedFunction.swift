@@ -50,6 +50,12 @@ final class MappedFunction: BatchHandler {
         return .success(max(1, functions.workerCount(arn)))
     }
 
+    /// The permission to read the queue is the only one that a mapping needs.
+    var refusalAfterWait: DeliveryFailure? {
+        guard let router, let reader else { return missing }
+        return reader.refusal(toReceiveFrom: queue, in: router)
+    }
+
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
         guard let router else { return completion(.failed(missing)) }
         // The payload, and its copy in the response to a worker.
@@ -73,12 +79,20 @@ final class MappedFunction: BatchHandler {
         let ids = reportsItemFailures ? batch.map(\.id) : nil
         let requestID = EventID.make(using: &router.context.generator)
         let trace = batch.count == 1 ? batch[0].traceHeader : nil
+        var withdrawal: DeliveryFailure?
+        func clearance() -> Clearance {
+            Clearance { [self] in
+                withdrawal = refusalAfterWait
+                return withdrawal == nil
+            }
+        }
         functions.invoke(
             arn,
             requestID: requestID,
             payload: payload,
             traceHeader: trace ?? "",
-            isUnderKey: router.hasTenantKey(queue)
+            isUnderKey: router.hasTenantKey(queue),
+            under: clearance()
         ) { result in
             switch result {
             case .succeeded(let response):
@@ -86,7 +100,7 @@ final class MappedFunction: BatchHandler {
             case .failed(let reason):
                 completion(.failed(DeliveryFailure(code: "FUNCTION_ERROR", text: reason, isRetryable: true)))
             case .unserved(let reason): completion(.failed(Self.failure("NO_WORKER", reason)))
-            case .throttled(let reason): completion(.failed(Self.failure("THROTTLING", reason)))
+            case .throttled(let reason): completion(.failed(withdrawal ?? Self.failure("THROTTLING", reason)))
             }
         }
     }

@@ -16,6 +16,8 @@ import Testing
     enum Change: CaseIterable {
         case deny, guardrail, suspension, pause, deletion, credentials
 
+        static let ofPermission: [Change] = [.deny, .guardrail, .suspension]
+
         var makesLetters: Bool { self == .deny || self == .guardrail || self == .deletion }
     }
 
@@ -46,8 +48,13 @@ import Testing
     }
 
     /// Begins a change without running the shard, and calls `then` when it is acknowledged.
-    private func make(_ change: Change, isBroker: Bool = false, then: @escaping () -> Void = {}) {
-        let denied = "'Action':['events:InvokeApiDestination','lambda:InvokeFunction'],'Resource':'*'"
+    private func make(
+        _ change: Change,
+        denying actions: String = "'events:InvokeApiDestination','lambda:InvokeFunction','sns:Publish'",
+        isBroker: Bool = false,
+        then: @escaping () -> Void = {}
+    ) {
+        let denied = "'Action':[\(actions)],'Resource':'*'"
         func begin(_ operation: String, _ fields: String) {
             scene.begin(operation, fields, asRoot: true) { result in
                 if case .failure(let error) = result { Issue.record("\(operation): \(error.message)") }
@@ -153,29 +160,131 @@ import Testing
         scene.broker.publishCode = { _ in 0 }
     }
 
-    @Test(arguments: [Change.deny, .guardrail, .suspension]) func invocationsThatWaitForAWorker(change: Change) {
-        let function = FunctionAddress(region: scene.region, account: scene.api.accounts[0], name: "f")
-        let workers = scene.parts.functions.workers
-        var runs = 0
+    /// A worker that the node has heard of, and that takes nothing before ``work()``.
+    private final class Worker {
+        let function: FunctionAddress
+        private(set) var runs = 0
+        private let workers: FunctionWorkers
+        private let shard: VirtualShard
+
+        init(of name: String, in scene: DenyScene) {
+            function = FunctionAddress(region: scene.region, account: scene.api.accounts[0], name: name)
+            workers = scene.parts.functions.workers
+            shard = scene.api.shard
+            scene.root("lambda:ReceiveInvocation", "'FunctionName':'\(name)','Worker':'w','TimeoutSeconds':60")
+        }
+
+        var waiting: Int { workers.summary(of: function).waiting }
+
         func work() {
             let request = WorkerRequest(function, worker: "w", timeout: .seconds(5), wait: .seconds(300))
-            _ = workers.next(request) { invocation in
+            _ = workers.next(request) { [self] invocation in
                 guard let invocation else { return }
                 runs += 1
-                scene.api.shard.post {
+                shard.post { [self] in
                     _ = workers.report(.succeeded([]), of: invocation.requestID, by: "w", function: function)
                     work()
                 }
             }
         }
-        scene.putTarget(function.arn, role: scene.role)
-        scene.root("lambda:ReceiveInvocation", DenyScene.worker)
+    }
+
+    @Test(arguments: Change.ofPermission) func invocationsThatWaitForAWorker(change: Change) {
+        let worker = Worker(of: "f", in: scene)
+        scene.putTarget(worker.function.arn, role: scene.role)
         put(3)
-        #expect(workers.summary(of: function).waiting == 3)
-        make(change, then: work)
+        #expect(worker.waiting == 3)
+        make(change, then: worker.work)
         wait(30)
-        #expect(runs == 0)
+        #expect(worker.runs == 0)
         #expect(finish(change) == (change.makesLetters ? 3 : 0))
-        #expect(runs == (change.makesLetters ? 0 : 3))
+        #expect(worker.runs == (change.makesLetters ? 0 : 3))
+    }
+
+    /// The root is above the Deny in alice's policy, so its call runs behind her refused ones.
+    @Test(arguments: Change.ofPermission) func callsThatWaitForAWorker(change: Change) {
+        let worker = Worker(of: "f", in: scene)
+        var results: [String] = []
+        for asRoot in [false, false, true] {
+            scene.begin("lambda:Invoke", "'FunctionName':'f'", asRoot: asRoot) { result in
+                guard case .failure(let error) = result else { return results.append("ran") }
+                results.append(error.kind.shape)
+            }
+        }
+        #expect(worker.waiting == 3)
+        make(change, then: worker.work)
+        wait(5)
+        let denied = "AccessDeniedException"
+        #expect(results.sorted() == [denied, denied, change == .deny ? "ran" : denied])
+        #expect(worker.runs == (change == .deny ? 1 : 0))
+    }
+
+    /// Makes the change while the only message of the queue waits, and checks that it runs only after the change is undone.
+    private func checkMessage(_ change: Change, denying action: String, _ worker: Worker) {
+        make(change, denying: action, then: worker.work)
+        wait(25)
+        #expect(worker.runs == 0 && worker.waiting == 0)
+        scene.deny(nil)
+        scene.guardrail(nil)
+        #expect(finish(change) == 0)
+        #expect(worker.runs == 1)
+    }
+
+    @Test(arguments: Change.ofPermission, [false, true]) func batchesThatWaitForAWorker(change: Change, isPipe: Bool) {
+        let worker = Worker(of: "deployed", in: scene)
+        let queue = scene.arn("sqs", "K")
+        if isPipe {
+            let route = "'Source':'\(queue)','Target':'\(worker.function.arn)'"
+            scene.root("pipes:CreatePipe", "'Name':'x','RoleArn':'\(scene.role)',\(route)")
+        } else {
+            scene.root("lambda:CreateEventSourceMapping", "'FunctionName':'deployed','EventSourceArn':'\(queue)'")
+        }
+        scene.root("sqs:SendMessage", "'QueueUrl':'K','MessageBody':'{}'")
+        wait(2)
+        #expect(worker.waiting == 1)
+        checkMessage(change, denying: isPipe ? "'lambda:InvokeFunction'" : "'sqs:ReceiveMessage'", worker)
+    }
+
+    @Test(arguments: [Change.deny, .guardrail]) func messagesThatWaitForTheWindowOfAMapping(change: Change) {
+        let worker = Worker(of: "deployed", in: scene)
+        let fields = "'EventSourceArn':'\(scene.arn("sqs", "K"))','MaximumBatchingWindowInSeconds':10"
+        scene.root("lambda:CreateEventSourceMapping", "'FunctionName':'deployed',\(fields)")
+        scene.root("sqs:SendMessage", "'QueueUrl':'K','MessageBody':'{}'")
+        wait(2)
+        #expect(scene.receive("K").isEmpty && worker.waiting == 0)
+        checkMessage(change, denying: "'sqs:ReceiveMessage'", worker)
+    }
+
+    private var topic: String { scene.arn("sns", "n", of: DenyScene.external) }
+
+    @Test(arguments: Change.ofPermission, [false, true])
+    func requestsToServicesThatWaitForAConnection(change: Change, isUniversal: Bool) throws {
+        scene.client.script = { _ in .silence }
+        if isUniversal {
+            let input = PipeScene.quoted("{'TopicArn':'\(topic)','Message':'m'}")
+            let target = "'Arn':'arn:aws:scheduler:::aws-sdk:sns:publish','Input':\(input),'RoleArn':'\(scene.role)'"
+            scene.root("scheduler:CreateSchedule", "'Name':'s',\(DenyScene.timing),'Target':{\(target)}")
+            for _ in 0..<60 where scene.client.sent.isEmpty { wait(1) }
+        } else {
+            scene.putTarget(topic, role: scene.role)
+            put(1)
+            scene.deny("'Action':'sqs:PurgeQueue','Resource':'*'")
+            wait(1)
+        }
+        #expect(connections.withdrawn.isEmpty)
+        make(change)
+        scene.api.shard.advance(by: .milliseconds(20))
+        let caller = try #require(scene.client.sent.first?.request.caller)
+        #expect(connections.withdrawn == [caller])
+    }
+
+    @Test(arguments: [Change.deny, .guardrail]) func theEntriesOfARefusedBatch(change: Change) throws {
+        scene.putTarget(topic, role: scene.role)
+        scene.client.script = { _ in .response(HTTPResponse(status: 403), after: .seconds(1)) }
+        put(3)
+        try #require(scene.client.sent.count == 1)
+        make(change)
+        #expect(finish(change) == 3)
+        #expect(scene.client.sent.count == 1)
     }
 }

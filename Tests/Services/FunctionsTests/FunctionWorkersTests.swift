@@ -43,7 +43,7 @@ import Testing
         let payload = [UInt8](repeating: 0x31, count: bytes)
         let reference = FunctionReference(function ?? self.function)
         let invocation = Invocation(reference, requestID: id, payload: payload[...])
-        return workers.invoke(invocation) { [log] outcome in
+        return workers.invoke(invocation, under: nil) { [log] outcome in
             switch outcome {
             case .succeeded: log.lines.append("\(id) succeeded")
             case .failed(let error): log.lines.append("\(id) failed \(String(decoding: error, as: UTF8.self))")

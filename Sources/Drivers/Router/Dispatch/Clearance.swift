@@ -16,7 +16,7 @@ package final class Clearance {
     private let isAllowed: () -> Bool
     private var passed: Round?
 
-    /// For a delivery whose target is in another cell's catalog.
+    /// For work without a target in this cell's catalog: a delivery of another cell, a call, or the batch of a mapping.
     package init(isAllowed: @escaping () -> Bool) { self.isAllowed = isAllowed }
 
     /// `isAllowed` repeats the checks of the kind itself, and must not keep it alive. Accounts and keys are checked here.

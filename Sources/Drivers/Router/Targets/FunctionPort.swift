@@ -14,12 +14,14 @@ package protocol FunctionPort: AnyObject {
     func workerCount(_ arn: String) -> Int
 
     /// Runs a function once, and completes exactly once, on a later turn. `requestID` is a UUID that no other payload has.
+    /// An invocation that waits for a worker is throttled unless its clearance holds afterwards.
     func invoke(
         _ arn: String,
         requestID: String,
         payload: [UInt8],
         traceHeader: String,
         isUnderKey: Bool,
+        under clearance: @autoclosure () -> Clearance,
         completion: @escaping (FunctionResult) -> Void
     )
 

@@ -79,12 +79,14 @@ final class OutboundCalls {
         let plain: DetachedHTTPClient = client(configuration.proxy.forAccounts, ofEndpoints) {
             guards.isAllowedNetwork($0)
         }
-        clients = TargetClients(
+        let configured: DetachedHTTPClient = client(configuration.proxy.forConfiguredServers, ofServices) { _ in true }
+        clients = TargetClients(guarded: guarded, plain: plain, configured: configured)
+        clients?.permitted = PermittedCalls(
             guarded: guarded,
             plain: plain,
-            configured: client(configuration.proxy.forConfiguredServers, ofServices) { _ in true }
+            configured: configured,
+            listeners: OwnListeners(configuration)
         )
-        clients?.permitted = PermittedCalls(guarded: guarded, plain: plain, listeners: OwnListeners(configuration))
         issuers.clients = clients
         brokers.trusted = tls
         open = made

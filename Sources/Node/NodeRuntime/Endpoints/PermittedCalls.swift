@@ -73,11 +73,18 @@ final class PermittedCalls: PermittedClients {
 
     private let guarded: DetachedHTTPClient
     private let plain: DetachedHTTPClient
+    private let configured: DetachedHTTPClient
     private let listeners: OwnListeners
 
-    init(guarded: DetachedHTTPClient, plain: DetachedHTTPClient, listeners: OwnListeners) {
+    init(
+        guarded: DetachedHTTPClient,
+        plain: DetachedHTTPClient,
+        configured: DetachedHTTPClient,
+        listeners: OwnListeners
+    ) {
         self.guarded = guarded
         self.plain = plain
+        self.configured = configured
         self.listeners = listeners
     }
 
@@ -101,5 +108,6 @@ final class PermittedCalls: PermittedClients {
     func withdrawWaiting(of caller: HTTPCaller) {
         guarded.withdrawWaiting(of: caller)
         plain.withdrawWaiting(of: caller)
+        configured.withdrawWaiting(of: caller)
     }
 }

@@ -127,19 +127,12 @@ extension FunctionWorkers {
     ///
     /// - Parameters:
     ///   - invocation: the invocation.
+    ///   - clearance: made only if the invocation waits. Unless it holds when a worker is free, the outcome is `noRoom`.
     ///   - completion: receives the outcome on a later turn, exactly once if the invocation is taken.
     /// - Returns: why the invocation is not taken; nil when it is.
-    public func invoke(
+    package func invoke(
         _ invocation: Invocation,
-        completion: @escaping (InvocationOutcome) -> Void
-    ) -> InvocationRefusal? {
-        invoke(invocation, under: nil, completion: completion)
-    }
-
-    /// The same for a delivery. If it waits, and its clearance does not hold when a worker is free, it is returned as `noRoom`.
-    func invoke(
-        _ invocation: Invocation,
-        under clearance: Clearance?,
+        under clearance: @autoclosure () -> Clearance?,
         completion: @escaping (InvocationOutcome) -> Void
     ) -> InvocationRefusal? {
         let now = clock.now
@@ -151,12 +144,7 @@ extension FunctionWorkers {
         else { return .noWorker }
         var invocation = invocation
         invocation.version = catalog.state.version(invocation.function, requestID: invocation.requestID)?.name
-        let waiting = FunctionLine.Waiting(
-            invocation: invocation,
-            since: now,
-            clearance: clearance,
-            completion: completion
-        )
+        var waiting = FunctionLine.Waiting(invocation: invocation, since: now, completion: completion)
         if !line.idle.isEmpty, line.waitingCount == 0, mayStart(in: line) {
             line.count(invocation.size)
             assign(waiting, in: line)
@@ -164,6 +152,7 @@ extension FunctionWorkers {
         }
         guard hasRoom(for: invocation.size, in: line) else { return .noRoom }
         line.count(invocation.size)
+        waiting.clearance = clearance()
         line.append(waiting)
         return nil
     }
@@ -332,12 +321,18 @@ extension FunctionWorkers {
     }
 
     /// The invocation that has waited longest, and still needs to run and may.
+    ///
+    /// Each refusal can take a costly decision. If they use up the turn, the result is nil and a later turn goes on.
     private func takeOldest(of line: FunctionLine) -> FunctionLine.Waiting? {
         while let waiting = line.takeOldest() {
             let isDone: Bool = isFinished(waiting.invocation)
             guard isDone || waiting.clearance?.holds() == false else { return waiting }
             line.count(-waiting.invocation.size)
             clock.yield(for: clock.turns.owner) { waiting.completion(isDone ? .succeeded([]) : .returned(.noRoom)) }
+            guard isDone || clock.turns.hasTimeLeft else {
+                clock.yield(for: .account(line.function.account)) { [weak self] in self?.assignWaiting(in: line) }
+                return nil
+            }
         }
         return nil
     }

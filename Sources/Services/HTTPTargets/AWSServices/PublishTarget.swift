@@ -21,6 +21,8 @@ final class PublishTarget: TargetKind {
         self.host = host
         self.services = services
         calls = TargetCalls(target, host: host, http: services.http)
+        // Each request has its own topic. So every change withdraws those that wait, and their next attempts are authorized.
+        calls.clearance = Clearance { false }
     }
 
     var concurrency: Int? { calls.concurrency }

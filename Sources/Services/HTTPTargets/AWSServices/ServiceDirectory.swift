@@ -1,4 +1,5 @@
 import EventModel
+import Router
 import SansIO
 
 /// Signs requests to services with AWS's interface.
@@ -168,5 +169,10 @@ final class ExternalServices {
     /// A reload of the configuration replaces it.
     var directory: ServiceDirectory = ServiceDirectory()
 
-    init(http: OutboundHTTP) { self.http = http }
+    private(set) weak var dispatcher: TargetDispatcher?
+
+    init(http: OutboundHTTP, dispatcher: TargetDispatcher) {
+        self.http = http
+        self.dispatcher = dispatcher
+    }
 }

@@ -90,7 +90,16 @@ final class ServiceTarget: HTTPTarget {
         return .success(Way(arn: arn, service: service, requests: requests))
     }
 
+    /// What a request needs after it has waited for a connection, or for the response to an earlier one.
+    private func clearance() -> Clearance {
+        Clearance(of: self, dispatcher: services.dispatcher) { [weak self] in
+            guard case .success? = self?.way() else { return false }
+            return true
+        }
+    }
+
     func attempt(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {
+        if calls.clearance?.isRevoked != false { calls.clearance = clearance() }
         let url = way.requests.url
         var entries: [ServiceEntry] = []
         calls.deliver(attempts, report: report) { payload, completion in
@@ -173,7 +182,10 @@ final class ServiceTarget: HTTPTarget {
         if !alone.isEmpty || failure?.code == "SDK_CLIENT_ERROR" {
             batchesBegin = host.clock.now + Self.batchPause
         }
-        for entry in alone { send([entry], by: way) }
+        let isCleared: Bool = alone.isEmpty || calls.clearance?.holds() == true
+        for entry in alone {
+            if isCleared { send([entry], by: way) } else { entry.completion(.failed(.withdrawn)) }
+        }
     }
 
     /// The call for entries; nil if the URL of the endpoint is not valid.
@@ -199,6 +211,7 @@ final class ServiceTarget: HTTPTarget {
             guard case .failed(let failure) = outcome, failure.code == "NO_RESOURCE" else { return completion(outcome) }
             createStream(way) { [calls] outcome in
                 guard case .delivered = outcome else { return completion(outcome) }
+                guard calls.clearance?.holds() == true else { return completion(.failed(.withdrawn)) }
                 calls.send(call, completion: completion)
             }
         }

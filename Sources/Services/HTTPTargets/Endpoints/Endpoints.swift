@@ -79,14 +79,12 @@ public final class Endpoints {
             if let context { watch?.noteChange(of: account, on: context.clock) }
         }
         router.decider.changeObservers.append(noteChange)
+        router.accountObservers.append(noteChange)
         connections.onChange = { [weak self] key in
             noteChange(key.account)
             self?.release(key)
         }
-        connections.onAccountChange = { [weak self] key in
-            noteChange(key.account)
-            self?.resume(key)
-        }
+        connections.onAccountChange = { [weak self] in self?.resume($0) }
         destinations.onChange = { [weak self] key in
             noteChange(key.account)
             guard let self, destinations[key] == nil else { return }
