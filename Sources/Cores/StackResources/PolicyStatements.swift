@@ -39,8 +39,10 @@ struct PolicyStatements: Equatable {
     /// Whether it has a statement of `own`, changed or not.
     func overlaps(_ own: PolicyStatements) -> Bool { statements.contains(where: own.names) }
 
-    /// The policy with the statements of `wanted` in place of those of `former`. Those of others stay.
-    func replacing(_ former: PolicyStatements, with wanted: PolicyStatements) throws(CallFailure) -> PolicyStatements {
+    /// The policy with the statements of `wanted` in place of those of `former`. Those of others stay, and so do `shared` ones.
+    func replacing(_ former: PolicyStatements, with wanted: PolicyStatements, keeping shared: [JSONValue])
+        throws(CallFailure) -> PolicyStatements
+    {
         var kept: [JSONValue] = []
         var pending: [JSONValue] = wanted.statements
         var hasOthers: Bool = false
@@ -51,7 +53,9 @@ struct PolicyStatements: Equatable {
                     throw CallFailure(.conflict, "The policy has a statement \(sid) that this resource has not added.")
                 }
                 kept.append(pending.remove(at: index))
-            } else if !former.hasAdded(statement) {
+            } else if !former.hasAdded(statement)
+                || shared.contains(where: { PropertyShape.document.matches(statement, $0) })
+            {
                 kept.append(statement)
                 hasOthers = true
             }

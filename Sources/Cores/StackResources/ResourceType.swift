@@ -11,6 +11,8 @@ package struct ResourceSite {
     package var partition: String
     package var region: String
     package var account: String
+    /// What the stack still needs. An update or a deletion does not remove these.
+    package var keptParts: SharedParts = SharedParts()
     /// Copies of a site share them.
     let archives: CodeArchives = CodeArchives()
 

@@ -108,12 +108,26 @@ extension ResourceSpec {
 }
 
 extension LiveResource {
+    /// Its permissions boundary, unless one of these sets of properties has it.
+    func boundary(besides known: [JSONObject]) -> JSONValue? {
+        guard let boundary = properties[Entry.boundary], !known.contains(where: { $0[Entry.boundary] == boundary })
+        else { return nil }
+        return boundary
+    }
+
+    /// Whether an update replaces or removes a boundary that is neither `recorded` nor `wanted`.
+    func losesBoundary(recorded: [JSONObject], wanted: Wanted) -> Bool {
+        let known: [JSONObject] = recorded + [wanted.known]
+        return boundary(besides: known) != nil
+            && (wanted.unknown.contains(Entry.boundary) || known.contains { $0[Entry.boundary]?.isBlank == false })
+    }
+
     /// Whether repairing these properties removes a Deny that is neither `recorded` nor `wanted`.
-    func losesDeny(in drift: [String], of type: String, recorded: JSONObject, wanted: JSONObject) -> Bool {
+    func losesDeny(in drift: [String], of type: String, recorded: [JSONObject], wanted: JSONObject) -> Bool {
         let isMerged: Bool = type.hasBytePrefix("AWS::SQS::") || type == "AWS::Events::EventBus"
         for property in drift {
             guard var value = properties[property] else { continue }
-            let own: [JSONValue] = [recorded[property], wanted[property]].compactMap { $0 }
+            let own: [JSONValue] = (recorded + [wanted]).compactMap { $0[property] }
             if property == "Policies" {
                 // The inline policies of others stay.
                 let names: [JSONValue] = own.flatMap { $0.array ?? [] }.compactMap { $0.object?["PolicyName"] }

@@ -28,6 +28,8 @@ final class Deployer {
     private var wave: [Work] = []
     /// The entries of the wave for which no change has been sent yet.
     private var untouched: [TextKey: Prior] = [:]
+    /// The updates that the cleanup completes, because their resources keep a Deny until the commit.
+    private var postponed: [Work] = []
 
     private var site: ResourceSite { run.inspector.site }
 
@@ -88,6 +90,11 @@ final class Deployer {
             guard fixed.isEmpty || recorded.settled == nil else {
                 throw Self.failure(id, "\(fixed.joined(separator: ", ")) needs a replacement that was not planned")
             }
+            let properties: JSONObject = wanted.settings.properties
+            if let interim = deployment.handover.interim(of: step, becoming: properties, leaving: leavingHolders) {
+                postponed.append(Work(step: step, wanted: wanted))
+                wanted = wanted.replacingProperties(with: interim)
+            }
             if step.kind == .compare, wanted.changes(from: recorded.latest).isEmpty { return }
         }
         for key in step.obstacles {
@@ -146,9 +153,15 @@ final class Deployer {
             // Whatever earlier attempts have added is removed now.
             run.record.entries[step.entry.key]?.attempts = [work.wanted.settings]
             values.set(identity, of: step.resource.logicalID)
-            run.report(.done(step.change?.action ?? .update, logicalID: step.resource.logicalID, type: step.entry.type))
+            if postponedWork(of: step) == nil { reportDone(step) }
         }
         wave = []
+    }
+
+    private func postponedWork(of step: Step) -> Work? { postponed.first { $0.step.entry.key == step.entry.key } }
+
+    private func reportDone(_ step: Step) {
+        run.report(.done(step.change?.action ?? .update, logicalID: step.resource.logicalID, type: step.entry.type))
     }
 
     private func entry(of work: Work) -> Entry {
@@ -203,13 +216,15 @@ final class Deployer {
     private func update(_ work: Work) throws(CallFailure) -> ResourceIdentity {
         let entry: Entry = entry(of: work)
         let prior: Prior? = untouched.removeValue(forKey: entry.key)
-        let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.latest.properties).denyStatements.isEmpty
+        let goal: JSONObject = (postponedWork(of: work.step) ?? work).wanted.settings.properties
+        let keepsDenying: Bool = entry.denies && !JSONValue.object(goal).denyStatements.isEmpty
         let spared: Set<TextKey> = keepsDenying ? leavingHolders : []
         let wanted: Wanted = work.wanted
+        let inspector: Inspector = run.sparingInspector(for: entry)
         let identity: ResourceIdentity?
         do throws(CallFailure) {
             identity = try site.persisting { () throws(CallFailure) -> ResourceIdentity? in
-                try run.inspector.converge(entry, to: wanted.settings, revealed: wanted.known, sparing: spared)
+                try inspector.converge(entry, to: wanted.settings, revealed: wanted.known, sparing: spared)
             }
         } catch {
             // What has refused the update, such as a Deny, would also refuse to undo it.
@@ -256,7 +271,11 @@ final class Deployer {
         }
         var used: [TextKey: Entry] = [:]
         for step in deployment.steps { used[step.entry.key] = run.record.entries[step.entry.key] }
-        let committed: StackRecord = run.record.committing(deployment, entries: used, outputs: outputs)
+        var committed: StackRecord = run.record.committing(deployment, entries: used, outputs: outputs)
+        for work in postponed {
+            committed.entries[work.step.entry.key]?.attempts = [work.wanted.settings]
+            committed.status = .cleaningUp
+        }
         do throws(CallFailure) {
             try run.lease.write(committed, releasing: committed.status == .deployed)
         } catch {
@@ -321,7 +340,7 @@ final class Deployer {
         }
     }
 
-    /// A statement that has moved to this resource goes when its former one is updated or deleted. Returns why it cannot be put back.
+    /// Puts back what another writer has dropped, or what went with a former resource. Returns why it cannot.
     private func restorePolicies(of step: Step) -> String? {
         guard var entry = run.record.entries[step.entry.key] else { preconditionFailure("every step has an entry") }
         let settings: Settings = entry.latest
@@ -345,8 +364,31 @@ final class Deployer {
         }
     }
 
+    private func complete(_ work: Work) {
+        let entry: Entry = entry(of: work)
+        let inspector: Inspector = run.sparingInspector(for: entry)
+        let identity: ResourceIdentity?
+        do throws(CallFailure) {
+            identity = try site.persisting { () throws(CallFailure) -> ResourceIdentity? in
+                try inspector.converge(entry, to: work.wanted.settings, revealed: work.wanted.known)
+            }
+        } catch {
+            return run.leave(entry, "is updated only in part: \(run.describe(error))")
+        }
+        guard let identity else { return run.leave(entry, "was deleted during the deployment") }
+        run.record.entries[entry.key]?.identity = identity
+        run.record.entries[entry.key]?.settled = work.wanted.settings
+        run.record.entries[entry.key]?.attempts = []
+        reportDone(work.step)
+    }
+
     private func cleanUp() throws(StackError) {
-        let unused: [Entry] = run.record.sortedEntries.filter { $0.role == .unused }
+        for work in postponed {
+            try run.checkContinuation()
+            complete(work)
+        }
+        // A resource that is updated only in part may still need them.
+        let unused: [Entry] = run.leftovers.isEmpty ? run.record.sortedEntries.filter { $0.role == .unused } : []
         try run.delete(unused)
         if unused.contains(where: { $0.type.hasSuffix("Policy") }) {
             for step in deployment.steps where Activity.sharesPolicies(step.entry.type) {

@@ -34,7 +34,7 @@ struct Inspector {
     /// What the later calls of a creation add, where the first one cannot set a mark.
     private static let laterParts: [String] = Placement.holderLists + ["Policies", "ManagedPolicyArns", "Targets"]
 
-    let site: ResourceSite
+    var site: ResourceSite
     let names: StackNames
     /// The resources of the stack, by logical id.
     private var resources: [TextKey: [Entry]] = [:]

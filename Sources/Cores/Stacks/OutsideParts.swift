@@ -51,13 +51,15 @@ private struct SharedProperty {
 }
 
 extension Entry {
-    private static let boundary: String = "PermissionsBoundary"
+    static let boundary: String = "PermissionsBoundary"
 
     /// Before an attempt with `settings`, adds the parts that it names and that the resource has from others to `outsideParts`.
     mutating func noteOutsideParts(in live: LiveResource, namedBy settings: Settings, type: any ResourceType) {
         let recorded: [JSONObject] = versions.map(\.properties)
-        if settings.properties[Self.boundary] != nil, recorded.allSatisfy({ $0[Self.boundary]?.isBlank != false }) {
-            outsideParts[Self.boundary] = live.properties[Self.boundary]
+        if let named = settings.properties[Self.boundary], let outside = live.boundary(besides: recorded),
+            named == outside || recorded.allSatisfy({ $0[Self.boundary]?.isBlank != false })
+        {
+            outsideParts[Self.boundary] = outside
         }
         // `live` has the policy of only one queue, and a rollback must not grant anything on the others.
         let hasSeveralQueues: Bool = (earliest.properties["Queues"]?.array?.count ?? 0) > 1
@@ -94,7 +96,7 @@ extension Entry {
 
 extension JSONValue {
     /// In the properties of a record, secrets are null.
-    fileprivate var hasSecret: Bool {
+    var hasSecret: Bool {
         if let object { return object.members.contains { $0.value.hasSecret } }
         return isNull || (array ?? []).contains { $0.hasSecret }
     }

@@ -73,12 +73,15 @@ extension Planner {
         existing.set(live.identity, of: resource.logicalID)
         let isSettled: Bool = entry.role == .current && entry.attempts.isEmpty
         let spec: ResourceSpec = survey.inspector.spec(entry, settings.properties)
-        let drift: [String] = isSettled ? resource.type.drift(of: live, from: spec) : []
+        let differences: [String] = resource.type.drift(of: live, from: spec)
+        let drift: [String] = isSettled ? differences : []
         var reasons: [String] = given + Self.reasons(for: wanted.changes(from: entry.earliest), in: wanted)
         if !isSettled, given.isEmpty { reasons.append("an earlier command has not finished with it") }
-        if live.losesDeny(in: drift, of: entry.type, recorded: settings.properties, wanted: wanted.known) {
+        let versions: [JSONObject] = entry.versions.map(\.properties)
+        if live.losesDeny(in: differences, of: entry.type, recorded: versions, wanted: wanted.known) {
             reasons.append(StackChange.lossOfDeny)
         }
+        if live.losesBoundary(recorded: versions, wanted: wanted) { reasons.append(StackChange.lossOfBoundary) }
         var step: Step = Step(resource: resource, entry: entry, kind: isSettled && drift.isEmpty ? .compare : .update)
         step.live = live
         if !reasons.isEmpty || !drift.isEmpty {
@@ -166,6 +169,13 @@ extension Planner {
     private func occupation(of entry: Entry, for resource: Declared) -> TemplateError {
         let properties: JSONObject = entry.latest.properties
         let skip: String = "or --skip \(resource.logicalID)"
+        if let other = sharer(with: entry) {
+            let name: String = Activity.mergesStatements(entry.type) ? "statement" : "policy"
+            let remedy: String = Activity.mergesStatements(entry.type) ? "a Sid" : "a PolicyName"
+            return resource.error(
+                "\(other.logicalID) has this \(name) already. To move it without a lapse, give it \(remedy) of its own"
+            )
+        }
         guard Placement(resource.type.schema).isExclusive else {
             let queues: [JSONValue] = properties["Queues"]?.array ?? [properties["Queue"] ?? .null]
             let names: [Substring] = queues.compactMap { $0.string?.split(separator: "/").last }
@@ -184,6 +194,20 @@ extension Planner {
         )
     }
 
+    /// Another resource of the stack that has one of the entry's statements or inline policies.
+    private func sharer(with entry: Entry) -> Entry? {
+        func parts(of entry: Entry) -> SharedParts {
+            var parts: SharedParts = SharedParts()
+            parts.add(entry.latest.properties, of: entry.type, at: survey.inspector.site)
+            return parts
+        }
+        guard Activity.mergesStatements(entry.type) || Placement.isInlinePolicy(entry.type) else { return nil }
+        let own: SharedParts = parts(of: entry)
+        return former.sortedEntries.first {
+            ($0.logicalID != entry.logicalID || $0.type != entry.type) && parts(of: $0).overlaps(own)
+        }
+    }
+
     private mutating func add(_ step: Step, _ wanted: Wanted) {
         let placement: Placement = Placement(step.resource.type.schema)
         let places: [TextKey] = placement.places(of: wanted.value, node: step.resource.properties)
@@ -193,7 +217,10 @@ extension Planner {
                 problems.append(step.resource.error("it has the same name as \(other)"))
             }
         }
-        if step.change != nil { account(for: wanted, of: step) }
+        if step.change != nil {
+            account(for: wanted, of: step)
+            handover.note(wanted, of: step)
+        }
         taken.insert(step.entry.key)
         steps.append(step)
     }

@@ -38,6 +38,7 @@ struct Planner {
     var holders: [TextKey: [Entry]] = [:]
     var nextGenerations: [TextKey: Int]
     var addedBytes: Int = 0
+    var handover: Handover = Handover()
 
     init(_ request: StackRequest, record: StackRecord, digester: any SecretDigester, at site: ResourceSite)
         throws(StackError)
@@ -96,7 +97,8 @@ struct Planner {
             retained: retained,
             parameters: parameters,
             exports: exports,
-            isForeseen: binding.isForeseen
+            isForeseen: binding.isForeseen,
+            handover: handover
         )
         checkSize(of: deployment, outputs: outputs)
         guard problems.isEmpty else { throw StackError.refusal(of: request.name, problems) }

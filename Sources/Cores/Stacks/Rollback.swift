@@ -86,7 +86,7 @@ struct Rollback {
         let identity: ResourceIdentity?
         do throws(CallFailure) {
             identity = try run.inspector.site.persisting { () throws(CallFailure) -> ResourceIdentity? in
-                try run.inspector.converge(entry, to: settled, revealed: restored)
+                try run.sparingInspector(for: entry).converge(entry, to: settled, revealed: restored)
             }
         } catch {
             return run.leave(entry, "is not restored: \(run.describe(error))")

@@ -195,7 +195,9 @@ package final class StackEngine {
     private static func check(_ consent: StackConsent, for plan: StackPlan) throws(StackError) {
         var problems: [TemplateError] = []
         if plan.needsConsent, !consent.deletes {
-            problems.append(TemplateError(line: nil, "It deletes or replaces resources, or removes a Deny (--yes)"))
+            problems.append(
+                TemplateError(line: nil, "It deletes or replaces resources, or removes a Deny or a boundary (--yes)")
+            )
         }
         for change in plan.changes where !consent.destroysData {
             guard let contents = change.contents else { continue }

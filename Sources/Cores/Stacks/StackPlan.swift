@@ -26,8 +26,10 @@ package struct StackChange: Equatable, Sendable {
     package internal(set) var contents: String?
 
     static let lossOfDeny: String = "the repair removes a Deny that was written outside the stack"
+    static let lossOfBoundary: String = "it loses a permissions boundary that was set outside the stack"
 
-    package var removesDeny: Bool { reasons.contains(Self.lossOfDeny) }
+    /// A boundary counts as a Deny.
+    package var removesDeny: Bool { reasons.contains(Self.lossOfDeny) || reasons.contains(Self.lossOfBoundary) }
 
     package init(
         action: Action,
@@ -106,4 +108,5 @@ struct Deployment {
     var parameters: [StackRecord.Parameter]
     var exports: ExportUse
     var isForeseen: Bool
+    var handover: Handover
 }

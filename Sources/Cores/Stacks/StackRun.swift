@@ -137,6 +137,8 @@ final class StackRun {
     /// Deletes a resource and its entry, or says why not.
     func obstacle(toDeleting entry: Entry, with policies: [Entry] = []) -> String? {
         let allowed: DataConsent = !consent.destroysData ? .nothing : isRollingBack ? .nominal : .everything
+        // An identity cannot be deleted with its policies.
+        let inspector: Inspector = entry.holderKey == nil ? sparingInspector(for: entry) : self.inspector
         let deletion: Inspector.Deletion
         do throws(CallFailure) {
             deletion = try inspector.site.persisting { () throws(CallFailure) -> Inspector.Deletion in
@@ -156,6 +158,19 @@ final class StackRun {
         }
         record.entries[entry.key] = nil
         return nil
+    }
+
+    /// It leaves the attachments, inline policies and statements that the resources will have when the command ends.
+    func sparingInspector(for changed: Entry) -> Inspector {
+        guard let deployment = plan.deployment, Activity.sharesPolicies(changed.type) else { return inspector }
+        let staying: Set<TextKey> = deployment.skipped.union(deployment.steps.map(\.entry.key))
+        var parts: SharedParts = SharedParts()
+        for entry in record.entries.values where isRollingBack ? entry.role == .current : staying.contains(entry.key) {
+            parts.add((isRollingBack ? entry.earliest : entry.latest).properties, of: entry.type, at: inspector.site)
+        }
+        var result: Inspector = inspector
+        result.site.keptParts = parts
+        return result
     }
 
     func leave(_ entry: Entry, _ reason: String) {

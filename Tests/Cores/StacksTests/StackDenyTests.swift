@@ -225,6 +225,33 @@ import Testing
         #expect(try bench.changes(resources) == nil)
     }
 
+    @Test func aBoundaryOfAnotherGoesOnlyWithConsent() throws {
+        let hand = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
+        let plain = "U IAM::User 'UserName':'u'"
+        let bounded = plain + ",'PermissionsBoundary':'arn:aws:iam::aws:policy/AdministratorAccess'"
+        let adopting = plain + ",'PermissionsBoundary':'\(hand)'"
+        let withNew = plain + ",'PermissionsBoundary':@M\nM IAM::ManagedPolicy \(Self.document("Allow"))"
+        func setByHand() throws {
+            try bench.call(.iam, "PutUserPermissionsBoundary", "'UserName':'u','PermissionsBoundary':'\(hand)'")
+        }
+        func asks(_ resources: String) throws -> Bool {
+            try bench.engine().plan(try bench.request(resources)).needsConsent
+        }
+        try bench.deploy(plain)
+        try setByHand()
+        #expect(try [plain, bounded, adopting, withNew].map(asks) == [false, true, false, true])
+        #expect(bench.failure { try bench.deploy(bounded, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(bounded)
+        #expect(try [plain, bounded, adopting, withNew].map(asks) == [false, false, false, false])
+        try setByHand()
+        #expect(try [plain, bounded, adopting, withNew].map(asks) == [true, true, false, true])
+
+        let failing = adopting + "\nBad Events::Rule 'EventBusName':'none',\(Self.pattern)|'DependsOn':['U']"
+        #expect(bench.failure { try bench.deploy(failing) }.hasPrefix("rolledBack"))
+        let user = try bench.call(.iam, "GetUser", "'UserName':'u'")["User"]?.object
+        #expect(user?["PermissionsBoundary"]?.object?["PermissionsBoundaryArn"]?.string == hand)
+    }
+
     @Test func aPlaceholderRoleIsNotTakenOver() throws {
         let arn = "arn:aws:iam::111122223333:role/used"
         let target = "'Rule':'r','Targets':[{'Id':'t','Arn':'arn:aws:sqs:us-east-1:111122223333:q','RoleArn':'\(arn)'}]"

@@ -16,7 +16,8 @@ struct BusPolicy {
     func replace(_ former: PolicyStatements, with wanted: PolicyStatements) throws(CallFailure) {
         guard !former.statements.isEmpty || !wanted.statements.isEmpty else { return }
         let present: PolicyStatements = try read()
-        let changed: JSONValue? = try present.replacing(former, with: wanted).document
+        let shared: [JSONValue] = site.keptParts.statements(of: bus)
+        let changed: JSONValue? = try present.replacing(former, with: wanted, keeping: shared).document
         guard changed != present.document else { return }
         if let changed {
             try perform("PutPermission", ["Policy": .string(changed.text)])

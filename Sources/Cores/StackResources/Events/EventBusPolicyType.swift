@@ -71,10 +71,12 @@ struct EventBusPolicyType: ResourceType {
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
-        let input: JSONObject = [
-            "EventBusName": .string(policy(of: spec, at: site).bus),
-            "StatementId": .string(try spec.text("StatementId")),
-        ]
+        let bus: String = policy(of: spec, at: site).bus
+        let id: String = try spec.text("StatementId")
+        guard !site.keptParts.statements(of: bus).contains(where: { PolicyStatements.sid(of: $0) == id }) else {
+            return
+        }
+        let input: JSONObject = ["EventBusName": .string(bus), "StatementId": .string(id)]
         try site.caller.callIfPresent(.events, "RemovePermission", input)
     }
 

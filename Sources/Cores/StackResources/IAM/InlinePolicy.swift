@@ -41,6 +41,7 @@ struct InlinePolicy {
     }
 
     func delete(at site: ResourceSite) throws(CallFailure) {
+        guard !site.keptParts.has(name, of: holder) else { return }
         let input: JSONObject = holder.input(["PolicyName": .string(name)])
         try site.caller.callIfPresent(.iam, "Delete\(holder.kind.rawValue)Policy", input)
     }

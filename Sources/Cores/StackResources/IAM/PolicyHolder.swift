@@ -58,6 +58,7 @@ struct PolicyHolder {
     }
 
     func detach(_ arn: String, at site: ResourceSite) throws(CallFailure) {
+        guard !site.keptParts.has(arn, of: self) else { return }
         try site.caller.callIfPresent(.iam, "Detach\(kind.rawValue)Policy", input(["PolicyArn": .string(arn)]))
     }
 }

@@ -83,14 +83,7 @@ struct QueuePolicyType: ResourceType {
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
-        for url in queues(of: spec) {
-            guard let policy = try Self.policy(of: url, at: site) else { continue }
-            let rest: PolicyStatements = try policy.replacing(
-                Self.statements(in: spec.properties),
-                with: PolicyStatements()
-            )
-            try Self.set(rest, over: policy, of: url, at: site)
-        }
+        for url in queues(of: spec) { try Self.remove(Self.statements(in: spec.properties), from: url, at: site) }
     }
 
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? { nil }
@@ -113,15 +106,19 @@ struct QueuePolicyType: ResourceType {
             }
             let changed: PolicyStatements = try policy.replacing(
                 had.contains(url) ? before : PolicyStatements(),
-                with: wanted
+                with: wanted,
+                keeping: site.keptParts.statements(of: url)
             )
             try Self.set(changed, over: policy, of: url, at: site)
         }
-        for url in had where !kept.contains(url) {
-            guard let policy = try Self.policy(of: url, at: site) else { continue }
-            try Self.set(try policy.replacing(before, with: PolicyStatements()), over: policy, of: url, at: site)
-        }
+        for url in had where !kept.contains(url) { try Self.remove(before, from: url, at: site) }
         return identity(of: spec)
+    }
+
+    private static func remove(_ own: PolicyStatements, from url: String, at site: ResourceSite) throws(CallFailure) {
+        guard let policy = try policy(of: url, at: site) else { return }
+        let shared: [JSONValue] = site.keptParts.statements(of: url)
+        try set(try policy.replacing(own, with: PolicyStatements(), keeping: shared), over: policy, of: url, at: site)
     }
 
     private func queues(of spec: ResourceSpec) -> [String] {
