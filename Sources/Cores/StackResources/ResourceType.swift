@@ -94,8 +94,11 @@ package struct LiveResource: Equatable, Sendable {
     package var mark: Mark
     /// In the template's form, without the mark, and without the secrets that the service does not return.
     package var properties: JSONObject
+    /// For a policy of several holders, the differing documents that `properties` cannot show.
+    package var otherDocuments: [JSONValue]
 
-    package init(identity: ResourceIdentity, mark: Mark, properties: JSONObject) {
+    package init(identity: ResourceIdentity, mark: Mark, properties: JSONObject, otherDocuments: [JSONValue] = []) {
+        self.otherDocuments = otherDocuments
         self.identity = identity
         self.mark = mark
         self.properties = properties

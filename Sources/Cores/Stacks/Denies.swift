@@ -115,27 +115,48 @@ extension LiveResource {
         return boundary
     }
 
-    /// Whether an update replaces or removes a boundary that is neither `recorded` nor `wanted`.
-    func losesBoundary(recorded: [JSONObject], wanted: Wanted) -> Bool {
-        let known: [JSONObject] = recorded + [wanted.known]
-        return boundary(besides: known) != nil
-            && (wanted.unknown.contains(Entry.boundary) || known.contains { $0[Entry.boundary]?.isBlank == false })
+    /// The reasons why an update needs consent: it removes a Deny or a boundary that is not the entry's, not `wanted`, and not in `seen`.
+    func losses(
+        of entry: Entry,
+        type: any ResourceType,
+        wanted: JSONObject,
+        unknown: [String] = [],
+        seen: LiveResource? = nil
+    ) -> [String] {
+        var reasons: [String] = []
+        if losesDeny(of: entry, type: type, wanted: wanted, seen: seen) { reasons.append(StackChange.lossOfDeny) }
+        let own: [JSONObject] = entry.versions.map(\.properties) + [wanted]
+        if boundary(besides: own + [seen?.properties ?? [:]]) != nil,
+            unknown.contains(Entry.boundary) || own.contains(where: { $0[Entry.boundary]?.isBlank == false })
+        {
+            reasons.append(StackChange.lossOfBoundary)
+        }
+        return reasons
     }
 
-    /// Whether repairing these properties removes a Deny that is neither `recorded` nor `wanted`.
-    func losesDeny(in drift: [String], of type: String, recorded: [JSONObject], wanted: JSONObject) -> Bool {
-        let isMerged: Bool = type.hasBytePrefix("AWS::SQS::") || type == "AWS::Events::EventBus"
-        for property in drift {
-            guard var value = properties[property] else { continue }
+    private func losesDeny(of entry: Entry, type: any ResourceType, wanted: JSONObject, seen: LiveResource?) -> Bool {
+        let isMerged: Bool = entry.type.hasBytePrefix("AWS::SQS::") || entry.type == "AWS::Events::EventBus"
+        let recorded: [JSONObject] = entry.versions.map(\.properties)
+        let drifts: [[String]] = recorded.map { type.drift(of: self, from: ResourceSpec(owner: "", properties: $0)) }
+        for member in properties.members {
+            let property: String = member.key
+            let hidden: [JSONValue] = property == "PolicyDocument" ? otherDocuments : []
+            // A service may spell a whole policy in its own way, which only the type recognizes.
+            let matches: Int = drifts.count { !$0.contains(property) }
+            let isExplained: Bool = isMerged || property == "Policies" ? matches == drifts.count : matches > 0
+            var values: [JSONValue] = isExplained ? [] : [member.value]
             let own: [JSONValue] = (recorded + [wanted]).compactMap { $0[property] }
             if property == "Policies" {
                 // The inline policies of others stay.
                 let names: [JSONValue] = own.flatMap { $0.array ?? [] }.compactMap { $0.object?["PolicyName"] }
-                value = .array((value.array ?? []).filter { names.contains($0.object?["PolicyName"] ?? .null) })
+                values = values.flatMap { $0.array ?? [] }.filter { names.contains($0.object?["PolicyName"] ?? .null) }
             }
-            let known: [JSONValue] = own.flatMap(\.denyStatements)
-            let sids: [JSONValue] = (wanted[property]?.denyStatements ?? []).compactMap { $0.object?["Sid"] }
-            for deny in value.denyStatements where !isMerged || sids.contains(deny.object?["Sid"] ?? .null) {
+            let planned: [JSONValue] = [seen?.properties[property] ?? .null] + (seen?.otherDocuments ?? [])
+            let known: [JSONValue] = (own + planned).flatMap(\.denyStatements)
+            let written: [JSONValue] = wanted[property].map { [$0] } ?? own
+            let sids: [JSONValue] = written.flatMap(\.denyStatements).compactMap { $0.object?["Sid"] }
+            let denies: [JSONValue] = (values + hidden).flatMap(\.denyStatements)
+            for deny in denies where !isMerged || sids.contains(deny.object?["Sid"] ?? .null) {
                 if !known.contains(where: { PropertyShape.document.matches(deny, $0) }) { return true }
             }
         }

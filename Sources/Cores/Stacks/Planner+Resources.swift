@@ -73,15 +73,10 @@ extension Planner {
         existing.set(live.identity, of: resource.logicalID)
         let isSettled: Bool = entry.role == .current && entry.attempts.isEmpty
         let spec: ResourceSpec = survey.inspector.spec(entry, settings.properties)
-        let differences: [String] = resource.type.drift(of: live, from: spec)
-        let drift: [String] = isSettled ? differences : []
+        let drift: [String] = isSettled ? resource.type.drift(of: live, from: spec) : []
         var reasons: [String] = given + Self.reasons(for: wanted.changes(from: entry.earliest), in: wanted)
         if !isSettled, given.isEmpty { reasons.append("an earlier command has not finished with it") }
-        let versions: [JSONObject] = entry.versions.map(\.properties)
-        if live.losesDeny(in: differences, of: entry.type, recorded: versions, wanted: wanted.known) {
-            reasons.append(StackChange.lossOfDeny)
-        }
-        if live.losesBoundary(recorded: versions, wanted: wanted) { reasons.append(StackChange.lossOfBoundary) }
+        reasons += live.losses(of: entry, type: resource.type, wanted: wanted.known, unknown: wanted.unknown)
         var step: Step = Step(resource: resource, entry: entry, kind: isSettled && drift.isEmpty ? .compare : .update)
         step.live = live
         if !reasons.isEmpty || !drift.isEmpty {

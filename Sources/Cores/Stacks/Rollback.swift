@@ -85,6 +85,7 @@ struct Rollback {
         let restored: JSONObject = run.plan.keepingRetention(of: entry, in: whole)
         let identity: ResourceIdentity?
         do throws(CallFailure) {
+            try run.checkDenies(of: entry, becoming: restored)
             identity = try run.inspector.site.persisting { () throws(CallFailure) -> ResourceIdentity? in
                 try run.sparingInspector(for: entry).converge(entry, to: settled, revealed: restored)
             }

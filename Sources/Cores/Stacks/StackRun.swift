@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 import StackCalls
 import StackResources
@@ -171,6 +172,18 @@ final class StackRun {
         var result: Inspector = inspector
         result.site.keptParts = parts
         return result
+    }
+
+    /// Refuses an update that would remove a Deny or a boundary that somebody has set since the plan. No consent covers that.
+    func checkDenies(of entry: Entry, becoming wanted: JSONObject) throws(CallFailure) {
+        guard Activity.sharesPolicies(entry.type) || entry.type == "AWS::KMS::Key" else { return }
+        let seen: LiveResource? = plan.deployment?.steps.first { $0.entry.key == entry.key }?.live
+        let live: LiveResource? = try inspector.site.persisting { () throws(CallFailure) -> LiveResource? in
+            try inspector.sight(entry).live
+        }
+        guard let live, !live.losses(of: entry, type: try inspector.type(of: entry), wanted: wanted, seen: seen).isEmpty
+        else { return }
+        throw CallFailure(.refused, "It would lose a Deny or a boundary that the plan has not found. Deploy again.")
     }
 
     func leave(_ entry: Entry, _ reason: String) {

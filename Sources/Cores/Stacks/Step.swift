@@ -52,9 +52,16 @@ extension [Step] {
         }
         let isKey: [Bool] = aliasesAndTheirNeeds(needs, movesEvents: movesEvents)
         var isLate: [Bool] = []
+        // A new rule may take over events from an existing one, so it starts before that one changes.
+        let isRule: [Bool] = map { $0.entry.type == "AWS::Events::Rule" }
+        let hasNewRule: Bool = indices.contains { isRule[$0] && self[$0].kind == .create }
+        var isLast: [Bool] = []
         var depths: [Int] = []
         for index in indices {
             isLate.append(!isEarly[index] && (movesEvents[index] || needs[index].contains { isLate[$0] }))
+            let isYielding: Bool =
+                hasNewRule && isRule[index] && self[index].kind != .create && self[index].change != nil
+            isLast.append(isLate[index] && (isYielding || needs[index].contains { isLast[$0] }))
             depths.append(needs[index].map { depths[$0] + 1 }.max() ?? 0)
         }
         let ranks: [Int] = indices.map { (index: Int) -> Int in
@@ -63,13 +70,14 @@ extension [Step] {
         }
         var ordered: [Step] = []
         var starts: [Step] = []
+        var last: [Step] = []
         for index in indices.sorted(by: { ranks[$0] < ranks[$1] }) {
             var step: Step = self[index]
             step.isBraked = isEarly[index] && movesEvents[index] && step.kind == .create
-            ordered.append(step)
+            if isLast[index] { last.append(step) } else { ordered.append(step) }
             if step.isBraked { starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare)) }
         }
-        return ordered + starts
+        return ordered + starts + last
     }
 
     /// A bus or a queue may name its key by an alias, without a reference. Nothing that moves events is brought forward for that.

@@ -225,6 +225,54 @@ import Testing
         #expect(try bench.changes(resources) == nil)
     }
 
+    private func denyByHand(in policy: String, of user: String) throws {
+        let document = try Self.text(of: "{'Effect':'Deny','Action':'sqs:PurgeQueue','Resource':'*'}")
+        let input: JSONObject = ["UserName": .string(user), "PolicyName": .string(policy), "PolicyDocument": document]
+        try bench.scene.call(.iam, "PutUserPolicy", input)
+    }
+
+    @Test func aDenyOnOneOfSeveralHoldersNeedsConsent() throws {
+        func resources(_ users: String) -> String {
+            """
+            A IAM::User 'UserName':'a'
+            B IAM::User 'UserName':'b'
+            P IAM::Policy 'PolicyName':'p','Users':[\(users)],\(Self.document("Allow"))
+            """
+        }
+        try bench.deploy(resources("@A,@B"))
+        try denyByHand(in: "p", of: "b")
+        for users in ["@A,@B", "@A"] {
+            #expect(try bench.engine().plan(try bench.request(resources(users))).needsConsent)
+        }
+        try bench.deploy(resources("@A"))
+        #expect(try names("ListUserPolicies", "PolicyNames", of: "b") == [])
+    }
+
+    @Test func aDenyThatIsWrittenDuringADeploymentStays() throws {
+        let before = "U IAM::User 'UserName':'u','Policies':[{'PolicyName':'p',\(Self.document("Allow"))}]"
+        let after = before.replacing("sqs:*", with: "events:*")
+        func isDenied() throws -> Bool {
+            try bench.call(.iam, "GetUserPolicy", "'UserName':'u','PolicyName':'p'")["PolicyDocument"]?.string?
+                .contains("Deny") == true
+        }
+        try bench.deploy(before)
+        let engine = bench.engine()
+        let plan = try engine.plan(try bench.request(after))
+        try denyByHand(in: "p", of: "u")
+        let failure = bench.failure { _ = try engine.apply(plan, consent: EngineBench.all) }
+        #expect(failure.hasPrefix("rolledBack") && failure.contains("the plan has not found"), "\(failure)")
+        #expect(try isDenied())
+
+        bench.scene.fault = { $0.operation == "PutUserPolicy" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(after) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        try denyByHand(in: "p", of: "u")
+        #expect(bench.failure { try bench.deploy(after, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(after)
+        #expect(try !isDenied())
+    }
+
     @Test func aBoundaryOfAnotherGoesOnlyWithConsent() throws {
         let hand = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
         let plain = "U IAM::User 'UserName':'u'"

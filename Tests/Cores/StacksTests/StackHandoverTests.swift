@@ -126,8 +126,10 @@ import Testing
         var writes: [String] = []
         var isChecked = true
         func check() {
-            #expect(throws: Never.self) { () throws in
-                #expect(try denyCount(under: resources) > 0, "after \(writes)")
+            do {
+                if try denyCount(under: resources) == 0 { Issue.record("No Deny is in force after \(writes)") }
+            } catch {
+                Issue.record(error)
             }
         }
         bench.scene.fault = { call in
@@ -141,6 +143,12 @@ import Testing
         let failure = bench.failure { try bench.deploy(resources) }
         check()
         return failure
+    }
+
+    private var done: [String] {
+        bench.progress.compactMap { (event: StackProgress) -> String? in
+            if case .done(let action, let id, _) = event { "\(action.rawValue) \(id)" } else { nil }
+        }
     }
 
     private func settle(on resources: String) throws {
@@ -197,20 +205,30 @@ import Testing
         try bench.deploy(resources("former"))
         bench.progress = []
         try bench.deploy(resources("q"))
-        let done = bench.progress.compactMap { (event: StackProgress) -> String? in
-            if case .done(let action, let id, _) = event { "\(action.rawValue) \(id)" } else { nil }
-        }
         #expect(done == ["replace Q", "update A", "update B", "retain Q"])
+    }
+
+    @Test func aNewRuleStartsBeforeAnExistingOneChanges() throws {
+        func rule(_ id: String, _ sources: String) -> String {
+            "\n\(id) Events::Rule 'EventPattern':{'source':[\(sources)]},'Targets':[{'Id':'t','Arn':@Q.Arn}]"
+        }
+        try bench.deploy(Self.queue + rule("Old", "'x','y'"))
+        bench.progress = []
+        let policy = Self.queuePolicy("P") + "|'DependsOn':['Braked']"
+        try bench.deploy(Self.queue + rule("Old", "'x'") + rule("New", "'y'") + rule("Braked", "'y'") + policy)
+        #expect(done == ["create Braked", "create P", "create New", "update Braked", "update Old"])
     }
 
     @Test func aHolderThatLeavesGetsNoNewGrant() throws {
         try bench.deploy(Self.user + Self.managed("M", "@U", Self.deny))
         var isGranted = false
         bench.scene.fault = { _ in
-            #expect(throws: Never.self) { () throws in
-                if try policies(of: "User", "u").contains(where: { $0?.contains("PutRule") == true }) {
+            do {
+                for policy in try policies(of: "User", "u") where policy?.contains("PutRule") == true {
                     isGranted = true
                 }
+            } catch {
+                Issue.record(error)
             }
             return nil
         }

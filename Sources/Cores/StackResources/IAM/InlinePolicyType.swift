@@ -61,7 +61,10 @@ struct InlinePolicyType: CallSequenceType {
             properties[kind == nil ? each.listProperty : each.nameField] = kind == nil ? .array(names) : first
         }
         let known: ResourceIdentity = identity ?? self.identity(name, matching, of: spec)
-        return LiveResource(identity: known, mark: .impossible, properties: properties)
+        let others: [JSONValue] = found.map(\.document).filter {
+            $0 != document && !PropertyShape.document.matches($0, wanted)
+        }
+        return LiveResource(identity: known, mark: .impossible, properties: properties, otherDocuments: others)
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {

@@ -69,7 +69,13 @@ struct QueuePolicyType: ResourceType {
         guard let shown = policies.first(where: { !$0.includes(own) }) ?? policies.first else { return nil }
         var properties: JSONObject = [place: place == "Queue" ? found[0] : .array(found)]
         properties["PolicyDocument"] = shown.document
-        return LiveResource(identity: self.identity(of: spec), mark: .impossible, properties: properties)
+        let others: [JSONValue] = policies.filter { !$0.includes(own) }.dropFirst().compactMap(\.document)
+        return LiveResource(
+            identity: self.identity(of: spec),
+            mark: .impossible,
+            properties: properties,
+            otherDocuments: others
+        )
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
