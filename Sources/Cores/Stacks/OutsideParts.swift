@@ -61,6 +61,13 @@ extension Entry {
         {
             outsideParts[Self.boundary] = outside
         }
+        if settings.properties["Tags"]?.hasSecret == false {
+            func tags(_ properties: JSONObject) -> [Tag] { ResourceSpec(owner: "", properties: properties).tags }
+            let added: Set<TextKey> = Set(tags(settings.properties).map { TextKey($0.key) })
+                .subtracting((recorded + [outsideParts]).flatMap(tags).map { TextKey($0.key) })
+            let found: [Tag] = live.tags.filter { added.contains(TextKey($0.key)) }
+            outsideParts = type.schema.showing(tags(outsideParts) + found, in: outsideParts)
+        }
         // `live` has the policy of only one queue, and a rollback must not grant anything on the others.
         let hasSeveralQueues: Bool = (earliest.properties["Queues"]?.array?.count ?? 0) > 1
         for property in SharedProperty.all(of: self.type) {
@@ -83,6 +90,10 @@ extension Entry {
     func keepingOutsideParts(in restored: JSONObject) -> JSONObject {
         var result: JSONObject = restored
         if let boundary = outsideParts[Self.boundary] { result[Self.boundary] = boundary }
+        if let list = outsideParts["Tags"]?.array { result["Tags"] = .array((restored["Tags"]?.array ?? []) + list) }
+        if let map = outsideParts["Tags"]?.object {
+            result["Tags"] = .object(JSONObject((restored["Tags"]?.object?.members ?? []) + map.members))
+        }
         for property in SharedProperty.all(of: type) {
             let found: [JSONValue] = property.parts(in: outsideParts)
             // A null secret keeps its value.

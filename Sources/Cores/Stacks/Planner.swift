@@ -257,6 +257,14 @@ struct Planner {
             && updated.contains { Activity.brake(of: $0.entry.type) != nil }
     }
 
+    private func losesGrantsEarly(_ rule: Entry) -> Bool {
+        guard rule.role == .current, !taken.contains(rule.key) else { return false }
+        return steps.contains {
+            $0.change?.action == .update && Activity.sharesPolicies($0.entry.type)
+                && $0.entry.dependencies.contains(rule.logicalID)
+        }
+    }
+
     private func notes(for stored: StoredStack?, retained: Set<TextKey>) -> [String] {
         var notes: [String] = stored?.notes(on: former) ?? []
         if !binding.reused.isEmpty {
@@ -269,6 +277,12 @@ struct Planner {
             notes.append(
                 "The grants for \(steps[index].resource.logicalID) move to its replacement before its senders do. "
                     + "What they send in between can be refused, and become dead letters."
+            )
+        }
+        for rule in former.sortedEntries where rule.type == "AWS::Events::Rule" && losesGrantsEarly(rule) {
+            notes.append(
+                "The grants for the former rule \(rule.logicalID) go before it does. "
+                    + "What it sends in between can be refused, and become dead letters."
             )
         }
         for key in replaced.keys.sorted() where retained.contains(key) {

@@ -50,11 +50,17 @@ struct Rollback {
         let keys: Set<TextKey> = Set(kept.map(\.key))
         let doomed: [Entry] = entries.filter { $0.role == .new && !keys.contains($0.key) }
         let isActive: (Entry) -> Bool = { Activity.brake(of: $0.type) != nil }
-        try run.delete(doomed.filter(isActive))
-        for entry in entries.filter({ $0.role == .current && !$0.attempts.isEmpty }).inDeletionOrder().reversed() {
-            try run.checkContinuation()
-            restore(entry)
+        let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder()
+            .reversed()
+        // A rule takes its events back before the new rule that has taken them over is deleted.
+        let hasNewRule: Bool = doomed.contains { $0.type == "AWS::Events::Rule" }
+        let isEarly: (Entry) -> Bool = { (entry: Entry) -> Bool in
+            hasNewRule && entry.type == "AWS::Events::Rule"
+                && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
         }
+        try restore(changed.filter(isEarly))
+        try run.delete(doomed.filter(isActive))
+        try restore(changed.filter { !isEarly($0) })
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {
             $0.role == .current ? !$0.attempts.isEmpty : $0.role == .new && isActive($0) && !keys.contains($0.key)
@@ -79,7 +85,17 @@ struct Rollback {
         }
     }
 
-    private func restore(_ entry: Entry) {
+    private func restore(_ entries: [Entry]) throws(StackError) {
+        // A new queue or identity may turn out to stay, so it keeps its Denies until it is deleted.
+        let new: Set<TextKey> = Set(run.record.entries.values.filter { $0.role == .new }.compactMap(\.holderKey))
+        for entry in entries {
+            try run.checkContinuation()
+            let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.earliest.properties).denyStatements.isEmpty
+            restore(entry, sparing: keepsDenying ? new : [])
+        }
+    }
+
+    private func restore(_ entry: Entry, sparing spared: Set<TextKey>) {
         let settled: Settings = entry.earliest
         let whole: JSONObject = entry.keepingOutsideParts(in: vault.reveal(settled))
         let restored: JSONObject = run.plan.keepingRetention(of: entry, in: whole)
@@ -87,7 +103,7 @@ struct Rollback {
         do throws(CallFailure) {
             try run.checkDenies(of: entry, becoming: restored)
             identity = try run.inspector.site.persisting { () throws(CallFailure) -> ResourceIdentity? in
-                try run.sparingInspector(for: entry).converge(entry, to: settled, revealed: restored)
+                try run.sparingInspector(for: entry).converge(entry, to: settled, revealed: restored, sparing: spared)
             }
         } catch {
             return run.leave(entry, "is not restored: \(run.describe(error))")

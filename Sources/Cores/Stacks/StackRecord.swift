@@ -64,7 +64,7 @@ struct Entry: Equatable {
     var settled: Settings?
     /// What was applied since, wholly or in part. Each is recorded before its first call.
     var attempts: [Settings] = []
-    /// The targets, statements, attachments and boundary that it had from others before an attempt named them. A rollback keeps them.
+    /// The targets, statements, attachments, tags and boundary that it had from others before an attempt named them. A rollback keeps them.
     var outsideParts: JSONObject = [:]
 
     var key: TextKey { TextKey("\(origin)/\(generation)") }

@@ -112,7 +112,7 @@ final class StackRun {
         var needed: Set<TextKey> = needed
         var staying: [Entry] = []
         let denying: [Entry] = entries.filter(\.denies)
-        // An identity that a deployment has replaced or removed still has the Denies that the stack now gives to others.
+        // An identity that a deployment or its rollback gives up still has the Denies that the stack now gives to others.
         let recorded: [Entry] = plan.deployment == nil ? denying : record.sortedEntries.filter(\.denies)
         for entry in entries.inDeletionOrder().withDeniesLast() {
             try checkContinuation()
@@ -124,7 +124,8 @@ final class StackRun {
             } else {
                 let isIdentity: Bool = entry.holderKey != nil && entry.type.hasBytePrefix("AWS::IAM::")
                 let policies: [Entry] =
-                    isIdentity && entry.role == .unused ? recorded : denying.filter { $0.isPolicy(of: entry) }
+                    isIdentity && (entry.role == .unused || isRollingBack)
+                    ? recorded : denying.filter { $0.isPolicy(of: entry) }
                 reason = obstacle(toDeleting: entry, with: policies)
             }
             guard let reason else { continue }

@@ -273,6 +273,53 @@ import Testing
         #expect(try !isDenied())
     }
 
+    @Test func whatARollbackCannotDeleteKeepsItsDenies() throws {
+        func resources(_ name: String) -> String {
+            """
+            Q SQS::Queue 'QueueName':'\(name)'
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            U IAM::User 'UserName':'\(name)'
+            Inline IAM::Policy 'PolicyName':'d','Users':[@U],\(Self.document("Deny"))
+            Managed IAM::ManagedPolicy 'Users':[@U],\(Self.document("Deny"))
+            """
+        }
+        try bench.deploy(resources("former"))
+        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        let failing = resources("q") + "\nBad Events::Rule 'EventBusName':'none',\(Self.pattern)"
+        let failure = bench.failure { try bench.deploy(failing) }
+        #expect(failure.hasPrefix("incomplete") && failure.ranges(of: "is not deleted").count == 1, "\(failure)")
+        #expect(try queuePolicy().contains("Deny"))
+        bench.scene.clearFaults()
+        try bench.deploy(resources("q"))
+        try bench.delete()
+        #expect(try bench.inventory(isComplete: true) == [])
+    }
+
+    @Test func aRollbackKeepsTheTagsOfOthers() throws {
+        try bench.deploy("Q SQS::Queue 'QueueName':'q'")
+        try bench.call(.sqs, "TagQueue", "\(EngineBench.url("q")),'Tags':{'a':'hand','b':'hand'}")
+        let failing = """
+            Q SQS::Queue 'QueueName':'q','Tags':[{'Key':'a','Value':'hand'},{'Key':'b','Value':'own'},{'Key':'c','Value':'own'}]
+            Bad Events::Rule 'EventBusName':'none',\(Self.pattern)
+            """
+        #expect(bench.failure { try bench.deploy(failing) }.hasPrefix("rolledBack"))
+        let tags = try bench.call(.sqs, "ListQueueTags", EngineBench.url("q"))["Tags"]?.object ?? [:]
+        let values: [String?] = ["a", "b", "c"].map { tags[$0]?.string }
+        #expect(values == ["hand", "hand", nil])
+    }
+
+    @Test func thePlanWarnsIfGrantsGoBeforeTheirRule() throws {
+        func resources(_ rule: String) -> String {
+            let grant =
+                "{'Sid':'g','Effect':'Allow','Principal':'*','Action':'sqs:SendMessage','Resource':'*',"
+                + "'Condition':{'ArnEquals':{'aws:SourceArn':@\(rule).Arn}}}"
+            return "Q SQS::Queue\n\(rule) Events::Rule \(Self.pattern)\n" + Self.policy(of: "@Q", grant)
+        }
+        try bench.deploy(resources("A"))
+        let notes = try bench.engine().plan(try bench.request(resources("B"))).notes
+        #expect(notes.count == 1 && notes.allSatisfy { $0.hasPrefix("The grants for the former rule A") }, "\(notes)")
+    }
+
     @Test func aBoundaryOfAnotherGoesOnlyWithConsent() throws {
         let hand = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
         let plain = "U IAM::User 'UserName':'u'"

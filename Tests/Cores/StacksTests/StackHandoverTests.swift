@@ -217,6 +217,18 @@ import Testing
         let policy = Self.queuePolicy("P") + "|'DependsOn':['Braked']"
         try bench.deploy(Self.queue + rule("Old", "'x'") + rule("New", "'y'") + rule("Braked", "'y'") + policy)
         #expect(done == ["create Braked", "create P", "create New", "update Braked", "update Old"])
+
+        let failing = rule("Old", "'w'") + rule("New", "'y'") + rule("Next", "'x'") + rule("Bad", "'z'")
+        let start = bench.scene.callCount
+        var puts = 0
+        bench.scene.fault = { call in
+            if call.operation == "PutRule" { puts += 1 }
+            return call.operation == "PutRule" && puts == 3 ? .refused : nil
+        }
+        let failure = bench.failure { try bench.deploy(Self.queue + failing + "|'DependsOn':['Old']") }
+        #expect(failure.hasPrefix("rolledBack"), "\(failure)")
+        let operations: [String] = bench.scene.calls[start...].map(\.operation)
+        #expect(operations.last { $0 == "PutRule" || $0 == "DeleteRule" } == "DeleteRule")
     }
 
     @Test func aHolderThatLeavesGetsNoNewGrant() throws {
