@@ -51,13 +51,22 @@ private struct SharedProperty {
 }
 
 extension Entry {
-    private static let boundary: String = "PermissionsBoundary"
+    static let boundary: String = "PermissionsBoundary"
 
     /// Before an attempt with `settings`, adds the parts that it names and that the resource has from others to `outsideParts`.
     mutating func noteOutsideParts(in live: LiveResource, namedBy settings: Settings, type: any ResourceType) {
         let recorded: [JSONObject] = versions.map(\.properties)
-        if settings.properties[Self.boundary] != nil, recorded.allSatisfy({ $0[Self.boundary]?.isBlank != false }) {
-            outsideParts[Self.boundary] = live.properties[Self.boundary]
+        if let named = settings.properties[Self.boundary], let outside = live.boundary(besides: recorded),
+            named == outside || recorded.allSatisfy({ $0[Self.boundary]?.isBlank != false })
+        {
+            outsideParts[Self.boundary] = outside
+        }
+        if settings.properties["Tags"]?.hasSecret == false {
+            func tags(_ properties: JSONObject) -> [Tag] { ResourceSpec(owner: "", properties: properties).tags }
+            let added: Set<TextKey> = Set(tags(settings.properties).map { TextKey($0.key) })
+                .subtracting((recorded + [outsideParts]).flatMap(tags).map { TextKey($0.key) })
+            let found: [Tag] = live.tags.filter { added.contains(TextKey($0.key)) }
+            outsideParts = type.schema.showing(tags(outsideParts) + found, in: outsideParts)
         }
         // `live` has the policy of only one queue, and a rollback must not grant anything on the others.
         let hasSeveralQueues: Bool = (earliest.properties["Queues"]?.array?.count ?? 0) > 1
@@ -81,6 +90,10 @@ extension Entry {
     func keepingOutsideParts(in restored: JSONObject) -> JSONObject {
         var result: JSONObject = restored
         if let boundary = outsideParts[Self.boundary] { result[Self.boundary] = boundary }
+        if let list = outsideParts["Tags"]?.array { result["Tags"] = .array((restored["Tags"]?.array ?? []) + list) }
+        if let map = outsideParts["Tags"]?.object {
+            result["Tags"] = .object(JSONObject((restored["Tags"]?.object?.members ?? []) + map.members))
+        }
         for property in SharedProperty.all(of: type) {
             let found: [JSONValue] = property.parts(in: outsideParts)
             // A null secret keeps its value.
@@ -94,7 +107,7 @@ extension Entry {
 
 extension JSONValue {
     /// In the properties of a record, secrets are null.
-    fileprivate var hasSecret: Bool {
+    var hasSecret: Bool {
         if let object { return object.members.contains { $0.value.hasSecret } }
         return isNull || (array ?? []).contains { $0.hasSecret }
     }

@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 import StackCalls
 import StackResources
@@ -111,7 +112,7 @@ final class StackRun {
         var needed: Set<TextKey> = needed
         var staying: [Entry] = []
         let denying: [Entry] = entries.filter(\.denies)
-        // An identity that a deployment has replaced or removed still has the Denies that the stack now gives to others.
+        // An identity that a deployment or its rollback gives up still has the Denies that the stack now gives to others.
         let recorded: [Entry] = plan.deployment == nil ? denying : record.sortedEntries.filter(\.denies)
         for entry in entries.inDeletionOrder().withDeniesLast() {
             try checkContinuation()
@@ -123,7 +124,8 @@ final class StackRun {
             } else {
                 let isIdentity: Bool = entry.holderKey != nil && entry.type.hasBytePrefix("AWS::IAM::")
                 let policies: [Entry] =
-                    isIdentity && entry.role == .unused ? recorded : denying.filter { $0.isPolicy(of: entry) }
+                    isIdentity && (entry.role == .unused || isRollingBack)
+                    ? recorded : denying.filter { $0.isPolicy(of: entry) }
                 reason = obstacle(toDeleting: entry, with: policies)
             }
             guard let reason else { continue }
@@ -137,6 +139,8 @@ final class StackRun {
     /// Deletes a resource and its entry, or says why not.
     func obstacle(toDeleting entry: Entry, with policies: [Entry] = []) -> String? {
         let allowed: DataConsent = !consent.destroysData ? .nothing : isRollingBack ? .nominal : .everything
+        // An identity cannot be deleted with its policies.
+        let inspector: Inspector = entry.holderKey == nil ? sparingInspector(for: entry) : self.inspector
         let deletion: Inspector.Deletion
         do throws(CallFailure) {
             deletion = try inspector.site.persisting { () throws(CallFailure) -> Inspector.Deletion in
@@ -156,6 +160,31 @@ final class StackRun {
         }
         record.entries[entry.key] = nil
         return nil
+    }
+
+    /// It leaves the attachments, inline policies and statements that the resources will have when the command ends.
+    func sparingInspector(for changed: Entry) -> Inspector {
+        guard let deployment = plan.deployment, Activity.sharesPolicies(changed.type) else { return inspector }
+        let staying: Set<TextKey> = deployment.skipped.union(deployment.steps.map(\.entry.key))
+        var parts: SharedParts = SharedParts()
+        for entry in record.entries.values where isRollingBack ? entry.role == .current : staying.contains(entry.key) {
+            parts.add((isRollingBack ? entry.earliest : entry.latest).properties, of: entry.type, at: inspector.site)
+        }
+        var result: Inspector = inspector
+        result.site.keptParts = parts
+        return result
+    }
+
+    /// Refuses an update that would remove a Deny or a boundary that somebody has set since the plan. No consent covers that.
+    func checkDenies(of entry: Entry, becoming wanted: JSONObject) throws(CallFailure) {
+        guard Activity.sharesPolicies(entry.type) || entry.type == "AWS::KMS::Key" else { return }
+        let seen: LiveResource? = plan.deployment?.steps.first { $0.entry.key == entry.key }?.live
+        let live: LiveResource? = try inspector.site.persisting { () throws(CallFailure) -> LiveResource? in
+            try inspector.sight(entry).live
+        }
+        guard let live, !live.losses(of: entry, type: try inspector.type(of: entry), wanted: wanted, seen: seen).isEmpty
+        else { return }
+        throw CallFailure(.refused, "It would lose a Deny or a boundary that the plan has not found. Deploy again.")
     }
 
     func leave(_ entry: Entry, _ reason: String) {

@@ -225,6 +225,128 @@ import Testing
         #expect(try bench.changes(resources) == nil)
     }
 
+    private func denyByHand(in policy: String, of user: String) throws {
+        let document = try Self.text(of: "{'Effect':'Deny','Action':'sqs:PurgeQueue','Resource':'*'}")
+        let input: JSONObject = ["UserName": .string(user), "PolicyName": .string(policy), "PolicyDocument": document]
+        try bench.scene.call(.iam, "PutUserPolicy", input)
+    }
+
+    @Test func aDenyOnOneOfSeveralHoldersNeedsConsent() throws {
+        func resources(_ users: String) -> String {
+            """
+            A IAM::User 'UserName':'a'
+            B IAM::User 'UserName':'b'
+            P IAM::Policy 'PolicyName':'p','Users':[\(users)],\(Self.document("Allow"))
+            """
+        }
+        try bench.deploy(resources("@A,@B"))
+        try denyByHand(in: "p", of: "b")
+        for users in ["@A,@B", "@A"] {
+            #expect(try bench.engine().plan(try bench.request(resources(users))).needsConsent)
+        }
+        try bench.deploy(resources("@A"))
+        #expect(try names("ListUserPolicies", "PolicyNames", of: "b") == [])
+    }
+
+    @Test func aDenyThatIsWrittenDuringADeploymentStays() throws {
+        let before = "U IAM::User 'UserName':'u','Policies':[{'PolicyName':'p',\(Self.document("Allow"))}]"
+        let after = before.replacing("sqs:*", with: "events:*")
+        func isDenied() throws -> Bool {
+            try bench.call(.iam, "GetUserPolicy", "'UserName':'u','PolicyName':'p'")["PolicyDocument"]?.string?
+                .contains("Deny") == true
+        }
+        try bench.deploy(before)
+        let engine = bench.engine()
+        let plan = try engine.plan(try bench.request(after))
+        try denyByHand(in: "p", of: "u")
+        let failure = bench.failure { _ = try engine.apply(plan, consent: EngineBench.all) }
+        #expect(failure.hasPrefix("rolledBack") && failure.contains("the plan has not found"), "\(failure)")
+        #expect(try isDenied())
+
+        bench.scene.fault = { $0.operation == "PutUserPolicy" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(after) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        try denyByHand(in: "p", of: "u")
+        #expect(bench.failure { try bench.deploy(after, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(after)
+        #expect(try !isDenied())
+    }
+
+    @Test func whatARollbackCannotDeleteKeepsItsDenies() throws {
+        func resources(_ name: String) -> String {
+            """
+            Q SQS::Queue 'QueueName':'\(name)'
+            \(Self.policy(of: "@Q", Self.statement("s")))
+            U IAM::User 'UserName':'\(name)'
+            Inline IAM::Policy 'PolicyName':'d','Users':[@U],\(Self.document("Deny"))
+            Managed IAM::ManagedPolicy 'Users':[@U],\(Self.document("Deny"))
+            """
+        }
+        try bench.deploy(resources("former"))
+        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        let failing = resources("q") + "\nBad Events::Rule 'EventBusName':'none',\(Self.pattern)"
+        let failure = bench.failure { try bench.deploy(failing) }
+        #expect(failure.hasPrefix("incomplete") && failure.ranges(of: "is not deleted").count == 1, "\(failure)")
+        #expect(try queuePolicy().contains("Deny"))
+        bench.scene.clearFaults()
+        try bench.deploy(resources("q"))
+        try bench.delete()
+        #expect(try bench.inventory(isComplete: true) == [])
+    }
+
+    @Test func aRollbackKeepsTheTagsOfOthers() throws {
+        try bench.deploy("Q SQS::Queue 'QueueName':'q'")
+        try bench.call(.sqs, "TagQueue", "\(EngineBench.url("q")),'Tags':{'a':'hand','b':'hand'}")
+        let failing = """
+            Q SQS::Queue 'QueueName':'q','Tags':[{'Key':'a','Value':'hand'},{'Key':'b','Value':'own'},{'Key':'c','Value':'own'}]
+            Bad Events::Rule 'EventBusName':'none',\(Self.pattern)
+            """
+        #expect(bench.failure { try bench.deploy(failing) }.hasPrefix("rolledBack"))
+        let tags = try bench.call(.sqs, "ListQueueTags", EngineBench.url("q"))["Tags"]?.object ?? [:]
+        let values: [String?] = ["a", "b", "c"].map { tags[$0]?.string }
+        #expect(values == ["hand", "hand", nil])
+    }
+
+    @Test func thePlanWarnsIfGrantsGoBeforeTheirRule() throws {
+        func resources(_ rule: String) -> String {
+            let grant =
+                "{'Sid':'g','Effect':'Allow','Principal':'*','Action':'sqs:SendMessage','Resource':'*',"
+                + "'Condition':{'ArnEquals':{'aws:SourceArn':@\(rule).Arn}}}"
+            return "Q SQS::Queue\n\(rule) Events::Rule \(Self.pattern)\n" + Self.policy(of: "@Q", grant)
+        }
+        try bench.deploy(resources("A"))
+        let notes = try bench.engine().plan(try bench.request(resources("B"))).notes
+        #expect(notes.count == 1 && notes.allSatisfy { $0.hasPrefix("The grants for the former rule A") }, "\(notes)")
+    }
+
+    @Test func aBoundaryOfAnotherGoesOnlyWithConsent() throws {
+        let hand = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
+        let plain = "U IAM::User 'UserName':'u'"
+        let bounded = plain + ",'PermissionsBoundary':'arn:aws:iam::aws:policy/AdministratorAccess'"
+        let adopting = plain + ",'PermissionsBoundary':'\(hand)'"
+        let withNew = plain + ",'PermissionsBoundary':@M\nM IAM::ManagedPolicy \(Self.document("Allow"))"
+        func setByHand() throws {
+            try bench.call(.iam, "PutUserPermissionsBoundary", "'UserName':'u','PermissionsBoundary':'\(hand)'")
+        }
+        func asks(_ resources: String) throws -> Bool {
+            try bench.engine().plan(try bench.request(resources)).needsConsent
+        }
+        try bench.deploy(plain)
+        try setByHand()
+        #expect(try [plain, bounded, adopting, withNew].map(asks) == [false, true, false, true])
+        #expect(bench.failure { try bench.deploy(bounded, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(bounded)
+        #expect(try [plain, bounded, adopting, withNew].map(asks) == [false, false, false, false])
+        try setByHand()
+        #expect(try [plain, bounded, adopting, withNew].map(asks) == [true, true, false, true])
+
+        let failing = adopting + "\nBad Events::Rule 'EventBusName':'none',\(Self.pattern)|'DependsOn':['U']"
+        #expect(bench.failure { try bench.deploy(failing) }.hasPrefix("rolledBack"))
+        let user = try bench.call(.iam, "GetUser", "'UserName':'u'")["User"]?.object
+        #expect(user?["PermissionsBoundary"]?.object?["PermissionsBoundaryArn"]?.string == hand)
+    }
+
     @Test func aPlaceholderRoleIsNotTakenOver() throws {
         let arn = "arn:aws:iam::111122223333:role/used"
         let target = "'Rule':'r','Targets':[{'Id':'t','Arn':'arn:aws:sqs:us-east-1:111122223333:q','RoleArn':'\(arn)'}]"
