@@ -107,7 +107,7 @@ struct Handover {
         func takes(_ former: Restriction, from step: Step) -> Bool {
             guard isOfIAM == step.entry.type.hasBytePrefix("AWS::IAM::") else { return false }
             let isElsewhere: Bool = logicalID != step.resource.logicalID
-            guard former.isDeny else { return isElsewhere }
+            guard former.isDeny else { return isElsewhere || restriction.isDeny }
             guard isElsewhere || restriction.policyName != former.policyName else { return false }
             return !restriction.isDeny || former.resembles(restriction)
         }

@@ -54,13 +54,14 @@ extension [Step] {
         var isLate: [Bool] = []
         // A new rule may take over events from an existing one, so it starts before that one changes.
         let isRule: [Bool] = map { $0.entry.type == "AWS::Events::Rule" }
-        let hasNewRule: Bool = indices.contains { isRule[$0] && self[$0].kind == .create }
+        let isNew: [Bool] = map { $0.kind == .create || $0.entry.role != .current }
+        let hasNewRule: Bool = indices.contains { isRule[$0] && isNew[$0] }
         var isLast: [Bool] = []
         var depths: [Int] = []
         for index in indices {
             isLate.append(!isEarly[index] && (movesEvents[index] || needs[index].contains { isLate[$0] }))
             let isYielding: Bool =
-                hasNewRule && isRule[index] && self[index].kind != .create && self[index].change != nil
+                hasNewRule && isRule[index] && !isNew[index] && self[index].change != nil
             isLast.append(isLate[index] && (isYielding || needs[index].contains { isLast[$0] }))
             depths.append(needs[index].map { depths[$0] + 1 }.max() ?? 0)
         }

@@ -231,6 +231,18 @@ import Testing
         #expect(operations.last { $0 == "PutRule" || $0 == "DeleteRule" } == "DeleteRule")
     }
 
+    @Test func aNewRuleIsAlsoCompletedFirst() throws {
+        let target = "'Targets':[{'Id':'t','Arn':@Q.Arn}]"
+        let whole = "\(Self.queue)\nOld Events::Rule 'EventPattern':{'source':['x','y']},\(target)"
+        let split =
+            whole.replacing(",'y'", with: "") + "\nSplit Events::Rule 'EventPattern':{'source':['y']},\(target)"
+        try bench.deploy(whole)
+        bench.scene.fault = { $0.operation == "PutRule" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(split) } != "")
+        bench.scene.clearFaults()
+        #expect(try bench.changes(split) == ["create Split", "update Old"])
+    }
+
     @Test func aHolderThatLeavesGetsNoNewGrant() throws {
         try bench.deploy(Self.user + Self.managed("M", "@U", Self.deny))
         var isGranted = false
