@@ -31,7 +31,9 @@ package struct RecentVerdicts {
     static func isUnreachable(_ result: Result<PeerVerdict, ForwardFailure>) -> Bool {
         guard case .failure(let failure) = result, failure != .guardrailsChanged else { return false }
         switch failure.code {
-        case .noRoute, .offline, .unreachable, .timedOut, .overloaded, .refused: return true
+        case .noRoute, .offline, .unreachable, .timedOut, .overloaded: return true
+        // A drained cell refuses with the same status as a standby, or a node that stops.
+        case .refused: return !failure.message.hasSuffix(": draining")
         case .misunderstood, .untrusted: return false
         }
     }
