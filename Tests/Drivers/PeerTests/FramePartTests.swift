@@ -89,4 +89,16 @@ import Testing
         window.answered(1 << 20, sentAt: .seconds(1), now: .seconds(601), isLimiting: true)
         #expect(window.bytes == 8 << 10)
     }
+
+    @Test func theWindowGrowsOnALongerPathOnlyOnceTheDelayHasLasted() {
+        var window = SendWindow()
+        window.answered(4 << 10, sentAt: .zero, now: .seconds(1), isLimiting: false)
+        var sizes: [Int] = []
+        for round in 1...10 {
+            window.answered(4 << 10, sentAt: .seconds(10 * round), now: .seconds(10 * round + 8), isLimiting: true)
+            sizes.append(window.bytes)
+        }
+        #expect(sizes.prefix(2) == [8 << 10, 8 << 10])
+        #expect(sizes[9] > 8 << 10)
+    }
 }

@@ -6,7 +6,7 @@ struct SendWindow {
     private(set) var bytes: Int = Self.least
     /// The response time without waiting.
     private var quickest: Duration?
-    /// Requests that were sent before this time do not shrink the window again.
+    /// Requests that were sent before this time do not shrink the window again, or raise ``quickest``.
     private var shrankAt: Duration?
 
     private static let least: Int = 8 << 10
@@ -22,9 +22,15 @@ struct SendWindow {
         quickest = base
         if time < base + .seconds(1) {
             if isLimiting { bytes = min(Self.most, bytes + count * (time < .milliseconds(250) ? 3 : 1)) }
-        } else if time > base + .seconds(2), shrankAt.map({ sentAt >= $0 }) ?? true {
-            // The smallest window causes no such delay, so the link itself has become slower.
-            if bytes == Self.least { quickest = time }
+            return
+        }
+        guard shrankAt.map({ sentAt >= $0 }) ?? true else { return }
+        if bytes == Self.least {
+            // The smallest window causes no such delay: the link has become slower, or another window fills it. Two windows that
+            // took each other's queue for the link's own delay at once would grow in turns, so the estimate follows slowly.
+            quickest = base + (time - base) / 4
+            shrankAt = now
+        } else if time > base + .seconds(2) {
             bytes = max(Self.least, Int(Double(bytes) * ((base + .seconds(1)) / time)))
             shrankAt = now
         }
