@@ -6,6 +6,8 @@ import Foundation
 import NodeSettings
 import NodeSupport
 import SansIO
+import TLS
+import Trust
 
 /// The subcommands that ask the running cell.
 extension KitCommand {
@@ -179,7 +181,10 @@ extension KitCommand {
                 as AdminClient.Failure
             {
                 let upgrade: String = try client.ifAvailable(\.cell)?.upgrade.map { " \($0)." } ?? ""
-                throw RecoveryKit.Failure("\(failure).\(upgrade) Keep the earlier kits, and run the command again")
+                let stop: String = failure.description.hasSuffix(".") ? "" : "."
+                throw RecoveryKit.Failure(
+                    "\(failure)\(stop)\(upgrade) Keep the earlier kits, and run the command again"
+                )
             }
         }
 
@@ -211,6 +216,20 @@ extension KitCommand {
             )
         }
 
+        /// After a rotation, the node's files may still have the former root. Only an issuing cell responds with its CAs.
+        private func requirePresentRoot(in kit: RecoveryKit, of holder: KitHolder) throws {
+            guard let from, let root: String = kit.authority?.certificate,
+                let present: PresentAuthorities = try holder.client(nil).ifAvailable(\.authorities)
+            else { return }
+            let parser: OpenSSLCertificates = OpenSSLCertificates()
+            guard try parser.certificates(in: root, name: from) != parser.certificates(in: present.root, name: "a CA")
+            else { return }
+            throw RecoveryKit.Failure(
+                "\(from) does not have the root that has signed the cell's CAs. Finish `busbar rotate root-ca` if it is "
+                    + "running, and name the file of its --new-kit"
+            )
+        }
+
         /// The kit of an interrupted run, or else a new one, which is durable before a cell depends on it.
         private func newKit(for holders: [KitHolder]) throws -> RecoveryKit {
             if RecoveryKit.exists(file) {
@@ -224,6 +243,7 @@ extension KitCommand {
             let views: [KitsView] =
                 try [holders[0].client(holders.count == 1 ? .cell : nil).call(\.kits)]
                 + holders.dropFirst().compactMap { try $0.client(nil).ifAvailable(\.kits) }
+            try requirePresentRoot(in: kit, of: holders[0])
             var seen: Set<String> = []
             let earlier: [KitsView.Kit] = views.flatMap(\.kits).filter { seen.insert($0.id).inserted }
             let cells: String = holders.map(\.cell).joined(separator: ", ")

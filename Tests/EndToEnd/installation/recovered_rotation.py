@@ -17,6 +17,8 @@ for name, edge in {"shop": shop, "kiosk": kiosk}.items():
 part("the root is replaced while the edges are offline")
 hub.run(f"busbar rotate root-ca --kit {WORK}/hub.kit --new-kit {WORK}/hub-2.kit --yes", seconds=300)
 hub.run("busbar rotate root-ca --clients-ready --yes", seconds=400)
+status, printed, error = hub.attempt(f"busbar kit replace {WORK}/hub-3.kit --from {WORK}/hub.kit --yes")
+check(status == 1 and "--new-kit" in error and not (WORK / "hub-3.kit").exists(), printed, error)
 hub.run("busbar backup /var/lib/busbar-backups/hub/rotated")
 shutil.copytree(hub.root / "lib/busbar-backups/hub/rotated", WORK / "backup")
 hub.kill()
