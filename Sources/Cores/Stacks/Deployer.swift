@@ -215,7 +215,7 @@ final class Deployer {
 
     private func update(_ work: Work) throws(CallFailure) -> ResourceIdentity {
         let entry: Entry = entry(of: work)
-        try run.checkDenies(of: entry, becoming: work.wanted.known)
+        try run.checkLosses(of: entry, becoming: work.wanted.known)
         let prior: Prior? = untouched.removeValue(forKey: entry.key)
         let goal: JSONObject = (postponedWork(of: work.step) ?? work).wanted.settings.properties
         let keepsDenying: Bool = entry.denies && !JSONValue.object(goal).denyStatements.isEmpty
@@ -354,7 +354,7 @@ final class Deployer {
                 let live: LiveResource? = try inspector.sight(entry).live
                 let spec: ResourceSpec = inspector.spec(entry, settings.properties)
                 if let live, step.resource.type.drift(of: live, from: spec).isEmpty { return }
-                try run.checkDenies(of: entry, becoming: revealed)
+                try run.checkLosses(of: entry, becoming: revealed)
                 guard try inspector.converge(entry, to: settings, revealed: revealed) == nil,
                     step.entry.type.hasSuffix("Policy"), try inspector.occupant(of: entry, revealed) == nil
                 else { return }
@@ -371,7 +371,7 @@ final class Deployer {
         let inspector: Inspector = run.sparingInspector(for: entry)
         let identity: ResourceIdentity?
         do throws(CallFailure) {
-            try run.checkDenies(of: entry, becoming: work.wanted.known)
+            try run.checkLosses(of: entry, becoming: work.wanted.known)
             identity = try site.persisting { () throws(CallFailure) -> ResourceIdentity? in
                 try inspector.converge(entry, to: work.wanted.settings, revealed: work.wanted.known)
             }

@@ -109,7 +109,7 @@ struct Planner {
             isNew: stored == nil,
             changes: changes,
             unchangedCount: steps.count { $0.change == nil },
-            notes: notes(for: stored, retained: retained) + losses.notes,
+            notes: notes(for: stored, retained: retained) + ordered.warningsOfOrder() + losses.notes,
             outputs: outputs,
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty

@@ -39,6 +39,15 @@ struct Retention {
         return result
     }
 
+    /// Whether somebody else has made it longer than the plan has `seen` it, and than `wanted` has it.
+    func isRaised(in live: LiveResource, of entry: Entry, since seen: LiveResource?, above wanted: JSONObject) -> Bool {
+        let own: [JSONObject] = entry.attempts.map(\.properties) + [wanted]
+        let present: Int = length(in: live.properties)
+        // A secret is null, and may be any value.
+        guard !own.contains(where: { $0[property]?.isNull == true || length(in: $0) == present }) else { return false }
+        return present > max(length(in: wanted), seen.map { length(in: $0.properties) } ?? 0)
+    }
+
     /// Zero is an archive's word for no limit.
     private func length(in properties: JSONObject) -> Int {
         let length: Int = properties[property]?.integer ?? standard ?? 0

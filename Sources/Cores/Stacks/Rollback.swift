@@ -101,7 +101,7 @@ struct Rollback {
         let restored: JSONObject = run.plan.keepingRetention(of: entry, in: whole)
         let identity: ResourceIdentity?
         do throws(CallFailure) {
-            try run.checkDenies(of: entry, becoming: restored)
+            try run.checkLosses(of: entry, becoming: restored)
             identity = try run.inspector.site.persisting { () throws(CallFailure) -> ResourceIdentity? in
                 try run.sparingInspector(for: entry).converge(entry, to: settled, revealed: restored, sparing: spared)
             }

@@ -175,16 +175,26 @@ final class StackRun {
         return result
     }
 
-    /// Refuses an update that would remove a Deny or a boundary that somebody has set since the plan. No consent covers that.
-    func checkDenies(of entry: Entry, becoming wanted: JSONObject) throws(CallFailure) {
-        guard Activity.sharesPolicies(entry.type) || entry.type == "AWS::KMS::Key" else { return }
+    /// Refuses an update that would undo a Deny, a boundary or a longer retention that somebody has set since the plan. No consent covers that.
+    func checkLosses(of entry: Entry, becoming wanted: JSONObject) throws(CallFailure) {
+        let type: any ResourceType = try inspector.type(of: entry)
+        let retention: Retention? = Retention(type.schema)
+        let hasDenies: Bool = Activity.sharesPolicies(entry.type) || entry.type == "AWS::KMS::Key"
+        guard hasDenies || retention != nil else { return }
         let seen: LiveResource? = plan.deployment?.steps.first { $0.entry.key == entry.key }?.live
         let live: LiveResource? = try inspector.site.persisting { () throws(CallFailure) -> LiveResource? in
             try inspector.sight(entry).live
         }
-        guard let live, !live.losses(of: entry, type: try inspector.type(of: entry), wanted: wanted, seen: seen).isEmpty
-        else { return }
-        throw CallFailure(.refused, "It would lose a Deny or a boundary that the plan has not found. Deploy again.")
+        guard let live else { return }
+        if hasDenies, !live.losses(of: entry, type: type, wanted: wanted, seen: seen).isEmpty {
+            throw CallFailure(.refused, "It would lose a Deny or a boundary that the plan has not found. Deploy again.")
+        }
+        guard let retention, retention.isRaised(in: live, of: entry, since: seen, above: wanted) else { return }
+        let contents: String? = try inspector.site.persisting { () throws(CallFailure) -> String? in
+            try type.contents(of: live, at: inspector.site)
+        }
+        guard contents != nil else { return }
+        throw CallFailure(.refused, "It would lose a longer retention that the plan has not found. Deploy again.")
     }
 
     func leave(_ entry: Entry, _ reason: String) {

@@ -26,25 +26,31 @@ struct Step {
     var isPlaceReserved: Bool = false
     /// Whether it is created without being started.
     var isBraked: Bool = false
+
+    fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
+    /// Also if an earlier command has created it.
+    fileprivate var isNew: Bool { kind == .create || entry.role != .current }
 }
 
 extension [Step] {
     /// Orders steps that follow their dependencies into waves, in which rules, schedules, pipes and mappings start after all policies.
     ///
     /// If a policy needs such a resource that is new, it is created with its brake on, and started by a further step.
+    /// If it waits for the update of one, that update still follows all policies that do not wait.
     func inExecutionOrder() -> [Step] {
         var indexes: [TextKey: Int] = [:]
         for (index, step) in enumerated() { indexes[TextKey(step.resource.logicalID)] = index }
         let needs: [[Int]] = map { $0.resource.source.dependencies.compactMap { indexes[TextKey($0)] } }
         let movesEvents: [Bool] = map { Activity.brake(of: $0.entry.type) != nil }
         var isEarly: [Bool] = map { Activity.grantsAccess($0.entry.type) }
+        var waits: [[Int]] = needs
         for index in indices.reversed() where isEarly[index] {
             // The name and ARN of an existing resource are known before its update.
             let explicit: [String] = self[index].resource.source.dependsOn
-            for need in needs[index] {
-                let isKnown: Bool = movesEvents[need] && self[need].kind != .create
-                if !isKnown || explicit.contains(self[need].resource.logicalID) { isEarly[need] = true }
+            waits[index].removeAll {
+                movesEvents[$0] && self[$0].kind != .create && !explicit.contains(self[$0].resource.logicalID)
             }
+            for need in waits[index] { isEarly[need] = true }
         }
         var isFirst: [Bool] = map { Activity.isNamedLiterally($0.entry.type) }
         for index in indices.reversed() where isFirst[index] {
@@ -53,32 +59,63 @@ extension [Step] {
         let isKey: [Bool] = aliasesAndTheirNeeds(needs, movesEvents: movesEvents)
         var isLate: [Bool] = []
         // A new rule may take over events from an existing one, so it starts before that one changes.
-        let isRule: [Bool] = map { $0.entry.type == "AWS::Events::Rule" }
-        let isNew: [Bool] = map { $0.kind == .create || $0.entry.role != .current }
-        let hasNewRule: Bool = indices.contains { isRule[$0] && isNew[$0] }
+        let hasNewRule: Bool = contains { $0.isRule && $0.isNew }
+        var isHeld: [Bool] = []
         var isLast: [Bool] = []
         var depths: [Int] = []
-        for index in indices {
+        for (index, step) in enumerated() {
             isLate.append(!isEarly[index] && (movesEvents[index] || needs[index].contains { isLate[$0] }))
-            let isYielding: Bool =
-                hasNewRule && isRule[index] && !isNew[index] && self[index].change != nil
-            isLast.append(isLate[index] && (isYielding || needs[index].contains { isLast[$0] }))
+            let isRerouted: Bool = movesEvents[index] && step.kind != .create && step.change != nil
+            isHeld.append(isRerouted || waits[index].contains { isHeld[$0] })
+            let isYielding: Bool = hasNewRule && isRerouted && step.isRule && !step.isNew
+            isLast.append(isYielding || waits[index].contains { isLast[$0] })
             depths.append(needs[index].map { depths[$0] + 1 }.max() ?? 0)
         }
         let ranks: [Int] = indices.map { (index: Int) -> Int in
-            let phase: Int = isLate[index] ? 3 : isKey[index] ? 0 : isFirst[index] ? 1 : 2
+            let phase: Int = isLate[index] ? 4 : isHeld[index] ? 3 : isKey[index] ? 0 : isFirst[index] ? 1 : 2
             return (phase * count + depths[index]) * count + index
         }
-        var ordered: [Step] = []
-        var starts: [Step] = []
-        var last: [Step] = []
-        for index in indices.sorted(by: { ranks[$0] < ranks[$1] }) {
-            var step: Step = self[index]
-            step.isBraked = isEarly[index] && movesEvents[index] && step.kind == .create
-            if isLast[index] { last.append(step) } else { ordered.append(step) }
-            if step.isBraked { starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare)) }
+        func steps(at part: [Int]) -> [Step] {
+            var ordered: [Step] = []
+            var starts: [Step] = []
+            for index in part.sorted(by: { ranks[$0] < ranks[$1] }) {
+                var step: Step = self[index]
+                step.isBraked = isEarly[index] && movesEvents[index] && step.kind == .create
+                ordered.append(step)
+                if step.isBraked { starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare)) }
+            }
+            return ordered + starts
         }
-        return ordered + starts + last
+        return steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
+    }
+
+    /// For steps in the order of their execution: where their dependencies have forced an order that is not safe.
+    func warningsOfOrder() -> [String] {
+        var warnings: [String] = []
+        var braked: [TextKey: Step] = [:]
+        var senders: [String] = []
+        var changedRules: [String] = []
+        for next in self {
+            let id: String = next.resource.logicalID
+            if next.isBraked { braked[TextKey(id)] = next }
+            let step: Step = braked[TextKey(id)] ?? next
+            guard !next.isBraked, step.change != nil else { continue }
+            if Activity.grantsAccess(step.entry.type), !senders.isEmpty {
+                warnings.append(
+                    "Because of DependsOn, \(id) takes effect only after \(senders.joined(separator: ", ")). "
+                        + "Events in between can be refused and become dead letters, or arrive before a Deny does."
+                )
+            }
+            if step.isRule, step.isNew, !changedRules.isEmpty {
+                warnings.append(
+                    "Because of its dependencies, the rule \(id) starts only after the change of "
+                        + "\(changedRules.joined(separator: ", ")). Events that it takes over can be lost in between."
+                )
+            }
+            if Activity.brake(of: step.entry.type) != nil { senders.append(id) }
+            if step.isRule, !step.isNew { changedRules.append(id) }
+        }
+        return warnings
     }
 
     /// A bus or a queue may name its key by an alias, without a reference. Nothing that moves events is brought forward for that.

@@ -59,6 +59,18 @@ import Testing
         #expect(try losers(limited) == ["Q"], "the repair of drift shortens it")
     }
 
+    @Test func aRetentionThatIsRaisedAfterThePlanStays() throws {
+        try deployWithData(resources(queue: 600))
+        let engine = bench.engine()
+        let plan = try engine.plan(try bench.request(resources(queue: 700)))
+        try setQueueRetention(900)
+        let failure = bench.failure { _ = try engine.apply(plan, consent: EngineBench.all) }
+        #expect(failure.hasPrefix("rolledBack") && failure.contains("a longer retention"), "\(failure)")
+        #expect(try bench.attribute("MessageRetentionPeriod", of: "q") == "900")
+        try bench.deploy(resources(queue: 700))
+        #expect(try bench.attribute("MessageRetentionPeriod", of: "q") == "700")
+    }
+
     @Test func aRollbackKeepsTheRetentionThatThePlanHasFound() throws {
         try deployWithData(resources(queue: 600))
         try setQueueRetention(900)
