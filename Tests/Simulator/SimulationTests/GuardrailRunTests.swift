@@ -107,6 +107,31 @@ import Trust
         }
     }
 
+    @Test func aNewLeaderNamesAnAbsentEdgeThatHasARemovedGuardrail() throws {
+        try withInstallation { user, _, edge in
+            let account = user.ledger[edge.name].tenants[0].account
+            #expect(try put("shop", "sqs:*", on: "\(account)", by: user) == [])
+            user.mishaps.switchOff(edge.hosts)
+            // The second leader has never seen the guardrail in force.
+            for _ in 0..<2 {
+                user.hub.hosts[0].restart()
+                let change = try user.ask(user.hub) { $0.plane.guardrails.remove("shop", completion: $1) }
+                #expect(change.lagging.contains { $0.name == edge.name })
+            }
+            user.ledger.guardrails = GuardrailSet()
+            try user.settle()
+            try user.wait(for: "all sites") { user.hub.serving?.plane.guardrails.lagging == [] }
+        }
+    }
+
+    @Test func anAbsentEdgeThatHasReportedIsNotNamedForTheGuardrailsOfOthers() throws {
+        try withInstallation { user, _, edge in
+            user.mishaps.switchOff(edge.hosts)
+            let lagging = try put("other", "sqs:*", on: "111122223333", by: user)
+            #expect(lagging == [])
+        }
+    }
+
     @Test func absentSitesAreNamedAndEnforceWhatTheyHaveStored() throws {
         try withInstallation { user, east, edge in
             let account = user.ledger[edge.name].tenants[0].account

@@ -96,6 +96,7 @@ extension GuardrailKeeper {
             lacking: lacking,
             places: excerpt.places
         )
+        if !response.offers.isEmpty, digest(forEdge: name) != edges[name]?.reported { reporters.remove(name) }
         return HTTPResponse(status: 200, body: response.jsonBytes)
     }
 
@@ -109,7 +110,9 @@ extension GuardrailKeeper {
 
     /// Takes the digest in the report of an edge that this cell has enrolled.
     package func noteReport(ofEdge name: String, digest: String?) {
-        guard digest != nil || edges[name] != nil, issuer?.registry.edges[name] != nil else { return }
+        guard issuer?.registry.edges[name] != nil else { return }
+        reporters.insert(name)
+        guard digest != nil || edges[name] != nil else { return }
         edges[name, default: EdgeStanding()].reported = digest.map { String($0.prefix(64)) }
     }
 
@@ -129,15 +132,19 @@ extension GuardrailKeeper {
 
     /// The edges of this cell that have not reported what they should have, in order.
     var laggingEdges: [GuardrailLag] {
-        guard !book.guardrails.isEmpty || !edges.isEmpty, let issuer, let network else { return [] }
+        let hasHadGuardrails: Bool = book.known.values.contains { $0.kind == .guardrail }
+        guard hasHadGuardrails || !edges.isEmpty, let issuer, let network else { return [] }
         return issuer.registry.edges.compactMap { name, record -> GuardrailLag? in
-            guard record.revoked == nil, digest(forEdge: name) != edges[name]?.reported else { return nil }
+            guard record.revoked == nil else { return nil }
+            let differs: Bool = digest(forEdge: name) != edges[name]?.reported
+            guard differs || (hasHadGuardrails && !reporters.contains(name)) else { return nil }
             func lag(_ problem: String, _ state: GuardrailLag.State) -> GuardrailLag {
                 GuardrailLag(name: name, isEdge: true, problem: problem, state: state)
             }
             guard network.view.accounts(ofEdge: record.identity) != nil else {
                 return lag("it is not connected, and enforces what it had when it last was", .behind)
             }
+            guard differs else { return lag("it has not reported its guardrails yet", .pending) }
             if let surplus = edges[name]?.surplus, !surplus.isEmpty {
                 let names: String = surplus.joined(separator: ", ")
                 return lag("it has guardrails that this cell has lost; put or remove them again: \(names)", .retried)

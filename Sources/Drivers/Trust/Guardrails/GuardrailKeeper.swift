@@ -45,6 +45,8 @@ package final class GuardrailKeeper: AccountPlaces, GuardrailPort {
     var cells: CellSpreading = CellSpreading()
     /// By name, in a cell that enrolls edges.
     var edges: [String: EdgeStanding] = [:]
+    /// The edges that have reported to this leader, and were offered no guardrail since. Any other may have a former one.
+    var reporters: Set<String> = []
     var fetching: EdgeFetching = EdgeFetching()
     /// The latest versions that other nodes have stated, where they are later than this node's. The operator's next change of the
     /// subject supersedes them, even if this node cannot verify them.

@@ -215,7 +215,8 @@ final class Operator {
         }
         // Drivers store what they have learned a moment later.
         installation.run(for: .milliseconds(500))
-        for site in installation.present where site.serving?.upload?.isCurrent == true {
+        // A restore goes by the dates of the uploads, so the present state has no time until they have passed.
+        for site in installation.present where site.serving?.upload?.isCurrent == true && site.latestUpload <= now {
             moments[site.name, default: []].append(Moment(time: now, labels: ledger[site.name].labels))
         }
         settlings += 1

@@ -26,6 +26,8 @@ final class Site: MembershipPort, @unchecked Sendable {
     var seats: [Seat] = []
     /// The place of the store's image after each committed change.
     private(set) var log: [[UInt8]]
+    /// The latest date of its uploads. It is in the future after a leader's clock was ahead.
+    var latestUpload: Timestamp = .zero
     /// Whether the operator has revoked it, or has put another site in its place.
     var isGivenUp: Bool = false
     /// Whether it is a rehearsal, which has no bucket.

@@ -80,6 +80,8 @@ final class Upload: UploadSource, @unchecked Sendable {
         uploader.stepCheckpoints()
         uploader.stepChanges()
         uploader.stepWatch()
+        let dates: [Timestamp?] = [uploader.status.checkpoint?.time, uploader.status.recoveryPoint?.time]
+        for case let date? in dates { site.latestUpload = max(site.latestUpload, date) }
         site.installation.changes += 1
         if !isCurrent || !leadership.isServing { wake() }
     }
