@@ -270,6 +270,21 @@ private final class SceneAuthority: CellAuthorityPort {
         #expect(keeper.lagging.isEmpty && east.keeper.revocations.digest == keeper.revocations.digest)
     }
 
+    @Test func aCellThatCannotStoreAListLagsUntilItHas() throws {
+        let scene = try cluster()
+        let keeper: FactKeeper = try scene["hub"].keeper
+        let east = try scene["east"]
+        east.store.faults.isFull = true
+        try scene.sign([], at: "hub")
+        scene.run(2)
+        #expect(east.keeper.revocations.digest == keeper.revocations.digest)
+        #expect(keeper.lagging.map(\.cell) == [FactScene.east])
+        #expect(keeper.lagging.first?.problem.hasPrefix("it cannot store them") == true)
+        east.store.faults.isFull = false
+        scene.run(20)
+        #expect(keeper.lagging.isEmpty && !east.keeper.revocations.isUnsaved)
+    }
+
     @Test func blockedDatagramsAreNamedAndADeadNodeIsNot() throws {
         let scene = try cluster()
         let east = try scene["east"]

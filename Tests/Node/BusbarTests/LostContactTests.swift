@@ -99,6 +99,91 @@ import Testing
         #expect(try scene.refusal(of: scene["east-2"].peer) == .certificateRevoked)
     }
 
+    /// Adds `east-3`, whose enrollment the issuer has noted with a clock that was ahead.
+    private func joinAhead(_ scene: IssuerScene, by skew: Duration) throws {
+        try scene.join("east", "east-3", hosts: ["10.0.0.3"])
+        var record = try #require(scene.issuer?.registry.nodes["east/east-3"])
+        record.enrolled = (scene.shard.now + skew).milliseconds
+        _ = scene.issuer?.registry.set(record)
+    }
+
+    @Test(arguments: [0, 5, 500]) func aRecoveryRevokesAllThatHaveEnrolledBeforeItsNode(skew: Int) throws {
+        let (scene, kit) = (try IssuerScene(), try port.makeKey())
+        let began = scene.shard.now.milliseconds
+        let order = try recoveryOrder(scene, kit: kit)
+        try joinAhead(scene, by: .seconds(skew))
+        try scene.recover(order, kit: kit)
+        scene.wait(8)
+        try scene.join("east", "east-4", hosts: ["10.0.0.4"])
+        let lost = try scene.send(.revokeOthers(keeping: [], before: began), from: "east-2").enrolled
+        #expect(lost == ["east-1", "east-3"])
+    }
+
+    @Test func aRecoveryWithoutAnEnrollmentRevokesANodeFromTheFuture() throws {
+        let scene = try IssuerScene()
+        try scene.join("east", "east-1")
+        try joinAhead(scene, by: .seconds(500))
+        let order = InvitationOrder.revokeOthers(keeping: [], before: scene.shard.now.milliseconds)
+        #expect(try scene.send(order, from: "east-1").enrolled == ["east-3"])
+    }
+
+    /// Listeners that have the same CA, and each their own roots.
+    private final class Sites: PeerLinkPort {
+        var signers: [String: Signer] = [:]
+
+        func exchange(
+            _ body: [UInt8],
+            path: String,
+            with peer: PeerAddress,
+            timeout: Duration,
+            completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
+        ) {
+            #expect(throws: Never.self) {
+                let request = try #require(SignedRoots.Request(json: body))
+                let signer = try #require(signers[peer.endpoint.host])
+                let roots = try SignedRoots(for: request, by: signer)
+                let identity = CertificateIdentity(uris: [], dnsNames: [])
+                completion(.success(PeerReply(status: 200, body: roots.jsonBytes, identity: identity)))
+            }
+        }
+
+        func openChannel(
+            path: String,
+            with peer: PeerAddress,
+            completion: @escaping (Result<any PeerChannel, PeerLinkError>) -> Void
+        ) {
+            Issue.record("an inquiry opens no channel")
+        }
+    }
+
+    @Test func aLostSiteWithTheFormerRootDoesNotHideTheNewOne() throws {
+        let (scene, sites) = (try IssuerScene(), Sites())
+        let root = try NewAuthority.make(
+            "root",
+            signedBy: nil,
+            permitted: nil,
+            certificates: port,
+            now: scene.shard.now
+        ) {
+            9
+        }
+        sites.signers = ["lost": scene.certifier, "present": scene.certifier]
+        sites.signers["present"]?.common.roots = root.certificate
+        let inquiry = RootsInquiry(
+            role: .node,
+            authority: scene.certifier.key.certificate,
+            links: sites,
+            certificates: port,
+            random: { 7 },
+            known: scene.certifier.roots
+        )
+        var proven: String?
+        inquiry.ask(["lost", "present"].map { PeerAddress(endpoint: .init(host: $0, port: 7410), uri: nil) }) {
+            if case .proven(let roots) = $0 { proven = roots }
+        }
+        #expect(proven == root.certificate)
+    }
+
     @Test func anIssuerWhoseClockIsAheadReplacesNoKey() throws {
         let (scene, kit) = (try IssuerScene(), try port.makeKey())
         let order = try recoveryOrder(scene, kit: kit)

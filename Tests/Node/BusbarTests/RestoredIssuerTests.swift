@@ -53,6 +53,28 @@ import Testing
         #expect(try [scene["hub-4"].peer, unknown].map { try scene.refusal(of: $0) } == [nil, .certificateRevoked])
     }
 
+    /// It stands beside the issuer's own list, or replaces it with a higher number and an earlier start.
+    @Test(arguments: [false, true]) func aListThatReturnsIsAtOnceInForceAndInAllCredentials(isDiverged: Bool) throws {
+        let scene = try IssuerScene()
+        let forgotten = try scene.joinEdge(scene.inviteEdge("shop", [account]))
+        try scene.joinEdge(scene.inviteEdge("mill", ["222233334444"]))
+        if isDiverged { try scene.revokeEdge("mill") }
+        // The issuer's list reaches its files.
+        scene.wait(11)
+        let issuer = try #require(scene.issuer)
+        let (signer, then) = (try issuer.signer(.edge), scene.shard.now + .seconds(-600))
+        var former = RevocationSet(using: port)
+        try former.sign(adding: [], by: signer.key, now: then)
+        try former.sign(adding: [#require(EdgeSerial(forgotten.leaf.serial))], by: signer.key, now: then)
+        issuer.relay.update({ [list = former.lists[0]] in $0.insert(list) }, completion: { #expect($0 == nil) })
+        scene.shard.run()
+        #expect(try scene.refusal(of: forgotten.leaf, isEdge: true) == .certificateRevoked)
+        for kind in AuthorityKind.allCases {
+            let lists = try port.lists(in: issuer.signer(kind).common.revocationLists, name: "")
+            #expect(lists.contains { port.serials(of: $0).contains(forgotten.leaf.serial) })
+        }
+    }
+
     @Test func onlyTheLatestRecoveryExemptsItsNodes() throws {
         let (first, second) = ("spiffe://d/cell/hub/node/hub-a", "spiffe://d/cell/hub/node/hub-b")
         let (early, late) = (Timestamp(milliseconds: 1_000), Timestamp(milliseconds: 9_000))

@@ -216,6 +216,9 @@ package final class ControlPlane {
         loaded.guardrails = guardrails
         guardrails.registryChanged()
         desk = EnrollmentDesk(loaded)
+        facts.onLists = { [weak self] in
+            if self?.isStopped == false { self?.issuer?.mergeReturnedLists() }
+        }
         onIssuer(loaded)
         loaded.refreshAll { _ in completion() }
     }

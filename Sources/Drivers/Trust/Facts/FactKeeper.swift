@@ -71,6 +71,8 @@ package final class FactKeeper {
     package var onSuperseded: (CellSuccession) -> Void = { _ in }
     /// Called in each review, for a further kind of facts. Returns the time until its next exchange.
     var onReview: () -> Duration? = { nil }
+    /// Called when there are other revocation lists.
+    var onLists: () -> Void = {}
 
     let settings: Settings
     let ports: Ports
@@ -191,6 +193,7 @@ package final class FactKeeper {
         ports.neighbours.certificatesReloaded()
         spreadRevocations()
         wake()
+        onLists()
         onChange()
     }
 

@@ -19,7 +19,8 @@ extension RevocationSet: FactSet {
         prefix: prefix,
         timeout: .seconds(120),
         needsConfirmation: true,
-        refusalMessage: "a revocation list of edges is not accepted"
+        refusalMessage: "a revocation list of edges is not accepted",
+        needsStorage: true
     )
 
     package init(in context: FactContext) { self.init(using: context.certificates) }

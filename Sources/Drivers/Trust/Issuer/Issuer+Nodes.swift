@@ -43,10 +43,7 @@ extension Issuer {
                 }
                 try revokeNode(node, of: cell, force: force, context, completion)
             case .revokeOthers(let kept, let time, let unused):
-                let lost: [String] = registry.records(of: caller.cell).filter {
-                    $0.revoked == nil && $0.identity != caller && !kept.contains($0.node)
-                        && ($0.enrolled ?? 0 < time ?? .max || $0.node == unused)
-                }.map(\.node)
+                let lost: [String] = lostNodes(beside: caller, keeping: kept, before: time, unused: unused)
                 let finish: ((any Error)?) -> Void = {
                     completion($0.map { .failure($0) } ?? .success(.init(enrolled: lost)))
                 }
@@ -60,6 +57,21 @@ extension Issuer {
         } catch {
             completion(.failure(error))
         }
+    }
+
+    /// The nodes that a recovery has left behind. `time` is by the clock of the recovered machine, and the times of the enrollments
+    /// are by this cell's, so their order counts too.
+    private func lostNodes(beside caller: NodeIdentity, keeping kept: [String], before time: Int64?, unused: String?)
+        -> [String]
+    {
+        let members: [String] = kept + [caller.node]
+        let first: Int64 = members.map { registry.nodes["\(caller.cell)/\($0)"]?.enrolled ?? 0 }.min() ?? 0
+        let since: Int64 = max(time ?? .max, first)
+        return registry.records(of: caller.cell).filter { record in
+            let enrolled: Int64 = record.enrolled ?? 0
+            let isLater: Bool = since <= enrolled && enrolled <= now.milliseconds
+            return record.revoked == nil && !members.contains(record.node) && (!isLater || record.node == unused)
+        }.map(\.node)
     }
 
     private func invite(

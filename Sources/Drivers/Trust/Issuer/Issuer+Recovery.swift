@@ -242,9 +242,19 @@ extension Issuer {
         let noteUse: () -> [ConfigurationChange] = { [self, key = application.peer.keyID] in
             var holder: RecoveryHolder = registry.credentials[id] ?? RecoveryHolder()
             holder.noteUse(of: credential, by: key, policy)
-            return [registry.set(holder, as: id)]
+            return [registry.set(holder, as: id)] + backdateEnrollments(in: order.cell, before: order.node)
         }
         enroll(application, spending: noteUse) { result in completion(result.map(policy.signer.credentials)) }
+    }
+
+    /// Makes the other nodes of a cell precede one that enrolls now, even if the clock was ahead when they enrolled.
+    private func backdateEnrollments(in cell: String, before node: String) -> [ConfigurationChange] {
+        let latest: Int64 = now.milliseconds - 1
+        return registry.records(of: cell).filter { $0.node != node && $0.enrolled ?? 0 > latest }.map { known in
+            var record: Enrollee = known
+            record.enrolled = latest
+            return registry.set(record)
+        }
     }
 
     /// Returns the credential whose key has signed a request.

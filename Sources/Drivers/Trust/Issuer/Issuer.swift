@@ -33,6 +33,9 @@ package final class Issuer {
     private var revokedNames: Set<String> = []
     /// The cells whose retirement the maintenance is finishing.
     private var retiring: Set<String> = []
+    private var isMerging: Bool = false
+    /// When the list of each CA began after the last ``refresh(_:revoking:completion:)``. Machines may have it in their files.
+    private var listStarts: [AuthorityKind: Timestamp] = [:]
 
     /// The most records that one step of the maintenance writes.
     private static let batchSize: Int = 100
@@ -97,6 +100,28 @@ package final class Issuer {
 
     package func hasDivergedLists(_ kind: AuthorityKind) -> Bool {
         usableSigner(kind).map { policy($0).revocations.areDiverged } ?? false
+    }
+
+    private func starts(ofListsBy signer: Signer) -> [Timestamp] {
+        relay.set.lists.filter { $0.issuerKey == signer.key.certificate.keyID }.map(\.list.thisUpdate)
+    }
+
+    /// Whether a list from before a restore stands beside the one that this cell has signed since, or has replaced it but begins earlier.
+    private func hasReturnedList(_ kind: AuthorityKind) -> Bool {
+        guard let signer = usableSigner(kind), let last = listStarts[kind] else { return false }
+        return hasDivergedLists(kind) || last <= now && starts(ofListsBy: signer).contains { $0 < last }
+    }
+
+    /// Signs anew as soon as a list from before a restore is back. Nodes enforce the list that begins last, and until then that is
+    /// one which lacks revocations.
+    func mergeReturnedLists() {
+        guard !isMerging, settings.kinds.contains(where: hasReturnedList) else { return }
+        isMerging = true
+        refreshAll { [self] _ in
+            isMerging = false
+            // Credentials have the lists that were in force when their CA was read.
+            refreshAll { _ in }
+        }
     }
 
     /// `HOST:PORT` of the enrollment listener of each member, by its name.
@@ -301,9 +326,10 @@ package final class Issuer {
             }
             let former: String? = relay.digest
             let cells: Set<String> = Set(registry.nodes.values.map { NameRevocation.cell(of: $0.uri) })
-            relay.update { [now] in
-                try loaded.sign(&$0, adding: serials, filed: trust.ownLists, cells: cells, now: now)
+            relay.update { [now, last = listStarts[kind]] in
+                try loaded.sign(&$0, adding: serials, filed: trust.ownLists, cells: cells, after: last, now: now)
             } completion: { [self] error in
+                listStarts[kind] = starts(ofListsBy: loaded).max()
                 if let error, !relay.set.lists.contains(where: { $0.issuerKey == loaded.key.certificate.keyID }) {
                     signers[kind] = .failure(error)
                 } else if kind == .node {
@@ -427,14 +453,16 @@ package final class Issuer {
 
 extension Signer {
     /// Brings the CA's list up to date. `filed` are the lists in the node's own files, and `cells` the names of the entries
-    /// for whole cells.
+    /// for whole cells. The list begins no earlier than those in the files, or than `last`.
     func sign(
         _ set: inout RevocationSet,
         adding serials: [EdgeSerial],
         filed: [CRL],
         cells: Set<String>,
+        after last: Timestamp? = nil,
         now: Timestamp
     ) throws {
+        var earliest: Timestamp = last.flatMap { $0 <= now ? $0 : nil } ?? .zero
         // After a restore, a file may have revocations that the store lacks.
         for list in filed where list.thisUpdate <= now && certificates.isSigned(list, by: key.certificate) {
             // An operator may have signed a list of another form with this CA, which is enforced but not relayed.
@@ -442,6 +470,7 @@ extension Signer {
                 continue
             }
             try set.receive(key.certificate.pem + list.pem, roots: roots, now: now)
+            earliest = max(earliest, list.thisUpdate)
         }
         var entries: [EdgeSerial] = serials
         if !set.lists.contains(where: { $0.issuerKey == key.certificate.keyID }) {
@@ -453,6 +482,6 @@ extension Signer {
                 !present.contains { $0.end < entry.end && $0.key == entry.key }
             }
         }
-        try set.sign(adding: entries, by: key, now: now)
+        try set.sign(adding: entries, by: key, from: earliest, now: now)
     }
 }

@@ -17,6 +17,8 @@ struct RootsInquiry {
     let links: any PeerLinkPort
     let certificates: any CertificatePort
     let random: () -> UInt64
+    /// A member that offers only these is passed over. It may belong to a site that a recovery has replaced.
+    var known: [Certificate] = []
 
     func ask(_ peers: [PeerAddress], completion: @escaping (Outcome) -> Void) {
         ask(MemberWalk(peers), otherwise: .unanswered, completion: completion)
@@ -36,7 +38,17 @@ struct RootsInquiry {
             guard let offered, offered.isSigned(by: authority, for: request, using: certificates) else {
                 return ask(walk, otherwise: offered == nil ? outcome : .unproven, completion: completion)
             }
+            guard hasNews(offered) else { return ask(walk, otherwise: outcome, completion: completion) }
             completion(.proven(offered.roots))
+        }
+    }
+
+    private func hasNews(_ offered: SignedRoots) -> Bool {
+        do {
+            return try !certificates.certificates(in: offered.roots, name: "the roots").allSatisfy(known.contains)
+        } catch {
+            // The caller reports the error when it reads them.
+            return true
         }
     }
 }

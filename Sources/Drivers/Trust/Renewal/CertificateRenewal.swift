@@ -239,7 +239,8 @@ package final class CertificateRenewal {
             authority: authority,
             links: links.unverified,
             certificates: ports.certificates,
-            random: { [ports] in ports.generator.next() }
+            random: { [ports] in ports.generator.next() },
+            known: ports.trust.roots
         )
         inquiry.ask(round.unverified) { [self] outcome in
             guard !isStopped else { return }

@@ -119,17 +119,22 @@ package struct RevocationSet: Sendable {
         insert(new)
     }
 
-    /// Signs a new list if there is something to add or to merge, or if the present one is due.
-    package mutating func sign(adding added: [EdgeSerial], by issuer: any AuthorityKey, now: Timestamp) throws {
+    /// Signs a new list if there is something to add or to merge, or if the present one is due or begins before `earliest`.
+    package mutating func sign(
+        adding added: [EdgeSerial],
+        by issuer: any AuthorityKey,
+        from earliest: Timestamp = .zero,
+        now: Timestamp
+    ) throws {
         let key = issuer.certificate.keyID
         let own = lists.filter { $0.issuerKey == key }
-        if own.count == 1, own[0].serials.isSuperset(of: added),
+        if own.count == 1, own[0].serials.isSuperset(of: added), own[0].list.thisUpdate >= earliest,
             own[0].issuer.fingerprint == issuer.certificate.fingerprint,
             (.zero..<Self.refresh).contains(now - own[0].list.thisUpdate)
         {
             return
         }
-        let start = own.map(\.list.thisUpdate).filter { $0 <= now }.reduce(now + Self.backdating, max)
+        let start = own.map(\.list.thisUpdate).filter { $0 <= now }.reduce(max(earliest, now + Self.backdating), max)
         var serials = own.reduce(Set(added)) { $0.union($1.serials) }.filter { !$0.isObsolete(at: start) }
         let superseded = EdgeSerial.superseded(in: serials)
         if superseded.count > Self.mostSuperseded { serials.subtract(superseded) }

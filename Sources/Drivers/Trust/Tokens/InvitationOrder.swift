@@ -49,8 +49,8 @@ package enum InvitationOrder: JSONRecord, Sendable {
     case revokeTokens(String)
     /// `force` revokes a name that the issuing cell does not know. Unless it is `confirmed`, no other cell is stopped by it.
     case revoke(cell: String, node: String, force: Bool, confirmed: Bool?)
-    /// Revokes the nodes of the caller's cell, apart from the caller, these, and those that have enrolled since a time. The node
-    /// `unused` is revoked whenever it has enrolled.
+    /// Revokes the nodes of the caller's cell, apart from the caller, these, and those that have enrolled since a time and since
+    /// the first of them. The node `unused` is revoked whenever it has enrolled.
     case revokeOthers(keeping: [String], before: Int64? = nil, unused: String? = nil)
     /// Changes the hosts of a node of the caller's cell, or of all its nodes.
     case changeHosts(node: String?, adding: [String], removing: [String])

@@ -130,6 +130,9 @@ struct StateChecker {
         if let pending = leader.kits.pending.first {
             return Breach(.effect, "\(name) is still \(pending.task): \(pending.problem ?? "no failure")")
         }
+        if leader.plane.facts.revocations.hasFailedWrite || leader.plane.facts.successions.hasFailedWrite {
+            return Breach(.effect, "\(name) has not stored a revocation list or a succession")
+        }
         let known: [KitRecipient] = leader.kits.table.kits.map(\.recipient)
         for kit in ledger[name].kits where !known.contains(kit.secret.recipient) {
             return Breach(.effect, "\(name) has lost the kit \(kit.secret.recipient.id)")

@@ -133,7 +133,10 @@ package final class TrustRun {
             for host in site.hosts where host.site === site { host.stop() }
             installation.sites.removeAll { $0 === site }
         }
-        for host in installation.hosts where host.site?.hosts.contains(where: { $0 === host }) == false { host.clear() }
+        // A removed member is shut down, also if its site has gone since.
+        for host in installation.hosts where host.site != nil || host.process != nil {
+            if host.site?.hosts.contains(where: { $0 === host }) != true { host.clear() }
+        }
         installation.leap(by: time)
         installation.run(for: .seconds(1))
     }
