@@ -16,7 +16,24 @@ extension FuzzChecks {
         let size = Int(input[1]) + 1
         let parts = stride(from: 0, to: bytes.count, by: size).map { Array(bytes[$0..<min(bytes.count, $0 + size)]) }
         let (whole, split) = (try run(options, [bytes] + padding), try run(options, parts + padding))
-        try require(whole == split, "whole: \(whole); split: \(split)")
+        try require(
+            whole == split || hasResend(in: bytes + padding.joined(), version: options.version),
+            "whole: \(whole); split: \(split)"
+        )
+    }
+
+    /// A message that is sent again counts as new only after its acknowledgement, which comes between two reads.
+    private static func hasResend(in bytes: [UInt8], version: MQTTVersion) -> Bool {
+        var parser = MQTTParser(version: version, maximumPayloadBytes: 64)
+        parser.append(bytes)
+        var seen: Set<UInt16> = []
+        // The session ends at a malformed packet too.
+        while let packet = try? parser.next() {
+            if case .publish(let id, let message) = packet, !seen.insert(id).inserted, message.isDuplicate {
+                return true
+            }
+        }
+        return false
     }
 
     /// Returns the events, except for the outcomes of publishes, which depend on when they were sent.
