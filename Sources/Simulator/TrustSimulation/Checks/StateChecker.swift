@@ -83,6 +83,10 @@ struct StateChecker {
             guard process.trust.ownChain[0].notAfter - installation.world.now > installation.lifetime / 3 else {
                 return Breach(.traffic, "the certificate of \(host.name) is not renewed: \(problem)")
             }
+            // A restored issuer learns the later keys and grants of a cell only from the certificates that its nodes show.
+            if site.role == .node, problem.contains("another machine is enrolled") {
+                return Breach(.traffic, "the issuer does not know the key of \(host.name): \(problem)")
+            }
             if let breach = coverage(of: process, in: site) ?? effects(on: process, in: site) { return breach }
         }
         return nil
