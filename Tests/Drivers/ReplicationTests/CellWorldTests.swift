@@ -10,13 +10,10 @@ import Testing
         return SimulationRun(options) { _ in .cell(faults: options.faults, disksLie: disksLie) }.run()
     }
 
-    /// `BUSBAR_CELL_WORLDS=10000` runs that many worlds.
-    @Test func cellsKeepTheirPromises() {
-        let count = UInt64(TestScale.count(4, long: 2000, variable: "BUSBAR_CELL_WORLDS"))
-        for seed in 1...max(1, count) {
-            let report = run(seed)
-            #expect(report.violations == [], "seed \(seed)")
-        }
+    /// `BUSBAR_CELL_WORLDS=10000` runs that many worlds. Each is a case of its own, so that the runner sees the progress.
+    @Test(arguments: 1...max(1, UInt64(TestScale.count(4, long: 2000, variable: "BUSBAR_CELL_WORLDS"))))
+    func cellsKeepTheirPromises(seed: UInt64) {
+        #expect(run(seed).violations == [], "seed \(seed)")
     }
 
     @Test func worldOfOneSeedDoneTwiceEndsWithTheSameNumber() {
