@@ -108,6 +108,11 @@ struct Placement {
 
 /// What the order of a deployment needs to know about a type.
 enum Activity {
+    static let invokeConfig: String = "AWS::Lambda::EventInvokeConfig"
+
+    /// Whether it moves events, or names the destinations of a function.
+    static func sends(_ type: String) -> Bool { brake(of: type) != nil || type == invokeConfig }
+
     /// The property and value with which a resource that moves events does not start; nil for other types.
     static func brake(of type: String) -> JSONObject.Member? {
         switch type {

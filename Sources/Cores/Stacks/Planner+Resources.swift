@@ -203,7 +203,12 @@ extension Planner {
         }
     }
 
-    private mutating func add(_ step: Step, _ wanted: Wanted) {
+    private mutating func add(_ planned: Step, _ wanted: Wanted) {
+        var step: Step = planned
+        if step.entry.type == "AWS::Events::EventBus" {
+            let id: String = step.resource.logicalID
+            busNames[TextKey(id)] = TextKey(wanted.known["Name"]?.string ?? id)
+        }
         let placement: Placement = Placement(step.resource.type.schema)
         let places: [TextKey] = placement.places(of: wanted.value, node: step.resource.properties)
         for place in places where placement.isExclusive {
@@ -213,6 +218,7 @@ extension Planner {
             }
         }
         if step.change != nil {
+            step.route = route(of: step, wanted)
             account(for: wanted, of: step)
             handover.note(wanted, of: step)
         }

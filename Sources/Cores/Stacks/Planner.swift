@@ -39,6 +39,8 @@ struct Planner {
     var nextGenerations: [TextKey: Int]
     var addedBytes: Int = 0
     var handover: Handover = Handover()
+    /// By logical id.
+    var busNames: [TextKey: TextKey] = [:]
 
     init(_ request: StackRequest, record: StackRecord, digester: any SecretDigester, at site: ResourceSite)
         throws(StackError)
@@ -178,7 +180,8 @@ struct Planner {
 
     private mutating func planRemovals(retained: inout Set<TextKey>) throws(StackError) -> [StackChange] {
         var changes: [StackChange] = []
-        for entry in former.sortedEntries.filter({ !taken.contains($0.key) }).inDeletionOrder().withDeniesLast() {
+        let removed: [Entry] = former.sortedEntries.filter { !taken.contains($0.key) }
+        for entry in removed.inDeletionOrder(at: survey.inspector.site).withDeniesLast() {
             let index: Int? = replaced[entry.key]
             let isReplaced: Bool = index.map { steps[$0].entry.type == entry.type } ?? false
             let isKept: Bool = index.map { steps[$0].resource.source.updateReplacePolicy != .delete } ?? false

@@ -49,8 +49,9 @@ struct Rollback {
         let kept: [Entry] = retained(among: entries.filter { $0.role == .new })
         let keys: Set<TextKey> = Set(kept.map(\.key))
         let doomed: [Entry] = entries.filter { $0.role == .new && !keys.contains($0.key) }
-        let isActive: (Entry) -> Bool = { Activity.brake(of: $0.type) != nil }
-        let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder()
+        let isActive: (Entry) -> Bool = { Activity.sends($0.type) }
+        let site: ResourceSite = run.inspector.site
+        let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder(at: site)
             .reversed()
         // A rule takes its events back before the new rule that has taken them over is deleted.
         let hasNewRule: Bool = doomed.contains { $0.type == "AWS::Events::Rule" }
@@ -58,9 +59,11 @@ struct Rollback {
             hasNewRule && entry.type == "AWS::Events::Rule"
                 && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
         }
-        try restore(changed.filter(isEarly))
-        try run.delete(doomed.filter(isActive))
-        try restore(changed.filter { !isEarly($0) })
+        let active: [Entry] = doomed.filter(isActive).inDeletionOrder(at: site)
+        let undone: [Entry] = changed.filter(isEarly) + active + changed.filter { !isEarly($0) }
+        for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site) {
+            if entry.role == .new { try run.delete([entry]) } else { try restore(entry) }
+        }
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {
             $0.role == .current ? !$0.attempts.isEmpty : $0.role == .new && isActive($0) && !keys.contains($0.key)
@@ -85,14 +88,12 @@ struct Rollback {
         }
     }
 
-    private func restore(_ entries: [Entry]) throws(StackError) {
+    private func restore(_ entry: Entry) throws(StackError) {
         // A new queue or identity may turn out to stay, so it keeps its Denies until it is deleted.
         let new: Set<TextKey> = Set(run.record.entries.values.filter { $0.role == .new }.compactMap(\.holderKey))
-        for entry in entries {
-            try run.checkContinuation()
-            let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.earliest.properties).denyStatements.isEmpty
-            restore(entry, sparing: keepsDenying ? new : [])
-        }
+        try run.checkContinuation()
+        let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.earliest.properties).denyStatements.isEmpty
+        restore(entry, sparing: keepsDenying ? new : [])
     }
 
     private func restore(_ entry: Entry, sparing spared: Set<TextKey>) {

@@ -68,7 +68,7 @@ package final class StackEngine {
             inspector: Inspector(of: record, named: name, at: site)
         )
         var changes: [StackChange] = []
-        for entry in former.sortedEntries.inDeletionOrder().withDeniesLast() {
+        for entry in former.sortedEntries.inDeletionOrder(at: site).withDeniesLast() {
             let isAbandoned: Bool = abandonsAll || abandoning.contains(entry.logicalID)
             let removal: Survey.Removal = try survey.removal(
                 of: entry,

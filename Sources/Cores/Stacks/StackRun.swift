@@ -26,6 +26,8 @@ final class StackRun {
     var isRollingBack: Bool = false
     /// What could not be deleted or restored.
     var leftovers: [TemplateError] = []
+    /// The buses to which those may still send.
+    private var fedBuses: Set<TextKey> = []
 
     init(
         _ plan: StackPlan,
@@ -114,13 +116,15 @@ final class StackRun {
         let denying: [Entry] = entries.filter(\.denies)
         // An identity that a deployment or its rollback gives up still has the Denies that the stack now gives to others.
         let recorded: [Entry] = plan.deployment == nil ? denying : record.sortedEntries.filter(\.denies)
-        for entry in entries.inDeletionOrder().withDeniesLast() {
+        for entry in entries.inDeletionOrder(at: inspector.site).withDeniesLast() {
             try checkContinuation()
             let reason: String?
             if entry.denies, let holder = staying.first(where: entry.isPolicy) {
                 reason = "it has a Deny for \(holder.logicalID), which stays"
             } else if needed.contains(TextKey(entry.logicalID)) {
                 reason = "a resource that stays needs it"
+            } else if let bus = route(of: entry).bus, fedBuses.contains(bus) {
+                reason = "a resource that stays sends to its bus"
             } else {
                 let isIdentity: Bool = entry.holderKey != nil && entry.type.hasBytePrefix("AWS::IAM::")
                 let policies: [Entry] =
@@ -197,7 +201,10 @@ final class StackRun {
         throw CallFailure(.refused, "It would lose a longer retention that the plan has not found. Deploy again.")
     }
 
+    private func route(of entry: Entry) -> Route { Route(of: entry.type, recorded: entry.versions, at: inspector.site) }
+
     func leave(_ entry: Entry, _ reason: String) {
+        fedBuses.formUnion(route(of: entry).targets)
         let subject: String = entry.name.map { "\(entry.logicalID) (\($0))" } ?? entry.logicalID
         leftovers.append(TemplateError(line: nil, "\(subject) \(reason)"))
     }

@@ -26,10 +26,25 @@ struct Step {
     var isPlaceReserved: Bool = false
     /// Whether it is created without being started.
     var isBraked: Bool = false
+    /// Empty if the plan expects no change.
+    var route: Route = Route()
 
     fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
     /// Also if an earlier command has created it.
     fileprivate var isNew: Bool { kind == .create || entry.role != .current }
+
+    /// What no delay of `earlier` may reverse. `functions` has the logical ids of functions and their parts.
+    func staysBehind(_ earlier: Step, functions: Set<String>) -> Bool {
+        let needs: [String] = resource.source.dependencies
+        let id: String = earlier.resource.logicalID
+        if id == resource.logicalID || needs.contains(id) { return true }
+        guard Activity.sends(entry.type), !isBraked else { return false }
+        if earlier.entry.type == Activity.invokeConfig {
+            return earlier.resource.source.dependencies.contains { functions.contains($0) && needs.contains($0) }
+        }
+        let yields: Bool = change != nil && !isNew && earlier.isNew && route.bus != nil
+        return Activity.grantsAccess(earlier.entry.type) || (yields && route.bus == earlier.route.bus)
+    }
 }
 
 extension [Step] {
@@ -82,11 +97,13 @@ extension [Step] {
                 var step: Step = self[index]
                 step.isBraked = isEarly[index] && movesEvents[index] && step.kind == .create
                 ordered.append(step)
-                if step.isBraked { starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare)) }
+                guard step.isBraked else { continue }
+                starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare, route: step.route))
             }
             return ordered + starts
         }
-        return steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
+        let all: [Step] = steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
+        return all.withSendersAfterRules()
     }
 
     /// For steps in the order of their execution: where their dependencies have forced an order that is not safe.
@@ -94,7 +111,7 @@ extension [Step] {
         var warnings: [String] = []
         var braked: [TextKey: Step] = [:]
         var senders: [String] = []
-        var changedRules: [String] = []
+        var started: [Step] = []
         for next in self {
             let id: String = next.resource.logicalID
             if next.isBraked { braked[TextKey(id)] = next }
@@ -106,14 +123,23 @@ extension [Step] {
                         + "Events in between can be refused and become dead letters, or arrive before a Deny does."
                 )
             }
+            let changedRules: [String] = started.filter { $0.isRule && !$0.isNew && $0.route.bus == step.route.bus }
+                .map(\.resource.logicalID)
             if step.isRule, step.isNew, !changedRules.isEmpty {
                 warnings.append(
                     "Because of its dependencies, the rule \(id) starts only after the change of "
                         + "\(changedRules.joined(separator: ", ")). Events that it takes over can be lost in between."
                 )
             }
+            let feeders: [String] = started.filter { $0.route.feeds(step.route) }.map(\.resource.logicalID)
+            if !feeders.isEmpty {
+                warnings.append(
+                    "Because of a cycle or its dependencies, the rule \(id) is ready only after its bus gets events from "
+                        + "\(feeders.joined(separator: ", ")). Events in between can be lost."
+                )
+            }
             if Activity.brake(of: step.entry.type) != nil { senders.append(id) }
-            if step.isRule, !step.isNew { changedRules.append(id) }
+            if Activity.sends(step.entry.type) { started.append(step) }
         }
         return warnings
     }
@@ -132,9 +158,10 @@ extension [Step] {
 
 extension [Entry] {
     /// What moves events comes first, and everything else before its dependencies. A forged record may have cycles, which come last.
-    func inDeletionOrder() -> [Entry] {
-        let active: [Entry] = filter { Activity.brake(of: $0.type) != nil }
-        let passive: [Entry] = filter { Activity.brake(of: $0.type) == nil }
+    func inDeletionOrder(at site: ResourceSite) -> [Entry] {
+        let configs: [Entry] = filter { $0.type == Activity.invokeConfig }
+        let active: [Entry] = (filter { Activity.brake(of: $0.type) != nil } + configs).withRulesAfterSenders(at: site)
+        let passive: [Entry] = filter { !Activity.sends($0.type) }
         var indexes: [TextKey: [Int]] = [:]
         var dependents: [TextKey: Int] = [:]
         for (index, entry) in passive.enumerated() {

@@ -58,4 +58,63 @@ import Testing
         #expect(try warnings(split).contains { $0.contains("New starts only after the change of Old.") })
         #expect(try order(ofDeploying: split) == ["update Old", "create New", "create P", "update New"])
     }
+
+    private func route(_ id: String, on bus: String, to target: String) -> String {
+        "\n\(id) Events::Rule 'EventBusName':\(bus),'EventPattern':{'source':['x']},"
+            + "'Targets':[{'Id':'t','Arn':@\(target).Arn}]"
+    }
+
+    /// Both the template and the alphabet have the sender on the wrong side of the rule.
+    private func fedBus(_ name: String) -> String {
+        Self.queue + "\nB Events::EventBus 'Name':'\(name)'" + route("Sender", on: "'default'", to: "B")
+            + route("In", on: "@B", to: "Q")
+    }
+
+    /// What has happened to the two rules of `fedBus`.
+    private func history(of command: () throws -> Void) -> [String] {
+        bench.progress = []
+        _ = bench.failure(command)
+        return bench.progress.compactMap { (event: StackProgress) -> String? in
+            switch event {
+            case .done(let action, let id, _) where id == "In" || id == "Sender": "\(action.rawValue) \(id)"
+            case .note(let text) where text.hasPrefix("Restored Sender"): "restore Sender"
+            default: nil
+            }
+        }
+    }
+
+    @Test func theRulesOfABusOutlastItsSenders() throws {
+        let resources = fedBus("b") + policy("P", for: "In")
+        #expect(try warnings(resources) == [])
+        #expect(history { try bench.deploy(resources) } == ["create In", "update In", "create Sender"])
+        #expect(history { try bench.delete() } == ["delete Sender", "delete In"])
+    }
+
+    @Test func aSenderMovesToANewBusAfterItsRulesAndBackBeforeThem() throws {
+        try bench.deploy(fedBus("a"))
+        bench.scene.fault = { $0.operation == "CreateQueue" ? .refused : nil }
+        let failing = fedBus("b") + "\nLast SQS::Queue 'QueueName':'last'|'DependsOn':['Sender']"
+        let found = history { try bench.deploy(failing) }
+        #expect(found == ["replace In", "update Sender", "restore Sender", "delete In"])
+    }
+
+    @Test func aRuleStaysWithASenderThatCannotBeDeleted() throws {
+        try bench.deploy(fedBus("b"))
+        bench.scene.fault = { $0.operation == "DeleteRule" ? .refused : nil }
+        #expect(bench.failure { try bench.delete() }.contains("a resource that stays sends to its bus"))
+        bench.scene.clearFaults()
+        try bench.delete()
+        #expect(try bench.inventory() == [])
+    }
+
+    @Test func busesThatFeedEachOtherAreDeployedWithAWarning() throws {
+        let resources = fedBus("b") + "\nC Events::EventBus 'Name':'c'"
+        let cycle = resources + route("There", on: "@B", to: "C") + route("Back", on: "@C", to: "B")
+        let found = try warnings(cycle)
+        #expect(found.count == 1 && found.allSatisfy { $0.contains("There is ready only after") })
+        let expected = ["create In", "create Back", "create There", "create Sender"]
+        #expect(try Array(order(ofDeploying: cycle).suffix(4)) == expected)
+        try bench.delete()
+        #expect(try bench.inventory() == [])
+    }
 }
