@@ -43,9 +43,11 @@ extension ClusterNode {
             let aliases = (cell.seeds + cell.members).filter { $0.identity == leader.identity }
             links.reconnectSoon(to: Set(aliases.map(\.endpoint) + [leader.endpoint]))
             gossip?.driver.meet(leader.identity, at: leader.endpoint)
-            // Gossip and uplinks report their own accounts.
+            // Uplinks report their own accounts. Gossip may have done so while a former leader was still tried.
             let configured = configuredCells.filter { $0.nodes.contains { CellIdentity(of: $0.identity) == identity } }
-            router.retryForwards(to: configured.flatMap(\.accounts))
+            let announced: [AccountID] =
+                gossip?.driver.members.first { $0.identity == leader.identity }?.description.accounts ?? []
+            router.retryForwards(to: configured.flatMap(\.accounts) + announced)
         }
         forwarder.cellChanged(identity)
         keeper?.follow(follower.cells)
