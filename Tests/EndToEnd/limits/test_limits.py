@@ -64,7 +64,9 @@ def test_one_tenant_fills_its_quotas_and_the_other_notices_nothing(workspace):
 
 @pytest.mark.timed
 @pytest.mark.sanitized
-def test_attacks_on_a_real_process_cost_it_little(workspace):
+def test_attacks_on_a_real_process_cost_it_little(workspace, monkeypatch):
+    # AddressSanitizer would hold back 256 MB of freed memory, which counts as the node's.
+    monkeypatch.setenv("ASAN_OPTIONS", "quarantine_size_mb=16", prepend=":")
     node = workspace.development_node(has_certificates=True)
     node.script("abuse.py", node.child.process.pid)
 
