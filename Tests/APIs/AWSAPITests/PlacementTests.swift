@@ -179,6 +179,8 @@ import Testing
                 && outcome(of: call, in: closed)["error.code"] != nil
         }
         #expect(Set(crossing.map(\.operation)).isSuperset(of: ["kms:ReEncrypt", "sqs:StartMessageMoveTask"]))
+        // Some of the calls have changed the policies of the buses.
+        try open.open()
         open.cell(of: open.owner).router.suspend(open.owner, reason: "unpaid") { #expect($0 == .success(true)) }
         open.world.run(for: .seconds(1))
         for call in crossing {

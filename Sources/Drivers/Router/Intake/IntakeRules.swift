@@ -77,6 +77,11 @@ package struct IntakeRules {
             guard !path.sender.isRoot else {
                 return guardrailFailure(of: path, sources: sources(), detailTypes: detailTypes())
             }
+            // The bus of a paused account refuses each entry as retryable, so only the caller's own policies can deny the call.
+            if state.paused.contains(path.destination.account) {
+                let open: String = DeliveryAuthorizer.openPolicy
+                return denial(of: path, sources: sources(), detailTypes: detailTypes(), policy: open)
+            }
             policy = nil
         }
         path.asksPolicies = false
