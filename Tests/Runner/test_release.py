@@ -217,6 +217,26 @@ class ReleaseTests(unittest.TestCase):
             self.assertEqual(self.release(succeeds=False), [])
         self.assertIn("another release", self.output)
 
+    def test_single_checks_are_recorded_and_make_no_release(self):
+        self.assertEqual(self.release("--only", "sanitizers"), ["thread-sanitizer", "address-sanitizer"])
+        self.assertEqual(self.release("--only", "soak,packages"), ["build", "soak", "packages"])
+        self.assertEqual(self.release("--only", "build"), [])
+        self.assertIn("Not passed: version chart speed scenarios tests fuzz\n", self.output)
+        self.assertFalse((self.tree / "dist").exists())
+        self.assertEqual(self.release(), ["chart", "speed", "scenarios", "tests", "fuzz"])
+
+    def test_only_different_checks_overlap(self):
+        self.release("--only", "build")
+        for other, succeeds in {"--only fuzz": True, "--only soak": False, "": False}.items():
+            (self.tree / ".build-tools/release-records/soak").unlink(missing_ok=True)
+            steps = self.release("--only", "soak", AT="soak", ACTION=f"env -u AT -u BUSBAR_BINARY deploy/release {other}", succeeds=succeeds)
+            self.assertEqual(steps, ["soak", "fuzz"] if succeeds else ["soak"])
+            self.assertEqual("another release" in self.output, not succeeds)
+
+    def test_a_wrong_selection_runs_nothing(self):
+        for options in ("--only test", "--only soak --skip fuzz", "--skip build", "--only build --program Sources/program"):
+            self.assertEqual(self.release(*options.split(), succeeds=False), [])
+
     def test_upgrade_tests_get_the_released_program(self):
         self.release("--skip", "chart,tests,fuzz,sanitizers,soak,packages")
         self.call("Tests/Runner/steps.sh", "build_release", "HEAD", self.tree / ".build/last/busbar")
