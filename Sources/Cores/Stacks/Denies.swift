@@ -77,13 +77,22 @@ extension [Entry] {
     /// A deletion can fail at any resource, and none may then be left without its Denies.
     ///
     /// The policy of a queue or a bus that is not deleted keeps its turn, because IAM rewrites its statements for a deleted principal.
+    /// It waits only for the policies that it may limit.
     func withDeniesLast() -> [Entry] {
         let holders: Set<TextKey> = Set(compactMap(\.holderKey))
         let isLast: (Entry) -> Bool = { (entry: Entry) -> Bool in
             entry.denies
                 && (!Activity.mergesStatements(entry.type) || entry.holderKeys.contains { holders.contains($0) })
         }
-        return filter { !isLast($0) } + filter(isLast)
+        let first: [Entry] = filter { !isLast($0) }
+        guard first.contains(where: \.denies) else { return first + filter(isLast) }
+        let denies: [Bool] = first.map(\.denies)
+        let ordered: [Entry] = first.delaying { (entry: Int, earlier: Int) -> Bool in
+            first[earlier].dependencies.contains(first[entry].logicalID)
+        } preferably: { (entry: Int, other: Int) -> Bool in
+            denies[entry] && !denies[other] && Activity.grantsAccess(first[other].type)
+        }
+        return ordered + filter(isLast)
     }
 }
 

@@ -194,13 +194,9 @@ struct Handover {
     }
 }
 
-extension JSONValue {
-    fileprivate var elements: [JSONValue] { array ?? [self] }
-}
-
 extension StackValue {
     /// With null for what is unknown.
-    fileprivate var knownPart: JSONValue {
+    var knownPart: JSONValue {
         switch content {
         case .scalar(let scalar):
             return scalar

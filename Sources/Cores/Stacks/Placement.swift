@@ -108,7 +108,11 @@ struct Placement {
 
 /// What the order of a deployment needs to know about a type.
 enum Activity {
+    static let function: String = "AWS::Lambda::Function"
     static let invokeConfig: String = "AWS::Lambda::EventInvokeConfig"
+
+    /// Whether it makes the present code and variables of a function available under a qualifier.
+    static func publishesCode(_ type: String) -> Bool { type == "AWS::Lambda::Version" || type == "AWS::Lambda::Alias" }
 
     /// Whether it moves events, or names the destinations of a function.
     static func sends(_ type: String) -> Bool { brake(of: type) != nil || type == invokeConfig }
@@ -136,6 +140,15 @@ enum Activity {
     /// Whether it consists of statements in the policy of a queue or a bus.
     static func mergesStatements(_ type: String) -> Bool {
         type.hasSuffix("Policy") && (type.hasBytePrefix("AWS::SQS::") || type.hasBytePrefix("AWS::Events::"))
+    }
+
+    /// Whether the deliveries that wait for a worker or for a retry fail without it.
+    static func isNeededByRetries(_ type: String) -> Bool {
+        [function, "AWS::Lambda::Alias", "AWS::Lambda::Permission", "AWS::Events::ApiDestination"].contains(type)
+    }
+
+    static func hasStatements(_ type: String) -> Bool {
+        sharesPolicies(type) || grantsAccess(type) || type == "AWS::KMS::Key"
     }
 
     static func grantsAccess(_ type: String) -> Bool { type.hasSuffix("Policy") || type == "AWS::Lambda::Permission" }

@@ -219,6 +219,10 @@ extension Planner {
         }
         if step.change != nil {
             step.route = route(of: step, wanted)
+            step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
+                steps.contains { $0.kind == .create && $0.resource.logicalID == id }
+            }
+            step.noteAccess(becoming: wanted)
             account(for: wanted, of: step)
             handover.note(wanted, of: step)
         }

@@ -111,7 +111,7 @@ struct Planner {
             isNew: stored == nil,
             changes: changes,
             unchangedCount: steps.count { $0.change == nil },
-            notes: notes(for: stored, retained: retained) + ordered.warningsOfOrder() + losses.notes,
+            notes: notes(for: stored, retained: retained) + warnings(of: ordered, retained: retained) + losses.notes,
             outputs: outputs,
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty
@@ -266,6 +266,19 @@ struct Planner {
             $0.change?.action == .update && Activity.sharesPolicies($0.entry.type)
                 && $0.entry.dependencies.contains(rule.logicalID)
         }
+    }
+
+    private func warnings(of ordered: [Step], retained: Set<TextKey>) -> [String] {
+        let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
+        var warnings: [String] = ordered.warningsOfOrder() + ordered.warningsOfAccess(deleting: deleted)
+        let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
+        if !awaited.isEmpty {
+            warnings.append(
+                "Deliveries that are still waiting can become dead letters, because these are deleted or replaced: "
+                    + "\(awaited.joined(separator: ", "))."
+            )
+        }
+        return warnings
     }
 
     private func notes(for stored: StoredStack?, retained: Set<TextKey>) -> [String] {

@@ -60,20 +60,40 @@ struct Rollback {
                 && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
         }
         let active: [Entry] = doomed.filter(isActive).inDeletionOrder(at: site)
-        let undone: [Entry] = changed.filter(isEarly) + active + changed.filter { !isEarly($0) }
-        for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site) {
+        let grants: [Entry] = grants(among: doomed, limitedBy: changed)
+        let undone: [Entry] = changed.filter(isEarly) + active + changed.filter { !isEarly($0) } + grants
+        for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site).withoutGaps() {
             if entry.role == .new { try run.delete([entry]) } else { try restore(entry) }
         }
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {
             $0.role == .current ? !$0.attempts.isEmpty : $0.role == .new && isActive($0) && !keys.contains($0.key)
         }
-        try run.delete(doomed.filter { !isActive($0) }, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
+        let passive: [Entry] = doomed.filter { !isActive($0) && !grants.contains($0) }
+        try run.delete(passive, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
+        reportWaitingEvents(of: passive, from: changed + active)
         for entry in kept { run.report(.note("\(entry.logicalID) stays in the stack, because of its DeletionPolicy.")) }
         for entry in entries where entry.role == .unused && !entry.attempts.isEmpty && entry.settled == nil {
             run.report(.note("\(entry.logicalID) was not made by this deployment, and stays as it is now."))
         }
         try conclude()
+    }
+
+    /// The new policies that must go before a restoration removes a Deny.
+    private func grants(among doomed: [Entry], limitedBy changed: [Entry]) -> [Entry] {
+        guard changed.contains(where: \.undoing.removesDeny) else { return [] }
+        let attached: [String] = changed.filter { $0.holderKey != nil }.flatMap(\.dependencies)
+        return doomed.filter { $0.onlyAllows && !attached.contains($0.logicalID) }
+    }
+
+    /// No call tells whether events wait for a function.
+    private func reportWaitingEvents(of deleted: [Entry], from senders: [Entry]) {
+        guard senders.contains(where: { Activity.sends($0.type) }) else { return }
+        for entry in deleted where entry.type == Activity.function && entry.identity != nil {
+            guard run.record.entries[entry.key] == nil, let name = entry.name else { continue }
+            let advice: String = "Deploy a function of that name to run them before they expire."
+            run.report(.note("Events may still be waiting for the deleted function \(name). \(advice)"))
+        }
     }
 
     /// The new resources that their policy keeps. The intent of one that was never created is not worth keeping.
@@ -134,6 +154,20 @@ struct Rollback {
         } catch {
             run.report(.note("The stack's empty record cannot be deleted: \(error)"))
             try run.finish()
+        }
+    }
+}
+
+extension [Entry] {
+    /// Delays each restoration that opens access until those that restrict it are done.
+    fileprivate func withoutGaps() -> [Entry] {
+        let changes: [AccessChange] = map(\.undoing)
+        guard changes.contains(where: \.restricts) else { return self }
+        // What has no policies keeps its turn, so a sender still returns only after the grants that it needs.
+        return delaying { (entry: Int, _: Int) -> Bool in
+            !Activity.hasStatements(self[entry].type)
+        } preferably: { (entry: Int, other: Int) -> Bool in
+            changes[entry].waits(for: changes[other])
         }
     }
 }

@@ -12,15 +12,17 @@ struct Route {
     var bus: TextKey?
     /// The buses to which it sends.
     var targets: Set<TextKey> = []
+    /// For a function that is created, or its version or alias: the buses to which it sends once something invokes it.
+    var relayed: Set<TextKey> = []
 
     func feeds(_ rule: Route) -> Bool { rule.bus.map { targets.contains($0) } ?? false }
 }
 
 extension Route {
-    /// A bus of the site is known by its name, and any other by its ARN.
+    /// A bus of the site is known by its name, and any other by its ARN. Any variable of a function may name a bus.
     init(of type: String, _ versions: [StackValue], at site: ResourceSite) {
         self.init()
-        guard Activity.sends(type), let latest = versions.last else { return }
+        guard Self.exists(for: type), let latest = versions.last else { return }
         let prefix: String = "arn:\(site.partition):events:\(site.region):\(site.account):event-bus/"
         func key(_ bus: String) -> TextKey {
             TextKey(bus.hasBytePrefix(prefix) ? String(bus.dropFirst(prefix.count)) : bus)
@@ -29,7 +31,11 @@ extension Route {
             bus = key(latest["EventBusName"]?.text ?? "default")
         }
         var values: [StackValue] = []
-        for version in versions { values += Self.targetProperties.compactMap { version[$0] } }
+        for version in versions {
+            values += Self.targetProperties.compactMap { version[$0] }
+            let variables: [StackValue] = version["Environment"]?["Variables"]?.children ?? []
+            targets.formUnion(variables.compactMap(\.text).map(key))
+        }
         while let value = values.popLast() {
             values += value.children
             guard let text = value.text, text.hasBytePrefix("arn:") else { continue }
@@ -38,39 +44,39 @@ extension Route {
     }
 
     init(of type: String, recorded versions: [Settings], at site: ResourceSite) {
-        let relevant: [Settings] = Activity.sends(type) ? versions : []
+        let relevant: [Settings] = Self.exists(for: type) ? versions : []
         self.init(of: type, relevant.map { StackValue(JSONValue.object($0.properties)) }, at: site)
     }
+
+    fileprivate static func exists(for type: String) -> Bool { Activity.sends(type) || type == Activity.function }
 }
 
 extension Planner {
-    /// Also with the buses that have no ARN yet.
+    /// Also with the buses that have no ARN yet. Of a function's buses, only those count that are new to it.
     func route(of step: Step, _ wanted: Wanted) -> Route {
-        guard Activity.sends(step.entry.type) else { return Route() }
+        let type: String = step.entry.type
+        let isCode: Bool = type == Activity.function || Activity.publishesCode(type)
+        guard Activity.sends(type) || isCode else { return Route() }
         func buses(in property: String) -> [TextKey] {
             guard let node = step.resource.properties[property] else { return [] }
             return blueprint.references(in: node).compactMap { busNames[TextKey($0.logicalID)] }
         }
-        var route: Route = Route(of: step.entry.type, [wanted.value], at: survey.inspector.site)
+        var route: Route = Route(of: type, [wanted.value], at: survey.inspector.site)
         if route.bus != nil, wanted.unknown.contains("EventBusName") {
             route.bus = buses(in: "EventBusName").first ?? TextKey("")
         }
         for property in Route.targetProperties { route.targets.formUnion(buses(in: property)) }
-        return route
-    }
-}
-
-extension [Step] {
-    /// Delays what sends to a bus until the rules of that bus are complete and enabled.
-    func withSendersAfterRules() -> [Step] {
-        guard contains(where: { !$0.route.targets.isEmpty }) else { return self }
-        let code: [Step] = filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }
-        let functions: Set<String> = Set(code.map(\.resource.logicalID))
-        return delaying { (step: Int, earlier: Int) -> Bool in
-            self[step].staysBehind(self[earlier], functions: functions)
-        } preferably: { (step: Int, other: Int) -> Bool in
-            !self[step].isBraked && self[step].route.feeds(self[other].route)
+        if type == Activity.function {
+            if wanted.unknown.contains("Environment") { route.targets.formUnion(buses(in: "Environment")) }
+            let settled: [Settings] = step.kind == .create ? [] : step.entry.settled.map { [$0] } ?? []
+            route.targets.subtract(Route(of: type, recorded: settled, at: survey.inspector.site).targets)
+        } else {
+            for need in steps where step.resource.source.dependencies.contains(need.resource.logicalID) {
+                route.targets.formUnion(need.route.relayed)
+                if isCode, need.entry.type == Activity.function { route.targets.formUnion(need.route.targets) }
+            }
         }
+        return isCode && step.kind == .create ? Route(relayed: route.targets) : route
     }
 }
 
@@ -78,10 +84,15 @@ extension [Entry] {
     /// Delays the deletion or restoration of a rule until what sends to its bus is deleted, or has moved back.
     func withRulesAfterSenders(restoring restored: Set<TextKey> = [], at site: ResourceSite) -> [Entry] {
         let isRestored: [Bool] = map { restored.contains($0.key) }
-        let routes: [Route] = map {
+        // An alias sends where its function does.
+        let senders: [Entry] = map { (entry: Entry) -> Entry in
+            guard Activity.publishesCode(entry.type) else { return entry }
+            return first { $0.type == Activity.function && entry.dependencies.contains($0.logicalID) } ?? entry
+        }
+        let routes: [Route] = senders.map {
             Route(of: $0.type, recorded: restored.contains($0.key) ? $0.attempts : $0.versions, at: site)
         }
-        let goals: [Route] = map {
+        let goals: [Route] = senders.map {
             Route(of: $0.type, recorded: restored.contains($0.key) ? [$0.earliest] : [], at: site)
         }
         guard (routes + goals).contains(where: { !$0.targets.isEmpty }) else { return self }
@@ -92,43 +103,5 @@ extension [Entry] {
             routes[other].feeds(routes[entry])
                 || (goals[entry].feeds(goals[other]) && !routes[entry].feeds(goals[other]))
         }
-    }
-}
-
-extension Array {
-    /// Keeps the order, except that an element waits for others. Both closures take the index of an element, and that of another.
-    ///
-    /// `mustFollow` is asked only about earlier elements, and always holds. `shouldFollow` holds unless it would close a cycle.
-    fileprivate func delaying(_ mustFollow: (Int, Int) -> Bool, preferably shouldFollow: (Int, Int) -> Bool)
-        -> [Element]
-    {
-        var followers: [[Int]] = map { _ in [] }
-        var waits: [Int] = map { _ in 0 }
-        for index in indices {
-            for earlier in 0..<index where mustFollow(index, earlier) {
-                followers[earlier].append(index)
-                waits[index] += 1
-            }
-        }
-        for index in indices {
-            let leaders: [Int] = indices.filter { shouldFollow(index, $0) }
-            var behind: Set<Int> = [index]
-            var pending: [Int] = leaders.isEmpty ? [] : [index]
-            while let next = pending.popLast() {
-                for follower in followers[next] where behind.insert(follower).inserted { pending.append(follower) }
-            }
-            for leader in leaders where !behind.contains(leader) {
-                followers[leader].append(index)
-                waits[index] += 1
-            }
-        }
-        var result: [Element] = []
-        while let next = waits.firstIndex(of: 0) {
-            result.append(self[next])
-            waits[next] = -1
-            for follower in followers[next] { waits[follower] -= 1 }
-        }
-        precondition(result.count == count, "no wait closes a cycle")
-        return result
     }
 }

@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 import StackResources
 import StackTemplates
@@ -28,16 +29,43 @@ struct Step {
     var isBraked: Bool = false
     /// Empty if the plan expects no change.
     var route: Route = Route()
+    var access: AccessChange = AccessChange()
+    /// The logical ids of its dependencies that are created.
+    var newNeeds: Set<String> = []
 
+    /// Whether it is in use, and begins to use a resource that is created: a queue its dead-letter queue, or a function its role.
+    fileprivate var adopts: Bool { kind != .create && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
     fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
     /// Also if an earlier command has created it.
     fileprivate var isNew: Bool { kind == .create || entry.role != .current }
 
+    /// Nobody uses an identity, a bus or a key before it is created, and others may name it literally, so it does not wait for a Deny.
+    mutating func noteAccess(becoming wanted: Wanted) {
+        guard kind != .create || Activity.grantsAccess(entry.type) else { return }
+        let former: JSONObject = kind == .create ? [:] : entry.settled?.properties ?? [:]
+        access = AccessChange(of: entry.type, from: former, to: wanted.value.knownPart.object ?? [:])
+    }
+
+    fileprivate func prefersToFollow(_ other: Step) -> Bool {
+        if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
+        return !isBraked && route.feeds(other.route)
+    }
+
+    /// Whether a dependent needs only its name and ARN, which an update keeps.
+    private func letsPass(_ dependent: Step) -> Bool {
+        guard kind != .create, !Activity.sends(entry.type), !Activity.grantsAccess(entry.type),
+            !dependent.resource.source.dependsOn.contains(resource.logicalID)
+        else { return false }
+        if Activity.grantsAccess(dependent.entry.type) { return true }
+        return (adopts || !route.targets.isEmpty) && !Activity.publishesCode(dependent.entry.type)
+    }
+
     /// What no delay of `earlier` may reverse. `functions` has the logical ids of functions and their parts.
-    func staysBehind(_ earlier: Step, functions: Set<String>) -> Bool {
+    fileprivate func staysBehind(_ earlier: Step, functions: Set<String>) -> Bool {
         let needs: [String] = resource.source.dependencies
         let id: String = earlier.resource.logicalID
-        if id == resource.logicalID || needs.contains(id) { return true }
+        if id == resource.logicalID { return true }
+        if needs.contains(id) { return !earlier.letsPass(self) }
         guard Activity.sends(entry.type), !isBraked else { return false }
         if earlier.entry.type == Activity.invokeConfig {
             return earlier.resource.source.dependencies.contains { functions.contains($0) && needs.contains($0) }
@@ -103,7 +131,49 @@ extension [Step] {
             return ordered + starts
         }
         let all: [Step] = steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
-        return all.withSendersAfterRules()
+        return all.withSafeDelays()
+    }
+
+    /// Delays what sends to a bus until the rules of that bus are complete and enabled, and what opens access until the Denies are there.
+    private func withSafeDelays() -> [Step] {
+        let code: [Step] = filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }
+        let functions: Set<String> = Set(code.map(\.resource.logicalID))
+        let hasSender: Bool = contains { !$0.route.targets.isEmpty }
+        let isAwaited: [Bool] = map { (hasSender && $0.route.bus != nil) || $0.access.restricts }
+        guard isAwaited.contains(true) else { return self }
+        return delaying { (step: Int, earlier: Int) -> Bool in
+            self[step].staysBehind(self[earlier], functions: functions)
+        } preferably: { (step: Int, other: Int) -> Bool in
+            isAwaited[other] && self[step].prefersToFollow(self[other])
+        }
+    }
+
+    /// For steps in the order of their execution: where somebody may gain access that neither template grants.
+    func warningsOfAccess(deleting removed: [Entry]) -> [String] {
+        var warnings: [String] = []
+        func warn(_ early: [Step], before late: String) {
+            guard !early.isEmpty else { return }
+            let ids: String = early.map(\.resource.logicalID).joined(separator: ", ")
+            warnings.append(
+                "The change of \(ids) must precede \(late). In between, a Deny may be missing. "
+                    + "To avoid that, restrict access in one deployment, and widen it in the next."
+            )
+        }
+        for (index, step) in enumerated() where step.access.restricts {
+            let early: [Step] = self[..<index].filter { (earlier: Step) -> Bool in
+                guard earlier.adopts else {
+                    return earlier.newNeeds.isEmpty && step.newNeeds.isEmpty
+                        && earlier.access.opensGap(before: step.access)
+                }
+                return step.access.addsDeny && !Activity.sends(earlier.entry.type)
+                    && !earlier.newNeeds.isDisjoint(with: step.newNeeds)
+            }
+            warn(early, before: "that of \(step.resource.logicalID)")
+        }
+        for entry in removed where entry.onlyAllows {
+            warn(filter { $0.access.removesDeny && $0.newNeeds.isEmpty }, before: "the deletion of \(entry.logicalID)")
+        }
+        return warnings
     }
 
     /// For steps in the order of their execution: where their dependencies have forced an order that is not safe.
@@ -139,7 +209,7 @@ extension [Step] {
                 )
             }
             if Activity.brake(of: step.entry.type) != nil { senders.append(id) }
-            if Activity.sends(step.entry.type) { started.append(step) }
+            if Activity.sends(step.entry.type) || !step.route.targets.isEmpty { started.append(step) }
         }
         return warnings
     }

@@ -1,0 +1,98 @@
+import EventModel
+import SansIO
+import StackResources
+
+/// How a write changes who may do what. Between two writes, nobody may gain access that neither template grants.
+struct AccessChange {
+    private static let links: [String] = ["ManagedPolicyArns", "Groups"]
+
+    var addsAllow: Bool = false
+    var removesAllow: Bool = false
+    var addsDeny: Bool = false
+    var removesDeny: Bool = false
+    /// An identity gains or loses a managed policy or a group, which may both allow and deny.
+    var addsLink: Bool = false
+    var removesLink: Bool = false
+
+    /// Whether another change may have to wait for it.
+    var restricts: Bool { addsDeny || removesAllow || addsLink || removesLink }
+
+    /// Of two that each need the other first, neither waits.
+    func waits(for other: AccessChange) -> Bool { needs(other) && !other.needs(self) }
+
+    /// Whether a gap opens if it precedes the other.
+    func opensGap(before other: AccessChange) -> Bool {
+        (addsAllow && other.addsDeny) || (removesDeny && other.removesAllow)
+    }
+
+    private func needs(_ other: AccessChange) -> Bool {
+        if other.addsDeny || other.addsLink, addsAllow || addsLink || removesDeny || removesLink { return true }
+        return (removesDeny || removesLink) && (other.removesAllow || other.removesLink)
+    }
+}
+
+extension AccessChange {
+    /// What is unknown or secret is null.
+    init(of type: String, from former: JSONObject, to wanted: JSONObject) {
+        self.init()
+        guard Activity.hasStatements(type) else { return }
+        let added: Parts = Parts(of: type, in: wanted, beyond: former)
+        let removed: Parts = Parts(of: type, in: former, beyond: wanted)
+        addsAllow = added.hasAllow
+        addsDeny = added.hasDeny
+        addsLink = added.hasLink
+        removesAllow = removed.hasAllow
+        removesDeny = removed.hasDeny
+        removesLink = removed.hasLink
+    }
+
+    /// What one set of properties has, and another lacks.
+    private struct Parts {
+        let hasAllow: Bool
+        let hasDeny: Bool
+        let hasLink: Bool
+
+        init(of type: String, in properties: JSONObject, beyond other: JSONObject) {
+            func differs(in names: [String]) -> Bool {
+                names.contains { (name: String) -> Bool in
+                    let known: [JSONValue] = other[name]?.elements ?? []
+                    return (properties[name]?.elements ?? []).contains { $0 != "" && !known.contains($0) }
+                }
+            }
+            let isPolicy: Bool = Activity.grantsAccess(type)
+            // All statements of a policy are new to a new holder.
+            let hasNewHolder: Bool = isPolicy && differs(in: Placement.holderLists)
+            let known: [JSONValue] = hasNewHolder ? [] : JSONValue.object(other).statements
+            let all: [JSONValue] = JSONValue.object(properties).statements
+            let own: [JSONValue] = all.filter { (statement: JSONValue) -> Bool in
+                !known.contains { PropertyShape.document.matches(statement, $0) }
+            }
+            // A permission has its one Allow in its properties.
+            let isPermission: Bool = isPolicy && all.isEmpty && properties["Action"] != nil
+            hasAllow =
+                own.contains { $0.denyStatements.isEmpty } || (isPermission && differs(in: ["Action", "Principal"]))
+            hasDeny = own.contains { !$0.denyStatements.isEmpty } || differs(in: [Entry.boundary])
+            hasLink = !isPolicy && differs(in: AccessChange.links)
+        }
+    }
+}
+
+extension Entry {
+    /// What its rollback does.
+    var undoing: AccessChange {
+        AccessChange(of: type, from: latest.properties, to: role == .new ? [:] : earliest.properties)
+    }
+
+    /// Whether it is a policy without a Deny.
+    var onlyAllows: Bool { type.hasSuffix("Policy") && !denies }
+}
+
+extension JSONValue {
+    var elements: [JSONValue] { array ?? [self] }
+
+    /// Those of all policies within this value.
+    fileprivate var statements: [JSONValue] {
+        guard let object else { return (array ?? []).flatMap(\.statements) }
+        return object["Effect"] == nil ? object.members.flatMap(\.value.statements) : [self]
+    }
+}

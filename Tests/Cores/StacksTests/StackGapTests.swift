@@ -1,0 +1,167 @@
+import Stacks
+import Testing
+
+/// No order of a template lets a write open access before its Deny, or feed a bus before its rules.
+@Suite struct StackGapTests {
+    private static let user = "U IAM::User 'UserName':'u'"
+    private static let queue = "Q SQS::Queue 'QueueName':'q'"
+    private static let trust = "'AssumeRolePolicyDocument':\(TypeBench.trust.filter { $0 != "\n" })"
+
+    private let bench: EngineBench
+
+    init() throws {
+        bench = try EngineBench()
+        bench.scene.code.files["src"] = "one"
+    }
+
+    private static func document(_ statements: [String], principal: String = "") -> String {
+        let all = statements.map { (statement: String) -> String in
+            let words = statement.split(separator: " ")
+            return
+                "{'Sid':'\(words[0] + words[1])','Effect':'\(words[0])',\(principal)'Action':'sqs:\(words[1])','Resource':'*'}"
+        }
+        return "'PolicyDocument':{'Version':'2012-10-17','Statement':[\(all.joined(separator: ","))]}"
+    }
+
+    private func policy(_ id: String, of holders: String = "'Users':[@U]", _ statements: String...) -> String {
+        "\n\(id) IAM::Policy \(holders),'PolicyName':'\(id)',\(Self.document(statements))"
+    }
+
+    private func queuePolicy(_ id: String, of queues: String = "@Q", _ statements: String...) -> String {
+        "\n\(id) SQS::QueuePolicy 'Queues':[\(queues)],\(Self.document(statements, principal: "'Principal':'*',"))"
+    }
+
+    private func function(role: String = "@R.Arn", _ more: String = "") -> String {
+        "\nF Lambda::Function 'Runtime':'python3.12','Handler':'a.b','Code':'src','Role':\(role)\(more)"
+    }
+
+    /// A rule that fails when it is created, which is after the rules that it names and all policies.
+    private func failing(after needs: String = "") -> String {
+        "\nBad Events::Rule 'EventBusName':'none','EventPattern':{'source':['x']}|'DependsOn':[\(needs)]"
+    }
+
+    private func notes(_ resources: String) throws -> [String] {
+        try bench.engine().plan(try bench.request(resources)).notes
+    }
+
+    /// What a deployment, with its rollback, does to these resources.
+    private func history(of ids: String..., in resources: String) -> [String] {
+        bench.progress = []
+        _ = bench.failure { try bench.deploy(resources) }
+        return bench.progress.compactMap { (event: StackProgress) -> String? in
+            switch event {
+            case .done(let action, let id, _) where ids.contains(id): "\(action.rawValue) \(id)"
+            case .note(let text): ids.first { text.hasPrefix("Restored \($0) ") }.map { "restore \($0)" }
+            default: nil
+            }
+        }
+    }
+
+    @Test func aDenyComesBeforeTheAllowThatItLimitsAndGoesAfterIt() throws {
+        try bench.deploy(Self.queue)
+        let both = Self.queue + queuePolicy("A", "Allow SendMessage") + queuePolicy("D", "Deny PurgeQueue")
+        #expect(try notes(both) == [])
+        #expect(history(of: "A", "D", in: both + failing()) == ["create D", "create A", "delete A", "delete D"])
+
+        try bench.deploy(Self.queue + queuePolicy("Z", "Allow SendMessage") + queuePolicy("D", "Deny PurgeQueue"))
+        #expect(history(of: "Z", "D", in: Self.queue) == ["delete Z", "delete D"])
+    }
+
+    @Test(arguments: [("A", "D"), ("Z", "D")])
+    func updatesAndTheirRollbackKeepThatOrder(allow: String, deny: String) throws {
+        let narrow = Self.user + policy(deny, "Deny PurgeQueue") + policy(allow, "Allow ListQueues")
+        let wide = Self.user + policy(allow, "Allow ListQueues", "Allow SendMessage")
+        let limited = wide + policy(deny, "Deny PurgeQueue", "Deny SendMessage")
+        try bench.deploy(narrow)
+        let expected = ["update \(deny)", "update \(allow)", "restore \(allow)", "restore \(deny)"]
+        #expect(history(of: allow, deny, in: limited + failing()) == expected)
+        try bench.deploy(limited)
+        #expect(history(of: allow, deny, in: narrow) == ["update \(allow)", "update \(deny)"])
+    }
+
+    @Test func aRollbackDeletesANewAllowBeforeItRemovesADeny() throws {
+        try bench.deploy(Self.user + policy("D", "Deny PurgeQueue"))
+        let limited = Self.user + policy("A", "Allow SendMessage") + policy("D", "Deny PurgeQueue", "Deny SendMessage")
+        #expect(history(of: "A", "D", in: limited + failing()) == ["update D", "create A", "delete A", "restore D"])
+    }
+
+    @Test func anIdentityGetsItsInlineAllowAfterADenyThatNamesIt() throws {
+        try bench.deploy(Self.user)
+        let inline = "\(Self.user),'Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]"
+        #expect(history(of: "U", "D", in: inline + policy("D", "Deny SendMessage")) == ["create D", "update U"])
+    }
+
+    @Test func thePlanWarnsIfNoOrderIsSafe() throws {
+        try bench.deploy(Self.user)
+        let crossed =
+            policy("A", "Allow SendMessage", "Deny PurgeQueue") + policy("B", "Allow PurgeQueue", "Deny SendMessage")
+        #expect(try notes(Self.user + crossed).contains { $0.contains("A must precede that of B") })
+
+        try bench.deploy(
+            Self.user + policy("A", "Allow SendMessage") + policy("D", "Allow ListQueues", "Deny SendMessage")
+        )
+        let found = try notes(Self.user + policy("D", "Allow ListQueues"))
+        #expect(found.contains { $0.contains("D must precede the deletion of A") })
+    }
+
+    @Test func aReplacementIsUsedOnlyWithItsDenies() throws {
+        func resources(_ name: String) -> String {
+            "Dead SQS::Queue 'QueueName':'\(name)'\nR IAM::Role 'RoleName':'\(name)',\(Self.trust)" + function()
+                + "\nQ SQS::Queue 'RedrivePolicy':{'deadLetterTargetArn':@Dead.Arn,'maxReceiveCount':1}"
+                + queuePolicy("OfQueues", of: "@Dead,@Q", "Deny PurgeQueue")
+                + policy("OfRole", of: "'Roles':[@R]", "Deny SendMessage")
+        }
+        try bench.deploy(resources("a"))
+        #expect(try notes(resources("b")) == [])
+        let found = history(of: "Q", "F", "OfQueues", "OfRole", in: resources("b"))
+        #expect(Set(found.prefix(2)) == ["update OfQueues", "update OfRole"])
+        #expect(Set(found.dropFirst(2)) == ["update Q", "update F"])
+    }
+
+    /// The function both receives from the bus and sends to it.
+    private func sender(to bus: String, through target: String = "@F.Arn", _ more: String = "") -> String {
+        "B Events::EventBus 'Name':'\(bus)'\nR IAM::Role \(Self.trust)"
+            + function(",'Environment':{'Variables':{'BUS':@B}}\(more)")
+            + "\nIn Events::Rule 'EventBusName':@B,'EventPattern':{'source':['x']},'Targets':[{'Id':'t','Arn':\(target)}]"
+            + "\nP Lambda::Permission 'FunctionName':\(target),'Action':'lambda:InvokeFunction',"
+            + "'Principal':'events.amazonaws.com','SourceArn':@In.Arn"
+    }
+
+    @Test func aFunctionMovesToANewBusAfterItsRulesAndBackBeforeThem() throws {
+        try bench.deploy(sender(to: "a"))
+        #expect(try !notes(sender(to: "b")).contains { $0.hasPrefix("Because of") })
+        let found = history(of: "F", "In", in: sender(to: "b") + failing(after: "'F'"))
+        #expect(found == ["replace In", "update In", "update F", "restore F", "delete In"])
+    }
+
+    @Test func soDoesItsAlias() throws {
+        func resources(_ bus: String) -> String {
+            sender(to: bus, through: "@L") + "\nV\(bus) Lambda::Version 'FunctionName':@F"
+                + "\nL Lambda::Alias 'Name':'live','FunctionName':@F,'FunctionVersion':@V\(bus).Version"
+        }
+        try bench.deploy(resources("a"))
+        let found = history(of: "L", "In", in: resources("b") + failing(after: "'L'"))
+        #expect(found == ["replace In", "update In", "update L", "restore L", "delete In"])
+    }
+
+    @Test func newCodeAloneStillPrecedesTheRulesThatInvokeIt() throws {
+        try bench.deploy(sender(to: "a"))
+        bench.scene.code.files["src"] = "two"
+        let more =
+            "\nMore Events::Rule 'EventBusName':@B,'EventPattern':{'source':['y']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
+        #expect(history(of: "F", "More", in: sender(to: "a") + more) == ["update F", "create More"])
+    }
+
+    @Test func whatInvokesANewFunctionWaitsForTheRulesOfItsBus() throws {
+        let tick = "\nTick Events::Rule 'ScheduleExpression':'rate(1 minute)','Targets':[{'Id':'t','Arn':@F.Arn}]"
+        #expect(history(of: "In", "Tick", in: sender(to: "a") + tick) == ["create In", "update In", "create Tick"])
+    }
+
+    @Test func eventsThatWaitForAFunctionAreMentioned() throws {
+        try bench.deploy(sender(to: "a", ",'FunctionName':'f'"))
+        let renamed = sender(to: "a", ",'FunctionName':'g'")
+        #expect(try notes(renamed).contains { $0.hasSuffix("are deleted or replaced: F, P.") })
+        #expect(history(of: "F", in: renamed + failing(after: "'In'")) == ["replace F", "delete F"])
+        #expect(bench.progress.contains { "\($0)".contains("waiting for the deleted function g.") })
+    }
+}
