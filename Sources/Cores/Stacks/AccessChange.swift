@@ -32,7 +32,6 @@ struct AccessChange {
 }
 
 extension AccessChange {
-    /// What is unknown or secret is null.
     init(of type: String, from former: JSONObject, to wanted: JSONObject) {
         self.init()
         guard Activity.hasStatements(type) else { return }

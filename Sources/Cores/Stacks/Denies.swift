@@ -47,6 +47,9 @@ extension Entry {
         return holderKeys.contains(key)
     }
 
+    /// For a policy with a Deny: whether it is attached to the resource, or names it.
+    func hasDeny(for entry: Entry) -> Bool { isPolicy(of: entry) || LingeringDenies(for: [entry]).isNamed(by: self) }
+
     /// The properties of a policy without these holders in its lists, except those that `wanted` lists too.
     static func omitting(_ holders: Set<TextKey>, from properties: JSONObject, unlessIn wanted: JSONObject)
         -> JSONObject

@@ -30,6 +30,8 @@ final class Deployer {
     private var untouched: [TextKey: Prior] = [:]
     /// The updates that the cleanup completes, because their resources keep a Deny until the commit.
     private var postponed: [Work] = []
+    /// The updates that the cleanup completes last, because their resources keep a Deny for what it deletes.
+    private var lingering: [Work] = []
 
     private var site: ResourceSite { run.inspector.site }
 
@@ -89,6 +91,10 @@ final class Deployer {
             let fixed: [String] = wanted.changes(from: recorded.earliest).filter(step.resource.type.schema.replaces)
             guard fixed.isEmpty || recorded.settled == nil else {
                 throw Self.failure(id, "\(fixed.joined(separator: ", ")) needs a replacement that was not planned")
+            }
+            if step.access.removesDeny, let kept = keepingDenies(of: recorded, in: wanted.settings.properties) {
+                lingering.append(Work(step: step, wanted: wanted))
+                wanted = wanted.replacingProperties(with: kept)
             }
             let properties: JSONObject = wanted.settings.properties
             if let interim = deployment.handover.interim(of: step, becoming: properties, leaving: leavingHolders) {
@@ -239,12 +245,17 @@ final class Deployer {
         return identity
     }
 
-    /// The queues and identities that the cleanup will delete. That can fail, so they keep their Denies until then.
-    private var leavingHolders: Set<TextKey> {
+    /// What the cleanup will delete. That can fail, so these keep their Denies until then.
+    private var leaving: [Entry] {
         let staying: Set<TextKey> = deployment.skipped.union(deployment.retained)
             .union(deployment.steps.map(\.entry.key))
-        let leaving: [Entry] = run.record.entries.values.filter { $0.role == .current && !staying.contains($0.key) }
-        return Set(leaving.compactMap(\.holderKey))
+        return run.record.entries.values.filter { !staying.contains($0.key) }
+    }
+
+    private var leavingHolders: Set<TextKey> { Set(leaving.filter { $0.role == .current }.compactMap(\.holderKey)) }
+
+    private func keepingDenies(of entry: Entry, in wanted: JSONObject) -> JSONObject? {
+        LingeringDenies(for: leaving).keeping(from: entry.versions, in: wanted, of: entry.type)
     }
 
     private func isUnchanged(_ entry: Entry, by work: Work) -> Bool {
@@ -382,7 +393,7 @@ final class Deployer {
         run.record.entries[entry.key]?.identity = identity
         run.record.entries[entry.key]?.settled = work.wanted.settings
         run.record.entries[entry.key]?.attempts = []
-        reportDone(work.step)
+        if postponedWork(of: work.step)?.wanted.settings == work.wanted.settings { reportDone(work.step) }
     }
 
     private func cleanUp() throws(StackError) {
@@ -393,6 +404,11 @@ final class Deployer {
         // A resource that is updated only in part may still need them.
         let unused: [Entry] = run.leftovers.isEmpty ? run.record.sortedEntries.filter { $0.role == .unused } : []
         try run.delete(unused)
+        for work in lingering where keepingDenies(of: entry(of: work), in: work.wanted.settings.properties) == nil {
+            try run.checkContinuation()
+            run.record.entries[work.step.entry.key]?.attempts = [work.wanted.settings]
+            complete(work)
+        }
         if unused.contains(where: { $0.type.hasSuffix("Policy") }) {
             for step in deployment.steps where Activity.sharesPolicies(step.entry.type) {
                 try run.checkContinuation()

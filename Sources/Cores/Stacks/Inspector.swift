@@ -19,13 +19,19 @@ enum Sighting {
 /// Which data a deletion may destroy.
 enum DataConsent {
     case nothing
-    /// A key, whose deletion can be cancelled, and an archive without events.
+    /// A key, whose deletion can be cancelled.
+    case keys
+    /// Also an archive that counts no events.
     case nominal
     case everything
 
     func covers(_ contents: String, of entry: Entry) -> Bool {
-        self == .everything
-            || (self == .nominal && (entry.type == "AWS::KMS::Key" || contents.hasBytePrefix("an archive of 0 ")))
+        switch self {
+        case .nothing: false
+        case .keys: entry.type == "AWS::KMS::Key"
+        case .nominal: entry.type == "AWS::KMS::Key" || contents.hasBytePrefix("an archive of 0 ")
+        case .everything: true
+        }
     }
 }
 

@@ -108,6 +108,7 @@ struct Placement {
 
 /// What the order of a deployment needs to know about a type.
 enum Activity {
+    static let archive: String = "AWS::Events::Archive"
     static let function: String = "AWS::Lambda::Function"
     static let invokeConfig: String = "AWS::Lambda::EventInvokeConfig"
 

@@ -226,6 +226,7 @@ extension Planner {
             account(for: wanted, of: step)
             handover.note(wanted, of: step)
         }
+        keyAliases.note(wanted, of: step)
         taken.insert(step.entry.key)
         steps.append(step)
     }

@@ -39,6 +39,7 @@ struct Planner {
     var nextGenerations: [TextKey: Int]
     var addedBytes: Int = 0
     var handover: Handover = Handover()
+    var keyAliases: KeyAliases = KeyAliases()
     /// By logical id.
     var busNames: [TextKey: TextKey] = [:]
 
@@ -82,7 +83,7 @@ struct Planner {
         var retained: Set<TextKey> = []
         let removals: [StackChange] = try planRemovals(retained: &retained)
         let losses: Survey.Losses = try survey.losses()
-        problems += losses.problems
+        problems += losses.problems + keyAliases.problems
         let outputs: [StackOutput] = plannedOutputs()
         let exports: ExportUse = ExportUse(from: former.outputs, to: outputs, importing: binding.imported)
         try checkExports(exports)
@@ -271,6 +272,17 @@ struct Planner {
     private func warnings(of ordered: [Step], retained: Set<TextKey>) -> [String] {
         let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
         var warnings: [String] = ordered.warningsOfOrder() + ordered.warningsOfAccess(deleting: deleted)
+        for entry in former.sortedEntries where !taken.contains(entry.key) {
+            let stays: Bool = retained.contains(entry.key) || request.abandons.contains(entry.logicalID)
+            let denies: LingeringDenies = LingeringDenies(for: [entry])
+            for step in steps where step.access.removesDeny && denies.isNamed(by: step.entry) {
+                guard stays || !LingeringDenies.canKeep(in: step.entry) else { continue }
+                warnings.append(
+                    "The former \(entry.logicalID) loses the Deny that \(step.resource.logicalID) has for it, "
+                        + (stays ? "although it stays." : "before it is deleted.")
+                )
+            }
+        }
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.append(

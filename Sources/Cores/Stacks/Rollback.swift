@@ -38,13 +38,7 @@ struct Rollback {
         run.report(.rollingBack)
         run.isRollingBack = true
         run.record.status = .rollingBack
-        do throws(CallFailure) {
-            try run.lease.write(run.record)
-        } catch {
-            // The stored intents cover all that a rollback does, so a full quota does not stop it.
-            try run.checkContinuation()
-            run.report(.note("The stack's record cannot be written: \(error)"))
-        }
+        try writeRecord()
         let entries: [Entry] = run.record.sortedEntries
         let kept: [Entry] = retained(among: entries.filter { $0.role == .new })
         let keys: Set<TextKey> = Set(kept.map(\.key))
@@ -62,21 +56,41 @@ struct Rollback {
         let active: [Entry] = doomed.filter(isActive).inDeletionOrder(at: site)
         let grants: [Entry] = grants(among: doomed, limitedBy: changed)
         let undone: [Entry] = changed.filter(isEarly) + active + changed.filter { !isEarly($0) } + grants
+        var lingering: [TextKey] = []
         for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site).withoutGaps() {
-            if entry.role == .new { try run.delete([entry]) } else { try restore(entry) }
+            if entry.role == .new {
+                try run.delete([entry])
+            } else if try restoreKeepingDenies(entry) {
+                lingering.append(entry.key)
+            }
         }
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {
-            $0.role == .current ? !$0.attempts.isEmpty : $0.role == .new && isActive($0) && !keys.contains($0.key)
+            $0.role == .current
+                ? !$0.attempts.isEmpty && !lingering.contains($0.key)
+                : $0.role == .new && isActive($0) && !keys.contains($0.key)
         }
         let passive: [Entry] = doomed.filter { !isActive($0) && !grants.contains($0) }
         try run.delete(passive, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
+        for entry in lingering.compactMap({ run.record.entries[$0] }) where keepingDenies(of: entry) == nil {
+            try restore(entry)
+        }
         reportWaitingEvents(of: passive, from: changed + active)
         for entry in kept { run.report(.note("\(entry.logicalID) stays in the stack, because of its DeletionPolicy.")) }
         for entry in entries where entry.role == .unused && !entry.attempts.isEmpty && entry.settled == nil {
             run.report(.note("\(entry.logicalID) was not made by this deployment, and stays as it is now."))
         }
         try conclude()
+    }
+
+    /// The stored intents cover all resources that a rollback changes, so a full quota does not stop it.
+    private func writeRecord() throws(StackError) {
+        do throws(CallFailure) {
+            try run.lease.write(run.record)
+        } catch {
+            try run.checkContinuation()
+            run.report(.note("The stack's record cannot be written: \(error)"))
+        }
     }
 
     /// The new policies that must go before a restoration removes a Deny.
@@ -108,16 +122,37 @@ struct Rollback {
         }
     }
 
-    private func restore(_ entry: Entry) throws(StackError) {
+    /// The former properties with the Denies that name a new resource, which may turn out to stay; nil if there are none.
+    private func keepingDenies(of entry: Entry) -> JSONObject? {
+        LingeringDenies(for: run.record.entries.values.filter { $0.role == .new })
+            .keeping(from: entry.attempts, in: entry.earliest.properties, of: entry.type)
+    }
+
+    /// True if the entry is restored except for such Denies.
+    private func restoreKeepingDenies(_ entry: Entry) throws(StackError) -> Bool {
+        guard let properties = keepingDenies(of: entry) else {
+            try restore(entry)
+            return false
+        }
+        let interim: Settings = Settings(properties: properties, secrets: entry.earliest.secrets)
+        var intent: Entry = entry
+        intent.attempts = entry.attempts.filter { $0 != interim } + [interim]
+        run.record.entries[entry.key] = intent
+        try writeRecord()
+        try restore(intent, to: interim)
+        return run.record.entries[entry.key]?.attempts == [interim]
+    }
+
+    private func restore(_ entry: Entry, to interim: Settings? = nil) throws(StackError) {
         // A new queue or identity may turn out to stay, so it keeps its Denies until it is deleted.
         let new: Set<TextKey> = Set(run.record.entries.values.filter { $0.role == .new }.compactMap(\.holderKey))
         try run.checkContinuation()
         let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.earliest.properties).denyStatements.isEmpty
-        restore(entry, sparing: keepsDenying ? new : [])
+        restore(entry, to: interim, sparing: keepsDenying ? new : [])
     }
 
-    private func restore(_ entry: Entry, sparing spared: Set<TextKey>) {
-        let settled: Settings = entry.earliest
+    private func restore(_ entry: Entry, to interim: Settings?, sparing spared: Set<TextKey>) {
+        let settled: Settings = interim ?? entry.earliest
         let whole: JSONObject = entry.keepingOutsideParts(in: vault.reveal(settled))
         let restored: JSONObject = run.plan.keepingRetention(of: entry, in: whole)
         let identity: ResourceIdentity?
@@ -138,7 +173,8 @@ struct Rollback {
             let paths: String = lost.joined(separator: ", ")
             return run.leave(entry, "is restored except for \(paths), since the former secret is not recorded")
         }
-        run.record.entries[entry.key]?.attempts = []
+        run.record.entries[entry.key]?.attempts = interim.map { [$0] } ?? []
+        guard interim == nil else { return }
         run.record.entries[entry.key]?.outsideParts = [:]
         if identity != nil { run.report(.note("Restored \(entry.logicalID) (\(entry.type))")) }
     }

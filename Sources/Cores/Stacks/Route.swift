@@ -8,7 +8,7 @@ import TemplateTree
 struct Route {
     static let targetProperties: [String] = ["Targets", "Target", "DestinationConfig"]
 
-    /// The bus whose events a rule matches; nil for other resources.
+    /// The bus whose events a rule or an archive matches; nil for other resources.
     var bus: TextKey?
     /// The buses to which it sends.
     var targets: Set<TextKey> = []
@@ -30,6 +30,7 @@ extension Route {
         if type == "AWS::Events::Rule", latest["EventPattern"] != nil {
             bus = key(latest["EventBusName"]?.text ?? "default")
         }
+        if type == Activity.archive { bus = key(latest["SourceArn"]?.text ?? "") }
         var values: [StackValue] = []
         for version in versions {
             values += Self.targetProperties.compactMap { version[$0] }
@@ -48,7 +49,9 @@ extension Route {
         self.init(of: type, relevant.map { StackValue(JSONValue.object($0.properties)) }, at: site)
     }
 
-    fileprivate static func exists(for type: String) -> Bool { Activity.sends(type) || type == Activity.function }
+    fileprivate static func exists(for type: String) -> Bool {
+        Activity.sends(type) || type == Activity.function || type == Activity.archive
+    }
 }
 
 extension Planner {
@@ -56,14 +59,14 @@ extension Planner {
     func route(of step: Step, _ wanted: Wanted) -> Route {
         let type: String = step.entry.type
         let isCode: Bool = type == Activity.function || Activity.publishesCode(type)
-        guard Activity.sends(type) || isCode else { return Route() }
+        guard Route.exists(for: type) || isCode else { return Route() }
         func buses(in property: String) -> [TextKey] {
             guard let node = step.resource.properties[property] else { return [] }
             return blueprint.references(in: node).compactMap { busNames[TextKey($0.logicalID)] }
         }
         var route: Route = Route(of: type, [wanted.value], at: survey.inspector.site)
-        if route.bus != nil, wanted.unknown.contains("EventBusName") {
-            route.bus = buses(in: "EventBusName").first ?? TextKey("")
+        if route.bus != nil, let property = wanted.unknown.first(where: ["EventBusName", "SourceArn"].contains) {
+            route.bus = buses(in: property).first ?? TextKey("")
         }
         for property in Route.targetProperties { route.targets.formUnion(buses(in: property)) }
         if type == Activity.function {

@@ -119,7 +119,7 @@ final class StackRun {
         for entry in entries.inDeletionOrder(at: inspector.site).withDeniesLast() {
             try checkContinuation()
             let reason: String?
-            if entry.denies, let holder = staying.first(where: entry.isPolicy) {
+            if entry.denies, let holder = staying.first(where: entry.hasDeny) {
                 reason = "it has a Deny for \(holder.logicalID), which stays"
             } else if needed.contains(TextKey(entry.logicalID)) {
                 reason = "a resource that stays needs it"
@@ -140,9 +140,16 @@ final class StackRun {
         }
     }
 
+    /// The count of an archive lags, so a new one that seems empty may have the only copy of events that it has taken over.
+    private var dataConsent: DataConsent {
+        guard consent.destroysData else { return .nothing }
+        guard isRollingBack else { return .everything }
+        return record.entries.values.contains { $0.type == Activity.archive && $0.role == .current } ? .keys : .nominal
+    }
+
     /// Deletes a resource and its entry, or says why not.
     func obstacle(toDeleting entry: Entry, with policies: [Entry] = []) -> String? {
-        let allowed: DataConsent = !consent.destroysData ? .nothing : isRollingBack ? .nominal : .everything
+        let allowed: DataConsent = dataConsent
         // An identity cannot be deleted with its policies.
         let inspector: Inspector = entry.holderKey == nil ? sparingInspector(for: entry) : self.inspector
         let deletion: Inspector.Deletion

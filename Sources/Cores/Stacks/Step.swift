@@ -36,6 +36,7 @@ struct Step {
     /// Whether it is in use, and begins to use a resource that is created: a queue its dead-letter queue, or a function its role.
     fileprivate var adopts: Bool { kind != .create && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
     fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
+    fileprivate var isArchive: Bool { entry.type == Activity.archive }
     /// Also if an earlier command has created it.
     fileprivate var isNew: Bool { kind == .create || entry.role != .current }
 
@@ -43,11 +44,14 @@ struct Step {
     mutating func noteAccess(becoming wanted: Wanted) {
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
         let former: JSONObject = kind == .create ? [:] : entry.settled?.properties ?? [:]
-        access = AccessChange(of: entry.type, from: former, to: wanted.value.knownPart.object ?? [:])
+        // Null would match any former value.
+        let properties: JSONObject = wanted.value.json(replacingUnknown: "\u{1}").object ?? [:]
+        access = AccessChange(of: entry.type, from: former, to: properties)
     }
 
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
+        if isArchive, other.isArchive, !isNew, other.isNew, route.bus == other.route.bus { return true }
         return !isBraked && route.feeds(other.route)
     }
 
@@ -139,7 +143,7 @@ extension [Step] {
         let code: [Step] = filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }
         let functions: Set<String> = Set(code.map(\.resource.logicalID))
         let hasSender: Bool = contains { !$0.route.targets.isEmpty }
-        let isAwaited: [Bool] = map { (hasSender && $0.route.bus != nil) || $0.access.restricts }
+        let isAwaited: [Bool] = map { ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts }
         guard isAwaited.contains(true) else { return self }
         return delaying { (step: Int, earlier: Int) -> Bool in
             self[step].staysBehind(self[earlier], functions: functions)
@@ -204,7 +208,7 @@ extension [Step] {
             let feeders: [String] = started.filter { $0.route.feeds(step.route) }.map(\.resource.logicalID)
             if !feeders.isEmpty {
                 warnings.append(
-                    "Because of a cycle or its dependencies, the rule \(id) is ready only after its bus gets events from "
+                    "Because of a cycle or its dependencies, \(id) is ready only after its bus gets events from "
                         + "\(feeders.joined(separator: ", ")). Events in between can be lost."
                 )
             }

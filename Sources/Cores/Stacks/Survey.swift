@@ -94,8 +94,16 @@ struct Survey {
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
         let denying: [Entry] = removed.filter(\.denies)
+        for policy in denying where Activity.mergesStatements(policy.type) {
+            guard !removed.contains(where: policy.isPolicy) else { continue }
+            for entry in removed where entry.holderKey != nil && LingeringDenies(for: [entry]).isNamed(by: policy) {
+                result.notes.append(
+                    "\(policy.logicalID), which has a Deny for \(entry.logicalID), is deleted before it."
+                )
+            }
+        }
         for (index, entry) in (retained + abandoned).enumerated() {
-            for policy in denying where policy.isPolicy(of: entry) {
+            for policy in denying where policy.hasDeny(for: entry) {
                 result.notes.append(
                     "\(entry.logicalID) stays, but \(policy.logicalID), which has a Deny for it, is deleted."
                 )

@@ -1,3 +1,4 @@
+import StackCalls
 import Stacks
 import Testing
 
@@ -163,5 +164,28 @@ import Testing
         #expect(try notes(renamed).contains { $0.hasSuffix("are deleted or replaced: F, P.") })
         #expect(history(of: "F", in: renamed + failing(after: "'In'")) == ["replace F", "delete F"])
         #expect(bench.progress.contains { "\($0)".contains("waiting for the deleted function g.") })
+    }
+
+    @Test func anArchiveIsNarrowedAfterTheOneThatTakesOver() throws {
+        func archive(_ id: String, _ sources: String) -> String {
+            "\n\(id) Events::Archive 'SourceArn':@B.Arn,'EventPattern':{'source':[\(sources)]}"
+        }
+        let bus = "B Events::EventBus 'Name':'b'"
+        try bench.deploy(bus + archive("All", "'x','y'"))
+        let split = bus + archive("All", "'x'") + archive("Part", "'y'")
+        // The rollback keeps the new archive, whose count may lag.
+        #expect(history(of: "All", "Part", in: split + failing()) == ["create Part", "update All", "restore All"])
+    }
+
+    @Test func anAliasDoesNotLeaveItsUsersOnAFormerKey() throws {
+        func resources(key: String, alias: String) -> String {
+            "\(key) KMS::Key\nA KMS::Alias 'AliasName':'alias/\(alias)','TargetKeyId':@\(key)"
+                + "\n\(Self.queue),'KmsMasterKeyId':@A"
+        }
+        try bench.deploy(resources(key: "First", alias: "a"))
+        let refusal = bench.failure { try bench.deploy(resources(key: "Second", alias: "a")) }
+        #expect(refusal.contains("A: it cannot point to another key, because these would keep the former one: Q."))
+        try bench.deploy(resources(key: "Second", alias: "b"))
+        try bench.call(.sqs, "SendMessage", "\(EngineBench.url("q")),'MessageBody':'m'")
     }
 }

@@ -1,0 +1,108 @@
+import EventModel
+import SansIO
+import StackCalls
+import Stacks
+import Testing
+
+/// A Deny that names a replaced resource holds for as long as that resource exists.
+@Suite struct LingeringDenyTests {
+    private static let withoutData = StackConsent(deletes: true, destroysData: false)
+    private static let failing = "\nBad Events::Rule 'EventBusName':'none','EventPattern':{'source':['x']}"
+
+    private let bench: EngineBench
+
+    init() throws { bench = try EngineBench() }
+
+    private func deniedQueue(_ name: String, _ attributes: String = "") -> String {
+        "U IAM::User 'UserName':'u'\nQ SQS::Queue 'QueueName':'\(name)'\(attributes)"
+            + "\nD IAM::Policy 'Users':[@U],'PolicyName':'d','PolicyDocument':{'Version':'2012-10-17','Statement':"
+            + "[{'Sid':'s','Effect':'Deny','Action':'sqs:ReceiveMessage','Resource':@Q.Arn}]}"
+    }
+
+    private func deniedUser(_ name: String) -> String {
+        "U IAM::User 'UserName':'\(name)'\nQ SQS::Queue 'QueueName':'q'"
+            + "\nD SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{'Statement':"
+            + "[{'Sid':'s','Effect':'Deny','Principal':{'AWS':@U.Arn},'Action':'sqs:ReceiveMessage','Resource':'*'}]}"
+    }
+
+    /// Which of the queues `qa` and `qb` the user's policy names.
+    private func deniedQueues() throws -> [String] {
+        let policy = try bench.call(.iam, "GetUserPolicy", "'UserName':'u','PolicyName':'d'")["PolicyDocument"]?.string
+        return ["qa", "qb"].filter { policy?.contains($0) == true }
+    }
+
+    private func send(to queue: String, before operation: String) {
+        bench.scene.fault = { [bench] call in
+            guard call.operation == operation else { return nil }
+            #expect(throws: Never.self) {
+                try bench.call(.sqs, "SendMessage", "\(EngineBench.url(queue)),'MessageBody':'m'")
+            }
+            return nil
+        }
+    }
+
+    @Test func aFormerQueueThatCannotBeDeletedStaysDenied() throws {
+        try bench.deploy(deniedQueue("qa"))
+        send(to: "qa", before: "CreateQueue")
+        #expect(
+            bench.failure { try bench.deploy(deniedQueue("qb"), consent: Self.withoutData) }.hasPrefix("incomplete")
+        )
+        #expect(try deniedQueues() == ["qa", "qb"])
+        try bench.deploy(deniedQueue("qb"))
+        #expect(try deniedQueues() == ["qb"])
+        #expect(try bench.changes(deniedQueue("qb")) == nil)
+    }
+
+    @Test func soDoesANewQueueThatARollbackKeeps() throws {
+        try bench.deploy(deniedQueue("qa"))
+        send(to: "qb", before: "PutRule")
+        #expect(bench.failure { try bench.deploy(deniedQueue("qb") + Self.failing) }.hasPrefix("incomplete"))
+        #expect(try deniedQueues() == ["qa", "qb"])
+        try bench.deploy(deniedQueue("qa"))
+        #expect(try deniedQueues() == ["qa"])
+        #expect(try bench.changes(deniedQueue("qa")) == nil)
+    }
+
+    @Test func aFormerUserThatCannotBeDeletedStaysDenied() throws {
+        try bench.deploy(deniedUser("ua"))
+        bench.scene.fault = { $0.operation == "DeleteUser" ? .refused : nil }
+        #expect(bench.failure { try bench.deploy(deniedUser("ub")) }.hasPrefix("incomplete"))
+        let policy = try bench.attribute("Policy", of: "q") ?? ""
+        #expect(policy.contains("user/ua") && policy.contains("user/ub"))
+        bench.scene.clearFaults()
+        try bench.deploy(deniedUser("ub"))
+        #expect(try bench.attribute("Policy", of: "q")?.ranges(of: "Deny").count == 1)
+        #expect(try bench.changes(deniedUser("ub")) == nil)
+    }
+
+    @Test func thePlanNamesTheDenyThatARetainedQueueLoses() throws {
+        let retain = "|'UpdateReplacePolicy':'Retain'"
+        try bench.deploy(deniedQueue("qa", retain))
+        let notes = try bench.engine().plan(try bench.request(deniedQueue("qb", retain))).notes
+        #expect(notes == ["The former Q loses the Deny that D has for it, although it stays."])
+    }
+
+    /// Each write in turn fails or is the last. The next deployment must leave exactly the Deny of its template.
+    @Test(arguments: [StackScene.Fault.refused, .diesAfter], [false, true])
+    func noFailureLeavesAStatementBehind(fault: StackScene.Fault, rollsBack: Bool) throws {
+        try bench.deploy(deniedUser("ua"))
+        var number = 0
+        var writes = 0
+        while writes >= number {
+            number += 1
+            writes = 0
+            bench.scene.fault = { call in
+                guard !call.isRead else { return nil }
+                writes += 1
+                return writes == number ? fault : nil
+            }
+            _ = bench.failure { try bench.deploy(deniedUser("ub") + (rollsBack ? Self.failing : "")) }
+            bench.scene.clearFaults()
+            bench.scene.advance(by: EngineBench.lease + .seconds(1))
+            try bench.deploy(deniedUser("ua"))
+            #expect(try bench.attribute("Policy", of: "q")?.ranges(of: "Deny").count == 1, "write \(number)")
+            #expect(try bench.changes(deniedUser("ua")) == nil, "write \(number)")
+        }
+        #expect(number > 5)
+    }
+}
