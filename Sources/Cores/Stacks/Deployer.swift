@@ -407,7 +407,12 @@ final class Deployer {
         for work in lingering where keepingDenies(of: entry(of: work), in: work.wanted.settings.properties) == nil {
             try run.checkContinuation()
             run.record.entries[work.step.entry.key]?.attempts = [work.wanted.settings]
-            complete(work)
+            do throws(CallFailure) {
+                try run.lease.write(run.record)
+                complete(work)
+            } catch {
+                run.leave(work.step.entry, "is updated only in part: \(run.describe(error))")
+            }
         }
         if unused.contains(where: { $0.type.hasSuffix("Policy") }) {
             for step in deployment.steps where Activity.sharesPolicies(step.entry.type) {

@@ -66,7 +66,11 @@ struct LingeringDenies {
         var conditions: JSONObject = statement["Condition"]?.object ?? [:]
         if type.hasBytePrefix("AWS::IAM::"), let resources = leaving(in: statement["Resource"]) {
             statement["Resource"] = resources
-            return statement
+            // It must not prevent the deletion for which it waits.
+            guard let actions = statement["Action"]?.elements else { return statement }
+            let harmless: [JSONValue] = actions.filter { $0.string?.lowercased().contains("delet") != true }
+            statement["Action"] = .array(harmless)
+            return harmless.isEmpty ? nil : statement
         }
         if let principals = leaving(in: statement["Principal"]?.object?["AWS"]) {
             // IAM rewrites a principal when it is deleted, and the stack would no longer recognize its statement.

@@ -96,7 +96,7 @@ struct Rollback {
     /// The new policies that must go before a restoration removes a Deny.
     private func grants(among doomed: [Entry], limitedBy changed: [Entry]) -> [Entry] {
         guard changed.contains(where: \.undoing.removesDeny) else { return [] }
-        let attached: [String] = changed.filter { $0.holderKey != nil }.flatMap(\.dependencies)
+        let attached: [String] = (changed + doomed).filter { $0.holderKey != nil }.flatMap(\.dependencies)
         return doomed.filter { $0.onlyAllows && !attached.contains($0.logicalID) }
     }
 
@@ -199,9 +199,11 @@ extension [Entry] {
     fileprivate func withoutGaps() -> [Entry] {
         let changes: [AccessChange] = map(\.undoing)
         guard changes.contains(where: \.restricts) else { return self }
-        // What has no policies keeps its turn, so a sender still returns only after the grants that it needs.
-        return delaying { (entry: Int, _: Int) -> Bool in
-            !Activity.hasStatements(self[entry].type)
+        let isPolicy: [Bool] = map { Activity.hasStatements($0.type) }
+        // A sender returns after its former grants, and before its new ones are deleted.
+        return delaying { (entry: Int, earlier: Int) -> Bool in
+            guard !isPolicy[entry] else { return self[entry].role == .new && !isPolicy[earlier] }
+            return !isPolicy[earlier] || changes[earlier].addsAllow || changes[earlier].addsLink
         } preferably: { (entry: Int, other: Int) -> Bool in
             changes[entry].waits(for: changes[other])
         }

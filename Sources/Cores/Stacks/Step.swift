@@ -47,6 +47,10 @@ struct Step {
         // Null would match any former value.
         let properties: JSONObject = wanted.value.json(replacingUnknown: "\u{1}").object ?? [:]
         access = AccessChange(of: entry.type, from: former, to: properties)
+        guard kind != .create, !access.removesDeny else { return }
+        access.removesDeny = entry.attempts.contains {
+            AccessChange(of: entry.type, from: $0.properties, to: properties).removesDeny
+        }
     }
 
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
@@ -61,6 +65,7 @@ struct Step {
             !dependent.resource.source.dependsOn.contains(resource.logicalID)
         else { return false }
         if Activity.grantsAccess(dependent.entry.type) { return true }
+        if Activity.sends(dependent.entry.type), !dependent.isBraked { return route.feeds(dependent.route) }
         return (adopts || !route.targets.isEmpty) && !Activity.publishesCode(dependent.entry.type)
     }
 

@@ -58,6 +58,10 @@ import Testing
         send(to: "qb", before: "PutRule")
         #expect(bench.failure { try bench.deploy(deniedQueue("qb") + Self.failing) }.hasPrefix("incomplete"))
         #expect(try deniedQueues() == ["qa", "qb"])
+        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        #expect(bench.failure { try bench.deploy(deniedQueue("qa")) }.hasPrefix("incomplete"))
+        #expect(try deniedQueues() == ["qa", "qb"])
+        bench.scene.clearFaults()
         try bench.deploy(deniedQueue("qa"))
         #expect(try deniedQueues() == ["qa"])
         #expect(try bench.changes(deniedQueue("qa")) == nil)
@@ -104,5 +108,31 @@ import Testing
             #expect(try bench.changes(deniedUser("ua")) == nil, "write \(number)")
         }
         #expect(number > 5)
+    }
+
+    @Test func aDenyOfTheDeletionDoesNotLinger() throws {
+        func resources(_ name: String) -> String { deniedQueue(name).replacing("ReceiveMessage", with: "DeleteQueue") }
+        try bench.deploy(resources("qa"))
+        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        #expect(bench.failure { try bench.deploy(resources("qb")) }.hasPrefix("incomplete"))
+        #expect(try deniedQueues() == ["qb"])
+    }
+
+    @Test func aPolicyOfAnOutsideUserStaysTheStacksAfterAKill() throws {
+        func resources(_ name: String) -> String {
+            deniedQueue(name).replacing("U IAM::User 'UserName':'u'", with: "").replacing("@U", with: "'u'")
+        }
+        try bench.call(.iam, "CreateUser", "'UserName':'u'")
+        try bench.deploy(resources("qa"))
+        var writes = 0
+        bench.scene.fault = { call in
+            if call.operation == "PutUserPolicy" { writes += 1 }
+            return writes == 2 ? .diesAfter : nil
+        }
+        #expect(bench.failure { try bench.deploy(resources("qb")) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        try bench.deploy(resources("qb"))
+        #expect(try deniedQueues() == ["qb"])
     }
 }

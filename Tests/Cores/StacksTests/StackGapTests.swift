@@ -188,4 +188,32 @@ import Testing
         try bench.deploy(resources(key: "Second", alias: "b"))
         try bench.call(.sqs, "SendMessage", "\(EngineBench.url("q")),'MessageBody':'m'")
     }
+
+    @Test func aRollbackMovesASenderBackBeforeItDeletesItsGrant() throws {
+        func rule(to queue: String) -> String {
+            "\nR Events::Rule 'EventPattern':{'source':['x']},'Targets':[{'Id':'t','Arn':@\(queue).Arn}]"
+        }
+        let both = Self.user + "\n" + Self.queue
+        try bench.deploy(both + rule(to: "Q") + policy("D", "Deny PurgeQueue"))
+        let moved =
+            both + "\nNew SQS::Queue" + rule(to: "New") + queuePolicy("A", of: "@New", "Allow SendMessage")
+            + policy("D", "Deny PurgeQueue", "Deny SendMessage")
+        let found = history(of: "A", "D", "R", in: moved + failing(after: "'R'"))
+        #expect(Array(found.suffix(3)) == ["restore R", "delete A", "restore D"])
+    }
+
+    @Test func aRollbackDeletesARoleBeforeItsManagedPolicy() throws {
+        try bench.deploy(Self.user + policy("D", "Deny PurgeQueue"))
+        let more =
+            "\nM IAM::ManagedPolicy \(Self.document(["Allow SendMessage"]))\nR IAM::Role 'ManagedPolicyArns':[@M],\(Self.trust)"
+        let resources = Self.user + policy("D", "Deny PurgeQueue", "Deny SendMessage") + more + failing()
+        #expect(bench.failure { try bench.deploy(resources) }.hasPrefix("rolledBack"))
+    }
+
+    @Test func otherSendersStillWaitForAFunctionThatMoves() throws {
+        try bench.deploy(sender(to: "a"))
+        let more =
+            "\nMore Events::Rule 'EventPattern':{'source':['y']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
+        #expect(history(of: "F", "More", in: sender(to: "b") + more) == ["update F", "create More"])
+    }
 }
