@@ -28,7 +28,7 @@ final class Deployer {
     private var wave: [Work] = []
     /// The entries of the wave for which no change has been sent yet.
     private var untouched: [TextKey: Prior] = [:]
-    /// The updates that the cleanup completes, because their resources keep a Deny until the commit.
+    /// The updates that the cleanup completes, because their resources keep a Deny or a filter until the commit.
     private var postponed: [Work] = []
     /// The updates that the cleanup completes last, because their resources keep a Deny for what it deletes.
     private var lingering: [Work] = []
@@ -101,6 +101,10 @@ final class Deployer {
                 postponed.append(Work(step: step, wanted: wanted))
                 wanted = wanted.replacingProperties(with: interim)
             }
+            if let interim = widened(step, from: recorded, to: properties) {
+                postponed.append(Work(step: step, wanted: wanted))
+                wanted = wanted.replacingProperties(with: interim)
+            }
             if step.kind == .compare, wanted.changes(from: recorded.latest).isEmpty { return }
         }
         for key in step.obstacles {
@@ -113,6 +117,11 @@ final class Deployer {
         run.record.entries[step.entry.key] = Self.intent(of: step, wanted.settings, from: recorded ?? step.entry)
         values.set(nil, of: id)
         wave.append(Work(step: step, wanted: wanted))
+    }
+
+    private func widened(_ step: Step, from entry: Entry, to wanted: JSONObject) -> JSONObject? {
+        guard step.filters != nil, deployment.steps.contains(where: step.mayBeSupplied) else { return nil }
+        return FilterChange(of: entry.type, from: entry.earliest.properties, to: wanted)?.interim(for: wanted)
     }
 
     private static func intent(of step: Step, _ settings: Settings, from recorded: Entry) -> Entry {

@@ -222,7 +222,7 @@ extension Planner {
             step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
                 steps.contains { $0.kind == .create && $0.resource.logicalID == id }
             }
-            step.noteAccess(becoming: wanted)
+            step.noteChanges(becoming: wanted)
             account(for: wanted, of: step)
             handover.note(wanted, of: step)
         }

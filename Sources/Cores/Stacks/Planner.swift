@@ -269,30 +269,6 @@ struct Planner {
         }
     }
 
-    private func warnings(of ordered: [Step], retained: Set<TextKey>) -> [String] {
-        let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
-        var warnings: [String] = ordered.warningsOfOrder() + ordered.warningsOfAccess(deleting: deleted)
-        for entry in former.sortedEntries where !taken.contains(entry.key) {
-            let stays: Bool = retained.contains(entry.key) || request.abandons.contains(entry.logicalID)
-            let denies: LingeringDenies = LingeringDenies(for: [entry])
-            for step in steps where step.access.removesDeny && denies.isNamed(by: step.entry) {
-                guard stays || !LingeringDenies.canKeep(in: step.entry) else { continue }
-                warnings.append(
-                    "The former \(entry.logicalID) loses the Deny that \(step.resource.logicalID) has for it, "
-                        + (stays ? "although it stays." : "before it is deleted.")
-                )
-            }
-        }
-        let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
-        if !awaited.isEmpty {
-            warnings.append(
-                "Deliveries that are still waiting can become dead letters, because these are deleted or replaced: "
-                    + "\(awaited.joined(separator: ", "))."
-            )
-        }
-        return warnings
-    }
-
     private func notes(for stored: StoredStack?, retained: Set<TextKey>) -> [String] {
         var notes: [String] = stored?.notes(on: former) ?? []
         if !binding.reused.isEmpty {

@@ -85,6 +85,7 @@ extension Planner {
 
 extension [Entry] {
     /// Delays the deletion or restoration of a rule until what sends to its bus is deleted, or has moved back.
+    /// Filters are restored after the senders.
     func withRulesAfterSenders(restoring restored: Set<TextKey> = [], at site: ResourceSite) -> [Entry] {
         let isRestored: [Bool] = map { restored.contains($0.key) }
         // An alias sends where its function does.
@@ -98,12 +99,18 @@ extension [Entry] {
         let goals: [Route] = senders.map {
             Route(of: $0.type, recorded: restored.contains($0.key) ? [$0.earliest] : [], at: site)
         }
-        guard (routes + goals).contains(where: { !$0.targets.isEmpty }) else { return self }
+        let refilters: [Bool] = map {
+            restored.contains($0.key)
+                && FilterChange(of: $0.type, from: $0.latest.properties, to: $0.earliest.properties) != nil
+        }
+        guard refilters.contains(true) || (routes + goals).contains(where: { !$0.targets.isEmpty }) else { return self }
         return delaying { (entry: Int, earlier: Int) -> Bool in
             !isRestored[entry] && isRestored[earlier] && routes[entry].bus != nil
                 && routes[entry].bus == goals[earlier].bus
         } preferably: { (entry: Int, other: Int) -> Bool in
             routes[other].feeds(routes[entry])
+                || (refilters[entry] && !refilters[other] && Activity.sends(self[other].type)
+                    && !routes[entry].feeds(routes[other]))
                 || (goals[entry].feeds(goals[other]) && !routes[entry].feeds(goals[other]))
         }
     }

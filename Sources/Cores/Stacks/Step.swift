@@ -30,6 +30,7 @@ struct Step {
     /// Empty if the plan expects no change.
     var route: Route = Route()
     var access: AccessChange = AccessChange()
+    var filters: FilterChange?
     /// The logical ids of its dependencies that are created.
     var newNeeds: Set<String> = []
 
@@ -40,21 +41,32 @@ struct Step {
     /// Also if an earlier command has created it.
     fileprivate var isNew: Bool { kind == .create || entry.role != .current }
 
-    /// Nobody uses an identity, a bus or a key before it is created, and others may name it literally, so it does not wait for a Deny.
-    mutating func noteAccess(becoming wanted: Wanted) {
+    /// Sets `access` and `filters`. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
+    mutating func noteChanges(becoming wanted: Wanted) {
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
         let former: JSONObject = kind == .create ? [:] : entry.settled?.properties ?? [:]
         // Null would match any former value.
         let properties: JSONObject = wanted.value.json(replacingUnknown: "\u{1}").object ?? [:]
         access = AccessChange(of: entry.type, from: former, to: properties)
-        guard kind != .create, !access.removesDeny else { return }
+        guard kind != .create else { return }
+        filters = FilterChange(of: entry.type, from: former, to: properties)
+        guard !access.removesDeny else { return }
         access.removesDeny = entry.attempts.contains {
             AccessChange(of: entry.type, from: $0.properties, to: properties).removesDeny
         }
     }
 
+    /// Whether the other step may change what its queue receives.
+    func mayBeSupplied(by other: Step) -> Bool {
+        other.change != nil && other.entry.key != entry.key
+            && (Activity.sends(other.entry.type) || other.entry.type == Activity.function)
+    }
+
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
+        if adopts, other.access.addsAllow, !newNeeds.isDisjoint(with: other.newNeeds) { return true }
+        let maySupply: Bool = filters == nil && Activity.sends(entry.type) && !isBraked
+        if maySupply, other.filters != nil, !other.route.feeds(route) { return true }
         if isArchive, other.isArchive, !isNew, other.isNew, route.bus == other.route.bus { return true }
         return !isBraked && route.feeds(other.route)
     }
@@ -148,7 +160,10 @@ extension [Step] {
         let code: [Step] = filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }
         let functions: Set<String> = Set(code.map(\.resource.logicalID))
         let hasSender: Bool = contains { !$0.route.targets.isEmpty }
-        let isAwaited: [Bool] = map { ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts }
+        let isAwaited: [Bool] = map {
+            ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts || $0.access.addsAllow
+                || $0.filters != nil
+        }
         guard isAwaited.contains(true) else { return self }
         return delaying { (step: Int, earlier: Int) -> Bool in
             self[step].staysBehind(self[earlier], functions: functions)

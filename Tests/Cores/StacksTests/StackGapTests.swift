@@ -1,3 +1,5 @@
+import EventModel
+import SansIO
 import StackCalls
 import Stacks
 import Testing
@@ -215,5 +217,68 @@ import Testing
         let more =
             "\nMore Events::Rule 'EventPattern':{'source':['y']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
         #expect(history(of: "F", "More", in: sender(to: "b") + more) == ["update F", "create More"])
+    }
+
+    /// The calls of a deployment that have one of these operations.
+    private func calls(_ operations: String..., in resources: String) -> [StackScene.Call] {
+        let start = bench.scene.callCount
+        _ = bench.failure { try bench.deploy(resources) }
+        return bench.scene.calls[start...].filter { call in operations.contains { call.operation.hasPrefix($0) } }
+    }
+
+    @Test func anIdentityGetsItsAttachmentsBeforeAnInlineAllow() throws {
+        let managed = "\nM IAM::ManagedPolicy \(Self.document(["Deny SendMessage"]))"
+        let rights = ",'ManagedPolicyArns':[@M],'Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]"
+        try bench.deploy(Self.user + managed)
+        let resources = Self.user + rights + managed + "\nR IAM::Role \(Self.trust)" + rights
+        let found = calls("Attach", "PutUser", "PutRole", in: resources).map(\.operation)
+        #expect(found.filter { $0.contains("User") } == ["AttachUserPolicy", "PutUserPolicy"])
+        #expect(found.filter { $0.contains("Role") } == ["AttachRolePolicy", "PutRolePolicy"])
+    }
+
+    @Test func aQueueGetsItsKeyAfterItsSendersGetThePermission() throws {
+        func user(_ resources: String) -> String {
+            "\n\(Self.user),'Policies':[{'PolicyName':'a','PolicyDocument':{'Version':'2012-10-17','Statement':"
+                + "[{'Effect':'Allow','Action':'*','Resource':[\(resources)]}]}}]"
+        }
+        try bench.deploy(Self.queue + user("@Q.Arn"))
+        let keyed = Self.queue + ",'KmsMasterKeyId':@K.Arn\nK KMS::Key" + user("@Q.Arn,@K.Arn")
+        #expect(history(of: "Q", "U", in: keyed) == ["update U", "update Q"])
+    }
+
+    private func filtered(_ sources: String...) -> String {
+        let filters = sources.map { #"{'Pattern':'{\"body\":{\"source\":[\"\#($0)\"]}}'}"# }.joined(separator: ",")
+        return Self.queue + "\nOut SQS::Queue\nR IAM::Role \(Self.trust.replacing("lambda.", with: "pipes."))"
+            + ",'Policies':[{'PolicyName':'a','PolicyDocument':\(TypeBench.allowing("sqs:*"))}]"
+            + "\nA Events::Rule 'EventPattern':{'source':['\(sources[0])']},'Targets':[{'Id':'t','Arn':@Q.Arn}]"
+            + "\nP Pipes::Pipe 'Name':'p','RoleArn':@R.Arn,'Source':@Q.Arn,'Target':@Out.Arn,"
+            + "'SourceParameters':{'FilterCriteria':{'Filters':[\(filters)]}}"
+    }
+
+    @Test func aPipeHasBothFiltersWhileItsSendersChange() throws {
+        func writes(_ resources: String) -> [String] {
+            calls("PUT /v1/pipes", "PutRule", in: resources).map { (call: StackScene.Call) -> String in
+                let body = String(decoding: call.request.content, as: UTF8.self)
+                let sources = ["former", "later"].filter(body.contains).joined(separator: "+")
+                return (call.service == .pipes ? "pipe " : "rule ") + sources
+            }
+        }
+        try bench.deploy(filtered("former"))
+        let failed = writes(filtered("later") + failing(after: "'A','P'"))
+        #expect(failed == ["pipe former+later", "rule later", "rule ", "rule former", "pipe former"])
+        #expect(writes(filtered("later")) == ["pipe former+later", "rule later", "pipe later"])
+        #expect(try bench.changes(filtered("later")) == nil)
+        #expect(try notes(filtered("a", "b", "c", "d", "e")).contains { $0.hasPrefix("P cannot have both") })
+    }
+
+    @Test func thePlanWarnsOfDeniesThatTestWhatChanges() throws {
+        func resources(path: String, bus: String) -> String {
+            "\(Self.user),'Path':'\(path)'\nB Events::EventBus 'Name':'\(bus)'"
+                + "\nD IAM::Policy 'Users':[@U],'PolicyName':'d','PolicyDocument':{'Version':'2012-10-17','Statement':"
+                + "[{'Effect':'Deny','Action':'events:PutRule','Resource':{'Fn::Sub':'arn:aws:events:*:*:rule/${B}/*'}}]}"
+        }
+        try bench.deploy(resources(path: "/", bus: "a"))
+        #expect(try notes(resources(path: "/team/", bus: "a")).contains { $0.contains("the tags or the path of U.") })
+        #expect(try notes(resources(path: "/", bus: "b")).contains { $0.hasPrefix("The former B loses the Deny") })
     }
 }

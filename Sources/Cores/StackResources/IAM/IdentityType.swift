@@ -63,8 +63,10 @@ struct IdentityType: CallSequenceType {
         if kind != .group { input["Tags"] = TagForm.list.json(spec.markedTags) }
         let output: JSONObject = try site.caller.call(.iam, "Create\(noun)", input)
         let inline: [InlinePolicy] = policies(of: holder, in: wanted)
-        for policy in inline { try policy.put(at: site) }
+        // A managed policy or a group may have a Deny that limits the inline policies.
+        for policy in inline where policy.denies { try policy.put(at: site) }
         try link(holder, live: [:], from: [:], to: wanted, at: site)
+        for policy in inline where !policy.denies { try policy.put(at: site) }
         var created: ResourceIdentity = try identity(of: try output.requiredObject(noun))
         created.attributes[InlinePolicy.attribute] = InlinePolicy.places(of: inline)
         return created
@@ -84,8 +86,13 @@ struct IdentityType: CallSequenceType {
         }
         let inline: [InlinePolicy] = policies(of: holder, in: wanted)
         let earlier: [InlinePolicy] = policies(of: holder, in: former.properties)
+        let addsDeny: Bool = inline.contains { (policy: InlinePolicy) -> Bool in
+            policy.denies && !earlier.contains { $0.hasDocument(policy.document) }
+        }
+        // Without a new inline Deny, the new links come first, because they may have one.
+        if !addsDeny { try link(holder, live: live.properties, from: [:], to: wanted, at: site) }
         try InlinePolicy.change(from: earlier, to: inline, of: live.identity, at: site)
-        try link(holder, live: live.properties, from: former.properties, to: wanted, at: site)
+        try link(holder, live: live.properties, from: former.properties, to: wanted, adds: addsDeny, at: site)
         if boundary(in: wanted) == nil, former.properties["PermissionsBoundary"]?.isBlank == false {
             try site.caller.callIfPresent(.iam, "Delete\(noun)PermissionsBoundary", holder.input())
         }
@@ -118,13 +125,13 @@ struct IdentityType: CallSequenceType {
         guard additions.isEmpty else { throw CallFailure.additions(additions, to: holder.title) }
         // Any call can be refused, so the Denies go last. The managed policies that are known to have one end the spec's list.
         let inline: [InlinePolicy] = policies(of: holder, in: live.properties)
-        for policy in inline where policy.document.denyStatements.isEmpty { try policy.delete(at: site) }
+        for policy in inline where !policy.denies { try policy.delete(at: site) }
         let groups: JSONObject = live.properties.selecting(["Groups"])
         try link(holder, live: groups, from: spec.properties, to: [:], at: site)
         let attached: JSONObject = live.properties.selecting(["ManagedPolicyArns"])
             .restricting(["ManagedPolicyArns"], to: spec.properties)
         try link(holder, live: attached, from: spec.properties, to: [:], at: site)
-        for policy in inline where !policy.document.denyStatements.isEmpty { try policy.delete(at: site) }
+        for policy in inline where policy.denies { try policy.delete(at: site) }
         try site.caller.callIfPresent(.iam, "Delete\(noun)", holder.input())
     }
 
@@ -187,10 +194,11 @@ struct IdentityType: CallSequenceType {
         live: JSONObject,
         from former: JSONObject,
         to wanted: JSONObject,
+        adds: Bool = true,
         at site: ResourceSite
     ) throws(CallFailure) {
         func added(_ list: String) -> [String] {
-            wanted.strings(in: list).filter { !live.strings(in: list).hasIAMName($0) }
+            wanted.strings(in: list).filter { adds && !live.strings(in: list).hasIAMName($0) }
         }
         func removed(_ list: String) -> [String] {
             live.strings(in: list).filter {

@@ -17,6 +17,8 @@ struct InlinePolicy {
     /// `KIND/HOLDER/NAME`. None of the parts can have a slash.
     var place: String { "\(holder.kind.rawValue)/\(holder.name)/\(name)" }
 
+    var denies: Bool { !document.denyStatements.isEmpty }
+
     static func places(of policies: [InlinePolicy]) -> JSONValue { .array(policies.map { .string($0.place) }) }
 
     /// The holders in the places of an identity.
@@ -80,7 +82,7 @@ struct InlinePolicy {
         throws(CallFailure)
     {
         var obsolete: [InlinePolicy] = others
-        for policy in policies {
+        for policy in policies.filter(\.denies) + policies.filter({ !$0.denies }) {
             do throws(CallFailure) {
                 try policy.put(at: site)
             } catch {
@@ -89,6 +91,6 @@ struct InlinePolicy {
                 try policy.put(at: site)
             }
         }
-        for other in obsolete { try other.delete(at: site) }
+        for other in obsolete.filter({ !$0.denies }) + obsolete.filter(\.denies) { try other.delete(at: site) }
     }
 }

@@ -1,0 +1,57 @@
+import EventModel
+import SansIO
+
+/// A pipe or a mapping deletes what its filters do not match. So while its queue's senders change, it has both its former and its new ones.
+struct FilterChange {
+    private static let maximumFilters: Int = 5
+
+    private let path: [String]
+    private let former: [JSONValue]
+    private let wanted: [JSONValue]
+    /// The former filters would select events for a target that has not asked for them.
+    private let changesTarget: Bool
+
+    /// Nil unless the filters differ.
+    init?(of type: String, from settled: JSONObject, to properties: JSONObject) {
+        guard type == "AWS::Pipes::Pipe" || type == "AWS::Lambda::EventSourceMapping" else { return nil }
+        let isPipe: Bool = type == "AWS::Pipes::Pipe"
+        let path: [String] = (isPipe ? ["SourceParameters"] : []) + ["FilterCriteria", "Filters"]
+        func filters(in object: JSONObject) -> [JSONValue] {
+            path.reduce(JSONValue.object(object)) { $0.object?[$1] ?? .null }.array ?? []
+        }
+        let target: String = isPipe ? "Target" : "FunctionName"
+        self.path = path
+        former = filters(in: settled)
+        wanted = filters(in: properties)
+        changesTarget = settled[target] != properties[target]
+        guard former != wanted else { return nil }
+    }
+
+    /// No filter passes everything.
+    private var union: [JSONValue] {
+        former.isEmpty || wanted.isEmpty ? [] : wanted + former.filter { !wanted.contains($0) }
+    }
+
+    /// Whether it loses no event that the former or the new filters pass.
+    var isSafe: Bool {
+        union == wanted || (!changesTarget && union.count <= Self.maximumFilters && !JSONValue.array(former).hasSecret)
+    }
+
+    /// The properties until the commit; nil if they are the wanted ones.
+    func interim(for properties: JSONObject) -> JSONObject? {
+        guard isSafe, union != wanted, properties[path[0]]?.hasSecret == false else { return nil }
+        return setting(path[...], in: properties)
+    }
+
+    private func setting(_ rest: ArraySlice<String>, in object: JSONObject) -> JSONObject {
+        guard let name = rest.first else { preconditionFailure("the path ends with the filters") }
+        var result: JSONObject = object
+        if name == "FilterCriteria", union.isEmpty {
+            result[name] = nil
+        } else {
+            result[name] =
+                rest.count == 1 ? .array(union) : .object(setting(rest.dropFirst(), in: object[name]?.object ?? [:]))
+        }
+        return result
+    }
+}

@@ -1,0 +1,76 @@
+import EventModel
+import SansIO
+import StackResources
+
+/// What no order of the steps makes safe.
+extension Planner {
+    func warnings(of ordered: [Step], retained: Set<TextKey>) -> [String] {
+        let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
+        var warnings: [String] = ordered.warningsOfOrder() + ordered.warningsOfAccess(deleting: deleted)
+        warnings += warningsOfLostDenies(retained: retained) + warningsOfConditions()
+        for step in steps where step.filters?.isSafe == false && steps.contains(where: step.mayBeSupplied) {
+            warnings.append(
+                "\(step.resource.logicalID) cannot have both its former and its new filters while other resources change. "
+                    + "It deletes the messages that do not match in between."
+            )
+        }
+        let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
+        if !awaited.isEmpty {
+            warnings.append(
+                "Deliveries that are still waiting can become dead letters, because these are deleted or replaced: "
+                    + "\(awaited.joined(separator: ", "))."
+            )
+        }
+        return warnings
+    }
+
+    private func warningsOfLostDenies(retained: Set<TextKey>) -> [String] {
+        var warnings: [String] = []
+        for entry in former.sortedEntries where !taken.contains(entry.key) {
+            let stays: Bool = retained.contains(entry.key) || request.abandons.contains(entry.logicalID)
+            let denies: LingeringDenies = LingeringDenies(for: [entry])
+            for step in steps where step.access.removesDeny {
+                let isLost: Bool =
+                    denies.isNamed(by: step.entry)
+                    ? stays || !LingeringDenies.canKeep(in: step.entry) : step.entry.hasDeny(withPatternOf: entry)
+                guard isLost else { continue }
+                warnings.append(
+                    "The former \(entry.logicalID) loses the Deny that \(step.resource.logicalID) has for it, "
+                        + (stays ? "although it stays." : "before it is deleted.")
+                )
+            }
+        }
+        return warnings
+    }
+
+    /// A condition is not evaluated, so the order of a policy and of what it tests is open.
+    private func warningsOfConditions() -> [String] {
+        let denying: [Entry] = former.sortedEntries.filter { !$0.denyTexts.isEmpty }
+        let testsTags: Bool = denying.contains { $0.denyTexts.contains { $0.lowercased().contains("tag/") } }
+        let changes: [StackChange] = steps.compactMap(\.change).filter { $0.action == .update }
+        let changesAccess: Bool = steps.contains { $0.access.restricts || $0.access.addsAllow }
+        let tested: [StackChange] = changes.filter { (change: StackChange) -> Bool in
+            if change.reasons.contains("Tags changes"), testsTags, changesAccess { return true }
+            return change.reasons.contains("Path changes")
+                && denying.contains { $0.dependencies.contains(change.logicalID) }
+        }
+        guard !tested.isEmpty else { return [] }
+        let ids: String = tested.map(\.logicalID).joined(separator: ", ")
+        return ["A Deny may test the tags or the path of \(ids). It may not apply while the deployment changes them."]
+    }
+}
+
+extension Entry {
+    fileprivate var denyTexts: [String] {
+        guard Activity.hasStatements(type) else { return [] }
+        return JSONValue.object(earliest.properties).denyStatements.map(\.text)
+    }
+
+    /// Whether a Deny has a wildcard behind the name or the id of a resource that it refers to.
+    fileprivate func hasDeny(withPatternOf entry: Entry) -> Bool {
+        guard dependencies.contains(entry.logicalID), !isPolicy(of: entry) else { return false }
+        let names: [String] = [entry.name, entry.identity?.attributes["RoleId"]?.string].compactMap { $0 }
+        let patterns: [String] = names.flatMap { [$0 + "*", $0 + "/*", $0 + ":*"] }
+        return denyTexts.contains { (text: String) -> Bool in patterns.contains { text.contains($0) } }
+    }
+}
