@@ -8,7 +8,7 @@ struct FilterChange {
     private let path: [String]
     private let former: [JSONValue]
     private let wanted: [JSONValue]
-    /// The former filters would select events for a target that has not asked for them.
+    /// The former filters would select events for a target, or for parameters, that are meant for others.
     private let changesTarget: Bool
 
     /// Nil unless the filters differ.
@@ -19,11 +19,11 @@ struct FilterChange {
         func filters(in object: JSONObject) -> [JSONValue] {
             path.reduce(JSONValue.object(object)) { $0.object?[$1] ?? .null }.array ?? []
         }
-        let target: String = isPipe ? "Target" : "FunctionName"
+        let target: [String] = ["Target", "TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
         self.path = path
         former = filters(in: settled)
         wanted = filters(in: properties)
-        changesTarget = settled[target] != properties[target]
+        changesTarget = target.contains { settled[$0] != properties[$0] }
         guard former != wanted else { return nil }
     }
 
@@ -34,7 +34,9 @@ struct FilterChange {
 
     /// Whether it loses no event that the former or the new filters pass.
     var isSafe: Bool {
-        union == wanted || (!changesTarget && union.count <= Self.maximumFilters && !JSONValue.array(former).hasSecret)
+        union == wanted
+            || (wanted.count <= Self.maximumFilters && !changesTarget && union.count <= Self.maximumFilters
+                && !JSONValue.array(former).hasSecret)
     }
 
     /// The properties until the commit; nil if they are the wanted ones.

@@ -31,6 +31,8 @@ struct Step {
     var route: Route = Route()
     var access: AccessChange = AccessChange()
     var filters: FilterChange?
+    /// The ARN of a user or a group has its path.
+    var changesARN: Bool = false
     /// The logical ids of its dependencies that are created.
     var newNeeds: Set<String> = []
 
@@ -41,7 +43,7 @@ struct Step {
     /// Also if an earlier command has created it.
     fileprivate var isNew: Bool { kind == .create || entry.role != .current }
 
-    /// Sets `access` and `filters`. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
+    /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
         let former: JSONObject = kind == .create ? [:] : entry.settled?.properties ?? [:]
@@ -50,6 +52,7 @@ struct Step {
         access = AccessChange(of: entry.type, from: former, to: properties)
         guard kind != .create else { return }
         filters = FilterChange(of: entry.type, from: former, to: properties)
+        changesARN = former["Path"] != properties["Path"]
         guard !access.removesDeny else { return }
         access.removesDeny = entry.attempts.contains {
             AccessChange(of: entry.type, from: $0.properties, to: properties).removesDeny
@@ -73,7 +76,7 @@ struct Step {
 
     /// Whether a dependent needs only its name and ARN, which an update keeps.
     private func letsPass(_ dependent: Step) -> Bool {
-        guard kind != .create, !Activity.sends(entry.type), !Activity.grantsAccess(entry.type),
+        guard kind != .create, !changesARN, !Activity.sends(entry.type), !Activity.grantsAccess(entry.type),
             !dependent.resource.source.dependsOn.contains(resource.logicalID)
         else { return false }
         if Activity.grantsAccess(dependent.entry.type) { return true }

@@ -281,4 +281,44 @@ import Testing
         #expect(try notes(resources(path: "/team/", bus: "a")).contains { $0.contains("the tags or the path of U.") })
         #expect(try notes(resources(path: "/", bus: "b")).contains { $0.hasPrefix("The former B loses the Deny") })
     }
+
+    @Test func aPolicyWaitsForTheNewARNOfAUser() throws {
+        try bench.deploy(Self.user + "\n" + Self.queue)
+        let moved =
+            "\(Self.user),'Path':'/team/','Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]\n"
+            + Self.queue
+            + queuePolicy("D", "Deny SendMessage").replacing("'Principal':'*'", with: "'Principal':{'AWS':@U.Arn}")
+        #expect(try notes(moved).contains { $0.contains("U must precede that of D") })
+        try bench.deploy(moved)
+        #expect(try bench.attribute("Policy", of: "q")?.contains("user/team/u") == true)
+    }
+
+    @Test func anInlineDenyIsLiftedAfterTheOtherInlinePoliciesChange() throws {
+        func user(_ limits: [String], _ grants: [String]) -> String {
+            "\(Self.user),'Policies':[{'PolicyName':'limits',\(Self.document(limits))},{'PolicyName':'grants',\(Self.document(grants))}]"
+        }
+        func order(_ resources: String) -> [Bool] {
+            calls("PutUserPolicy", in: resources).map {
+                String(decoding: $0.request.content, as: UTF8.self).contains("limits")
+            }
+        }
+        let wide = user(["Deny PurgeQueue", "Deny DeleteQueue"], ["Allow SendMessage", "Allow PurgeQueue"])
+        try bench.deploy(wide)
+        #expect(order(user(["Deny DeleteQueue"], ["Allow SendMessage"])) == [false, true])
+        #expect(order(wide) == [true, false])
+    }
+
+    @Test func formerFiltersDoNotSelectForNewParameters() throws {
+        try bench.deploy(filtered("former"))
+        let reshaped = filtered("later") + ",'TargetParameters':{'InputTemplate':'later'}"
+        #expect(try notes(reshaped).contains { $0.hasPrefix("P cannot have both") })
+    }
+
+    @Test func anInvalidFilterOfAMappingIsRefusedByThePlan() throws {
+        let mapping =
+            "\nM Lambda::EventSourceMapping 'FunctionName':@F,'EventSourceArn':@Q.Arn,"
+            + "'FilterCriteria':{'Filters':[{'Pattern':'[]'}]}"
+        let resources = Self.queue + "\nR IAM::Role \(Self.trust)" + function() + mapping
+        #expect(bench.failure { _ = try notes(resources) }.contains("M: "))
+    }
 }

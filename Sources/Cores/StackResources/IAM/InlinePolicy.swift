@@ -55,10 +55,12 @@ struct InlinePolicy {
         of identity: ResourceIdentity?,
         at site: ResourceSite
     ) throws(CallFailure) {
-        var changed: [InlinePolicy] = []
+        var restricting: [InlinePolicy] = []
+        var others: [InlinePolicy] = []
+        var lifting: [InlinePolicy] = []
         for policy in wanted {
             guard let present = try policy.holder.inlineDocument(named: policy.name, at: site) else {
-                changed.append(policy)
+                if policy.denies { restricting.append(policy) } else { others.append(policy) }
                 continue
             }
             if policy.hasDocument(present) { continue }
@@ -67,14 +69,27 @@ struct InlinePolicy {
                 let text: String = "The \(policy.holder.title) has a policy \(policy.name) that this stack did not add."
                 throw CallFailure(.conflict, text)
             }
-            changed.append(policy)
+            if hasDeny(policy.document, beyond: present) {
+                restricting.append(policy)
+            } else if hasDeny(present, beyond: policy.document) {
+                lifting.append(policy)
+            } else {
+                others.append(policy)
+            }
         }
         var obsolete: [InlinePolicy] = []
         for policy in former where !wanted.map(\.place).hasIAMName(policy.place) {
             guard let present = try policy.holder.inlineDocument(named: policy.name, at: site) else { continue }
             if policy.owns(present, identity) { obsolete.append(policy) }
         }
-        try put(changed, insteadOf: obsolete, at: site)
+        try put(restricting + others + lifting, insteadOf: obsolete, at: site)
+    }
+
+    private static func hasDeny(_ document: JSONValue, beyond other: JSONValue) -> Bool {
+        let known: [JSONValue] = other.denyStatements
+        return document.denyStatements.contains { (deny: JSONValue) -> Bool in
+            !known.contains { PropertyShape.document.matches(deny, $0) }
+        }
     }
 
     /// Deletes last, so that a renamed policy never lapses, unless the holder cannot have both.
@@ -82,7 +97,7 @@ struct InlinePolicy {
         throws(CallFailure)
     {
         var obsolete: [InlinePolicy] = others
-        for policy in policies.filter(\.denies) + policies.filter({ !$0.denies }) {
+        for policy in policies {
             do throws(CallFailure) {
                 try policy.put(at: site)
             } catch {

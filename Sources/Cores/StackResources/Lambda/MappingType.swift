@@ -43,6 +43,9 @@ struct MappingType: CallSequenceType {
                 source.error("EventSourceArn must be the ARN of a queue: Busbar maps no other source")
             ])
         }
+        // A deployment may write the filters only after its commit.
+        let filters: [StackValue] = properties["FilterCriteria"]?["Filters"]?.list ?? []
+        try TemplateErrors.throwIfAny(filters.flatMap { TargetChecks.errors(inPattern: $0["Pattern"]) })
         return try site.namingFunction(in: properties, keys: ["EventSourceArn"])
     }
 
