@@ -17,8 +17,11 @@ struct AccessChange {
     /// Whether another change may have to wait for it.
     var restricts: Bool { addsDeny || removesAllow || addsLink || removesLink }
 
-    /// Of two that each need the other first, neither waits.
-    func waits(for other: AccessChange) -> Bool { needs(other) && !other.needs(self) }
+    /// Denies are added, then Allows are added, then Allows go, and then Denies. Of two that each need the other first, neither waits.
+    func waits(for other: AccessChange) -> Bool {
+        let mayHandOver: Bool = (removesAllow || removesLink) && !addsAllow && !addsLink
+        return (needs(other) || (mayHandOver && (other.addsAllow || other.addsLink))) && !other.needs(self)
+    }
 
     /// Whether a gap opens if it precedes the other.
     func opensGap(before other: AccessChange) -> Bool {

@@ -4,6 +4,8 @@ import SansIO
 /// A pipe or a mapping deletes what its filters do not match. So while its queue's senders change, it has both its former and its new ones.
 struct FilterChange {
     private static let maximumFilters: Int = 5
+    private static let pipe: String = "AWS::Pipes::Pipe"
+    private static let mapping: String = "AWS::Lambda::EventSourceMapping"
 
     private let path: [String]
     private let former: [JSONValue]
@@ -11,18 +13,26 @@ struct FilterChange {
     /// The former filters would select events for a target, or for parameters, that are meant for others.
     private let changesTarget: Bool
 
+    /// The queue of a pipe or a mapping; nil for other types.
+    static func source(of type: String, in properties: JSONObject) -> JSONValue? {
+        type == pipe ? properties["Source"] : type == mapping ? properties["EventSourceArn"] : nil
+    }
+
+    static func filters(of type: String, in properties: JSONObject) -> [JSONValue] {
+        path(of: type).reduce(JSONValue.object(properties)) { $0.object?[$1] ?? .null }.array ?? []
+    }
+
+    private static func path(of type: String) -> [String] {
+        (type == pipe ? ["SourceParameters"] : []) + ["FilterCriteria", "Filters"]
+    }
+
     /// Nil unless the filters differ.
     init?(of type: String, from settled: JSONObject, to properties: JSONObject) {
-        guard type == "AWS::Pipes::Pipe" || type == "AWS::Lambda::EventSourceMapping" else { return nil }
-        let isPipe: Bool = type == "AWS::Pipes::Pipe"
-        let path: [String] = (isPipe ? ["SourceParameters"] : []) + ["FilterCriteria", "Filters"]
-        func filters(in object: JSONObject) -> [JSONValue] {
-            path.reduce(JSONValue.object(object)) { $0.object?[$1] ?? .null }.array ?? []
-        }
+        guard type == Self.pipe || type == Self.mapping else { return nil }
         let target: [String] = ["Target", "TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
-        self.path = path
-        former = filters(in: settled)
-        wanted = filters(in: properties)
+        path = Self.path(of: type)
+        former = Self.filters(of: type, in: settled)
+        wanted = Self.filters(of: type, in: properties)
         changesTarget = target.contains { settled[$0] != properties[$0] }
         guard former != wanted else { return nil }
     }

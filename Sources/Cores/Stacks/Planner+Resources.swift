@@ -223,6 +223,7 @@ extension Planner {
                 steps.contains { $0.kind == .create && $0.resource.logicalID == id }
             }
             step.noteChanges(becoming: wanted)
+            warningsOfSteps += warningsOfRivals(of: step, wanted)
             account(for: wanted, of: step)
             handover.note(wanted, of: step)
         }

@@ -7,7 +7,8 @@ extension Planner {
     func warnings(of ordered: [Step], retained: Set<TextKey>) -> [String] {
         let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
         var warnings: [String] = ordered.warningsOfOrder() + ordered.warningsOfAccess(deleting: deleted)
-        warnings += warningsOfLostDenies(retained: retained) + warningsOfConditions()
+        warnings +=
+            warningsOfSteps + warningsOfLostDenies(retained: retained) + warningsOfPairs() + warningsOfConditions()
         for step in steps where step.filters?.isSafe == false && steps.contains(where: step.mayBeSupplied) {
             warnings.append(
                 "\(step.resource.logicalID) cannot have both its former and its new filters while other resources change. "
@@ -22,6 +23,42 @@ extension Planner {
             )
         }
         return warnings
+    }
+
+    /// A new pipe or mapping starts before the one that it replaces is deleted.
+    func warningsOfRivals(of step: Step, _ wanted: Wanted) -> [String] {
+        let type: String = step.entry.type
+        guard step.kind == .create, let source = FilterChange.source(of: type, in: wanted.known) else { return [] }
+        let filters: [JSONValue] = FilterChange.filters(of: type, in: wanted.settings.properties)
+        let rivals: [Entry] = former.sortedEntries.filter { (entry: Entry) -> Bool in
+            let properties: JSONObject = entry.latest.properties
+            return entry.key != step.entry.key && FilterChange.source(of: entry.type, in: properties) == source
+                && FilterChange.filters(of: entry.type, in: properties) != filters
+        }
+        return rivals.map {
+            "The new \(step.resource.logicalID) and the former \($0.logicalID) read one queue with different filters. "
+                + "Each deletes the messages that it does not match, so change the filters in a deployment of their own."
+        }
+    }
+
+    /// A Deny binds identities to resources. It is kept for a former one of either, but not for each pair of former and new ones.
+    private func warningsOfPairs() -> [String] {
+        let leaving: [Entry] = former.sortedEntries.filter { $0.role == .current && !taken.contains($0.key) }
+        let identities: [Entry] = leaving.filter { $0.type.hasBytePrefix("AWS::IAM::") }
+        guard !identities.isEmpty else { return [] }
+        return former.sortedEntries.filter { !$0.denyTexts.isEmpty }.compactMap { (carrier: Entry) -> String? in
+            let resources: [Entry] = leaving.filter {
+                !$0.type.hasBytePrefix("AWS::IAM::") && ($0.key == carrier.key || carrier.refers(to: $0))
+            }
+            let bound: [Entry] = identities.filter {
+                $0.key == carrier.key || carrier.refers(to: $0) || $0.dependencies.contains(carrier.logicalID)
+            }
+            guard !resources.isEmpty, !bound.isEmpty else { return nil }
+            let ids: String = (resources + bound).map(\.logicalID).joined(separator: ", ")
+            return
+                "A Deny of \(carrier.logicalID) involves \(ids), which are replaced or removed together. It may not protect "
+                + "a resource that is left over, or not yet deleted. To keep it in force, change one at a time."
+        }
     }
 
     private func warningsOfLostDenies(retained: Set<TextKey>) -> [String] {
@@ -65,6 +102,9 @@ extension Entry {
         guard Activity.hasStatements(type) else { return [] }
         return JSONValue.object(earliest.properties).denyStatements.map(\.text)
     }
+
+    /// Whether it is attached to the resource, or has a Deny that mentions it.
+    fileprivate func refers(to entry: Entry) -> Bool { hasDeny(for: entry) || hasDeny(withPatternOf: entry) }
 
     /// Whether a Deny has a wildcard behind the name or the id of a resource that it refers to.
     fileprivate func hasDeny(withPatternOf entry: Entry) -> Bool {

@@ -40,6 +40,7 @@ struct Planner {
     var addedBytes: Int = 0
     var handover: Handover = Handover()
     var keyAliases: KeyAliases = KeyAliases()
+    var warningsOfSteps: [String] = []
     /// By logical id.
     var busNames: [TextKey: TextKey] = [:]
 

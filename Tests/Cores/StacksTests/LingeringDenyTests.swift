@@ -135,4 +135,27 @@ import Testing
         try bench.deploy(resources("qb"))
         #expect(try deniedQueues() == ["qb"])
     }
+
+    @Test func thePlanWarnsIfBothSidesOfADenyAreReplaced() throws {
+        func warns(_ resources: String) throws -> Bool {
+            try bench.engine().plan(try bench.request(resources)).notes.contains {
+                $0.hasPrefix("A Deny of D involves")
+            }
+        }
+        try bench.deploy(deniedUser("ua"))
+        #expect(try !warns(deniedUser("ub")))
+        #expect(try warns(deniedUser("ub").replacing("'QueueName':'q'", with: "'QueueName':'other'")))
+        try bench.delete()
+
+        func managed(_ name: String, _ description: String) -> String {
+            deniedQueue(name).replacing(
+                "IAM::Policy 'Users':[@U],'PolicyName':'d'",
+                with: "IAM::ManagedPolicy 'Description':'\(description)'"
+            )
+            .replacing("'UserName':'u'", with: "'UserName':'u','ManagedPolicyArns':[@D]")
+        }
+        try bench.deploy(managed("qa", "one"))
+        #expect(try !warns(managed("qb", "one")))
+        #expect(try warns(managed("qb", "two")))
+    }
 }

@@ -321,4 +321,17 @@ import Testing
         let resources = Self.queue + "\nR IAM::Role \(Self.trust)" + function() + mapping
         #expect(bench.failure { _ = try notes(resources) }.contains("M: "))
     }
+
+    @Test func anAllowThatMovesIsAddedBeforeItIsRemoved() throws {
+        let inline = "\(Self.user),'Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]"
+        try bench.deploy(inline)
+        #expect(history(of: "U", "P", in: Self.user + policy("P", "Allow SendMessage")) == ["create P", "update U"])
+    }
+
+    @Test func thePlanWarnsOfAReplacedPipeWithOtherFilters() throws {
+        func renamed(_ source: String) -> String { filtered(source).replacing("'Name':'p'", with: "'Name':'other'") }
+        try bench.deploy(filtered("former"))
+        #expect(try notes(renamed("former")) == [])
+        #expect(try notes(renamed("later")).contains { $0.hasPrefix("The new P and the former P read one queue") })
+    }
 }
