@@ -17,6 +17,8 @@ struct AccessChange {
     /// Whether another change may have to wait for it.
     var restricts: Bool { addsDeny || removesAllow || addsLink || removesLink }
 
+    var onlyRemoves: Bool { (removesAllow || removesDeny || removesLink) && !addsAllow && !addsDeny && !addsLink }
+
     /// Denies are added, then Allows are added, then Allows go, and then Denies. Of two that each need the other first, neither waits.
     func waits(for other: AccessChange) -> Bool {
         let mayHandOver: Bool = (removesAllow || removesLink) && !addsAllow && !addsLink

@@ -15,6 +15,13 @@ extension Planner {
                     + "It deletes the messages that do not match in between."
             )
         }
+        let changesCode: Bool = steps.contains { $0.entry.type == Activity.function && $0.change != nil }
+        for step in steps where changesCode && step.change?.reasons.contains("FunctionResponseTypes changes") == true {
+            warnings.append(
+                "\(step.resource.logicalID) and a function do not change at the same moment. Without ReportBatchItemFailures, "
+                    + "the messages that the code reports as failed are deleted, so turn it on before the code relies on it."
+            )
+        }
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.append(

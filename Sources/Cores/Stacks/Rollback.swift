@@ -47,15 +47,19 @@ struct Rollback {
         let site: ResourceSite = run.inspector.site
         let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder(at: site)
             .reversed()
-        // A rule takes its events back before the new rule that has taken them over is deleted.
-        let hasNewRule: Bool = doomed.contains { $0.type == "AWS::Events::Rule" }
+        // A pattern returns before the new rule that has taken over its events is deleted, and before the former code runs.
+        let patternsComeFirst: Bool =
+            doomed.contains { $0.type == "AWS::Events::Rule" } || changed.contains { $0.type == Activity.function }
         let isEarly: (Entry) -> Bool = { (entry: Entry) -> Bool in
-            hasNewRule && entry.type == "AWS::Events::Rule"
+            patternsComeFirst && entry.type == "AWS::Events::Rule"
                 && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
         }
         let active: [Entry] = doomed.filter(isActive).inDeletionOrder(at: site)
         let grants: [Entry] = grants(among: doomed, limitedBy: changed)
-        let undone: [Entry] = changed.filter(isEarly) + active + changed.filter { !isEarly($0) } + grants
+        // A function keeps its new destinations while anything invokes it.
+        let isConfig: (Entry) -> Bool = { $0.type == Activity.invokeConfig }
+        let first: [Entry] = changed.filter(isEarly) + active.filter { !isConfig($0) }
+        let undone: [Entry] = first + changed.filter { !isEarly($0) } + active.filter(isConfig) + grants
         var lingering: [TextKey] = []
         for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site).withoutGaps() {
             if entry.role == .new {
@@ -196,16 +200,17 @@ struct Rollback {
 
 extension [Entry] {
     /// Delays each restoration that opens access until those that restrict it are done.
+    /// What a deployment has only added to a policy stays until the code and the senders that it was for are restored.
     fileprivate func withoutGaps() -> [Entry] {
         let changes: [AccessChange] = map(\.undoing)
-        guard changes.contains(where: \.restricts) else { return self }
+        guard changes.contains(where: { $0.restricts || $0.removesDeny }) else { return self }
         let isPolicy: [Bool] = map { Activity.hasStatements($0.type) }
         // A sender returns after its former grants, and before its new ones are deleted.
         return delaying { (entry: Int, earlier: Int) -> Bool in
             guard !isPolicy[entry] else { return self[entry].role == .new && !isPolicy[earlier] }
             return !isPolicy[earlier] || changes[earlier].addsAllow || changes[earlier].addsLink
         } preferably: { (entry: Int, other: Int) -> Bool in
-            changes[entry].waits(for: changes[other])
+            changes[entry].waits(for: changes[other]) || (changes[entry].onlyRemoves && !isPolicy[other])
         }
     }
 }

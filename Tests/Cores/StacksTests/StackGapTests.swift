@@ -334,4 +334,45 @@ import Testing
         #expect(try notes(renamed("former")) == [])
         #expect(try notes(renamed("later")).contains { $0.hasPrefix("The new P and the former P read one queue") })
     }
+
+    @Test(arguments: ["Allow", "Deny"])
+    func aRollbackRestoresThePatternThenTheCodeAndThenItsRole(effect: String) throws {
+        func resources(_ statements: [String], sources: String) -> String {
+            "R IAM::Role \(Self.trust),'Policies':[{'PolicyName':'a',\(Self.document(statements))}]" + function()
+                + "\nIn Events::Rule 'EventPattern':{'source':[\(sources)]},'Targets':[{'Id':'t','Arn':@F.Arn}]"
+        }
+        try bench.deploy(resources(["Allow ListQueues"], sources: "'a'"))
+        bench.scene.code.files["src"] = "two"
+        let last = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':'In'"
+        let changed = resources(["Allow ListQueues", "\(effect) SendMessage"], sources: "'a','b'") + last
+        let expected = ["update R", "update F", "update In", "restore In", "restore F", "restore R"]
+        #expect(history(of: "R", "F", "In", in: changed) == expected)
+    }
+
+    @Test func aRollbackDeletesNewDestinationsAfterTheRulesLeave() throws {
+        func resources(through target: String) -> String {
+            Self.queue
+                + "\nR IAM::Role \(Self.trust),'Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]"
+                + function() + "\nV Lambda::Version 'FunctionName':@F"
+                + "\nIn Events::Rule 'EventPattern':{'source':['x']},'Targets':[{'Id':'t','Arn':\(target)}]"
+        }
+        try bench.deploy(resources(through: "@F.Arn"))
+        let config =
+            "\nC Lambda::EventInvokeConfig 'FunctionName':@F,'Qualifier':@V.Version,"
+            + "'DestinationConfig':{'OnSuccess':{'Destination':@Q.Arn}}"
+        let found = history(of: "C", "In", in: resources(through: "@V") + config + failing(after: "'In'"))
+        #expect(found == ["create C", "update In", "restore In", "delete C"])
+    }
+
+    @Test func thePlanWarnsIfCodeChangesWithTheResponseTypeOfItsMapping() throws {
+        let resources =
+            Self.queue
+            + "\nR IAM::Role \(Self.trust),'Policies':[{'PolicyName':'a','PolicyDocument':\(TypeBench.allowing("sqs:*"))}]"
+            + function() + "\nM Lambda::EventSourceMapping 'FunctionName':@F,'EventSourceArn':@Q.Arn"
+        try bench.deploy(resources)
+        let reporting = resources + ",'FunctionResponseTypes':['ReportBatchItemFailures']"
+        #expect(try notes(reporting) == [])
+        bench.scene.code.files["src"] = "two"
+        #expect(try notes(reporting).contains { $0.hasPrefix("M and a function do not change at the same moment.") })
+    }
 }
