@@ -47,19 +47,9 @@ struct Rollback {
         let site: ResourceSite = run.inspector.site
         let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder(at: site)
             .reversed()
-        // A pattern returns before the new rule that has taken over its events is deleted, and before the former code runs.
-        let patternsComeFirst: Bool =
-            doomed.contains { $0.type == "AWS::Events::Rule" } || changed.contains { $0.type == Activity.function }
-        let isEarly: (Entry) -> Bool = { (entry: Entry) -> Bool in
-            patternsComeFirst && entry.type == "AWS::Events::Rule"
-                && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
-        }
         let active: [Entry] = doomed.filter(isActive).inDeletionOrder(at: site)
         let grants: [Entry] = grants(among: doomed, limitedBy: changed)
-        // A function keeps its new destinations while anything invokes it.
-        let isConfig: (Entry) -> Bool = { $0.type == Activity.invokeConfig }
-        let first: [Entry] = changed.filter(isEarly) + active.filter { !isConfig($0) }
-        let undone: [Entry] = first + changed.filter { !isEarly($0) } + active.filter(isConfig) + grants
+        let undone: [Entry] = Self.order(restoring: changed, deleting: active) + grants
         var lingering: [TextKey] = []
         for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site).withoutGaps() {
             if entry.role == .new {
@@ -85,6 +75,25 @@ struct Rollback {
             run.report(.note("\(entry.logicalID) was not made by this deployment, and stays as it is now."))
         }
         try conclude()
+    }
+
+    /// The order before any delay. `senders` are the new resources that move events.
+    private static func order(restoring changed: [Entry], deleting senders: [Entry]) -> [Entry] {
+        let hasNewRule: Bool = senders.contains { $0.type == "AWS::Events::Rule" }
+        let code: [String] = changed.filter { $0.type == Activity.function || Activity.publishesCode($0.type) }
+            .map(\.logicalID)
+        // A pattern returns before the new rule that has taken over its events is deleted, and before its target's former code runs.
+        let patterns: [Entry] = changed.filter { (entry: Entry) -> Bool in
+            entry.type == "AWS::Events::Rule" && (hasNewRule || entry.dependencies.contains(where: code.contains))
+                && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
+        }
+        let grants: [Entry] = changed.filter { $0.undoing.addsAllow && !$0.undoing.removesAllow }
+        let early: [Entry] = patterns.isEmpty ? [] : grants + patterns
+        let keys: Set<TextKey> = Set(early.map(\.key))
+        // A function keeps its new destinations while anything invokes it.
+        let configs: [Entry] = senders.filter { $0.type == Activity.invokeConfig }
+        let others: [Entry] = senders.filter { $0.type != Activity.invokeConfig }
+        return early + others + changed.filter { !keys.contains($0.key) } + configs
     }
 
     /// The stored intents cover all resources that a rollback changes, so a full quota does not stop it.
@@ -200,7 +209,7 @@ struct Rollback {
 
 extension [Entry] {
     /// Delays each restoration that opens access until those that restrict it are done.
-    /// What a deployment has only added to a policy stays until the code and the senders that it was for are restored.
+    /// What a deployment has only added to a policy stays until the code that it was for is restored.
     fileprivate func withoutGaps() -> [Entry] {
         let changes: [AccessChange] = map(\.undoing)
         guard changes.contains(where: { $0.restricts || $0.removesDeny }) else { return self }
@@ -210,7 +219,10 @@ extension [Entry] {
             guard !isPolicy[entry] else { return self[entry].role == .new && !isPolicy[earlier] }
             return !isPolicy[earlier] || changes[earlier].addsAllow || changes[earlier].addsLink
         } preferably: { (entry: Int, other: Int) -> Bool in
-            changes[entry].waits(for: changes[other]) || (changes[entry].onlyRemoves && !isPolicy[other])
+            if changes[entry].waits(for: changes[other]) { return true }
+            // A new Deny may be for a sender that returns.
+            let mayBlock: Bool = changes[entry].removesDeny && Activity.sends(self[other].type)
+            return changes[entry].onlyRemoves && !isPolicy[other] && !(mayBlock && self[other].role == .current)
         }
     }
 }

@@ -228,7 +228,13 @@ extension [Step] {
                         + "\(changedRules.joined(separator: ", ")). Events that it takes over can be lost in between."
                 )
             }
-            let feeders: [String] = started.filter { $0.route.feeds(step.route) }.map(\.resource.logicalID)
+            // The rules of a new bus have no events to pass on yet.
+            let isBusNew: Bool = contains {
+                $0.entry.type == "AWS::Events::EventBus" && step.newNeeds.contains($0.resource.logicalID)
+            }
+            let feeders: [String] =
+                started.filter { $0.route.feeds(step.route) && !(isBusNew && $0.route.bus == step.route.bus) }
+                .map(\.resource.logicalID)
             if !feeders.isEmpty {
                 warnings.append(
                     "Because of a cycle or its dependencies, \(id) is ready only after its bus gets events from "

@@ -375,4 +375,25 @@ import Testing
         bench.scene.code.files["src"] = "two"
         #expect(try notes(reporting).contains { $0.hasPrefix("M and a function do not change at the same moment.") })
     }
+
+    @Test func aRuleReturnsAfterItsGrantsAndItsProducerAndWithoutANewDeny() throws {
+        func resources(_ policy: String, sources: String) -> String {
+            Self.queue + "\nR IAM::Role \(Self.trust)" + function() + policy
+                + "\nIn Events::Rule 'EventPattern':{'source':[\(sources)]},'Targets':[{'Id':'t','Arn':@Q.Arn}]"
+        }
+        let last = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':'In'"
+        try bench.deploy(resources(queuePolicy("P", "Allow SendMessage", "Allow ListQueueTags"), sources: "'a'"))
+        bench.scene.code.files["src"] = "two"
+        let denying = queuePolicy("P", "Allow SendMessage", "Allow ListQueueTags", "Deny SendMessage")
+        for policy in [queuePolicy("P", "Allow ListQueueTags"), denying] {
+            let found = history(of: "P", "F", "In", in: resources(policy, sources: "'a','b'") + last)
+            #expect(found.count == 6 && found.last == "restore In", "\(found)")
+        }
+    }
+
+    @Test func consumersThatNameTheirNewBusGetNoWarning() throws {
+        let more =
+            "\nMore Events::Rule 'EventBusName':@B,'EventPattern':{'source':['y']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
+        #expect(try notes(sender(to: "a") + more) == [])
+    }
 }
