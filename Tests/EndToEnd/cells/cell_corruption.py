@@ -8,6 +8,7 @@ import itertools
 import os
 import random
 import shutil
+import urllib.error
 import urllib.request
 from pathlib import Path
 
@@ -118,9 +119,14 @@ busbar(1, "belongs to a member of a cell", "store", "repair", "--data", second.d
 
 part("a member whose journal is gone does not lead with it")
 await_standbys(cell.await_whole(), [second])
-corrupt(largest(second.data, "journal/*"), "remove")
 served = second.said("the member serves as the leader")
-hand_over(second)
+found = second.said("the store is corrupt")
+corrupt(largest(second.data, "journal/*"), "remove")
+try:
+    hand_over(second)
+except urllib.error.HTTPError as refusal:
+    # The member may notice the loss by itself first. The leader then refuses it as its successor.
+    check(refusal.code == 409 and second.said("the store is corrupt") > found, refusal.read())
 await_replaced(second)
 equal(second.said("the member serves as the leader"), served, "takeovers")
 
