@@ -25,6 +25,15 @@ struct AccessChange {
         return (needs(other) || (mayHandOver && (other.addsAllow || other.addsLink))) && !other.needs(self)
     }
 
+    mutating func formUnion(_ other: AccessChange) {
+        addsAllow = addsAllow || other.addsAllow
+        removesAllow = removesAllow || other.removesAllow
+        addsDeny = addsDeny || other.addsDeny
+        removesDeny = removesDeny || other.removesDeny
+        addsLink = addsLink || other.addsLink
+        removesLink = removesLink || other.removesLink
+    }
+
     /// Whether a gap opens if it precedes the other.
     func opensGap(before other: AccessChange) -> Bool {
         (addsAllow && other.addsDeny) || (removesDeny && other.removesAllow)

@@ -121,7 +121,7 @@ final class Deployer {
 
     private func widened(_ step: Step, from entry: Entry, to wanted: JSONObject) -> JSONObject? {
         guard step.filters != nil, deployment.steps.contains(where: step.mayBeSupplied) else { return nil }
-        return FilterChange(of: entry.type, from: entry.earliest.properties, to: wanted)?.interim(for: wanted)
+        return FilterChange(of: entry, becoming: wanted)?.interim(for: wanted)
     }
 
     private static func intent(of step: Step, _ settings: Settings, from recorded: Entry) -> Entry {

@@ -37,6 +37,15 @@ struct FilterChange {
         guard former != wanted else { return nil }
     }
 
+    /// From the latest version whose filters differ, because an interrupted command may have written it.
+    init?(of entry: Entry, becoming properties: JSONObject) {
+        let changes: [FilterChange] = entry.versions.compactMap {
+            FilterChange(of: entry.type, from: $0.properties, to: properties)
+        }
+        guard let latest = changes.last else { return nil }
+        self = latest
+    }
+
     /// No filter passes everything.
     private var union: [JSONValue] {
         former.isEmpty || wanted.isEmpty ? [] : wanted + former.filter { !wanted.contains($0) }

@@ -46,17 +46,17 @@ struct Step {
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
-        let former: JSONObject = kind == .create ? [:] : entry.settled?.properties ?? [:]
         // Null would match any former value.
         let properties: JSONObject = wanted.value.json(replacingUnknown: "\u{1}").object ?? [:]
-        access = AccessChange(of: entry.type, from: former, to: properties)
-        guard kind != .create else { return }
-        filters = FilterChange(of: entry.type, from: former, to: properties)
-        changesARN = former["Path"] != properties["Path"]
-        guard !access.removesDeny else { return }
-        access.removesDeny = entry.attempts.contains {
-            AccessChange(of: entry.type, from: $0.properties, to: properties).removesDeny
+        guard kind != .create else {
+            access = AccessChange(of: entry.type, from: [:], to: properties)
+            return
         }
+        // After an interruption, the resource may have any of them.
+        let formers: [JSONObject] = [entry.settled?.properties ?? [:]] + entry.attempts.map(\.properties)
+        for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: properties)) }
+        filters = FilterChange(of: entry, becoming: properties)
+        changesARN = formers.contains { $0["Path"] != properties["Path"] }
     }
 
     /// Whether the other step may change what its queue receives.

@@ -396,4 +396,35 @@ import Testing
             "\nMore Events::Rule 'EventBusName':@B,'EventPattern':{'source':['y']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
         #expect(try notes(sender(to: "a") + more) == [])
     }
+
+    /// Kills a deployment after its last write of this kind.
+    private func kill(_ resources: String, after operation: String, count: Int = 1) {
+        var seen = 0
+        bench.scene.fault = { call in
+            if call.operation == operation { seen += 1 }
+            return seen == count ? .diesAfter : nil
+        }
+        #expect(bench.failure { try bench.deploy(resources) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+    }
+
+    @Test func theFormerTemplateKeepsTheOrderAfterAnInterruption() throws {
+        let wide =
+            Self.user + policy("A", "Allow ListQueues", "Allow SendMessage")
+            + policy("D", "Deny PurgeQueue", "Deny SendMessage")
+        try bench.deploy(wide)
+        kill(
+            Self.user + policy("A", "Allow ListQueues") + policy("D", "Deny PurgeQueue"),
+            after: "PutUserPolicy",
+            count: 2
+        )
+        #expect(history(of: "A", "D", in: wide) == ["update D", "update A"])
+        try bench.delete()
+
+        try bench.deploy(filtered("former"))
+        kill(filtered("later"), after: "PutRule")
+        #expect(history(of: "A", "P", in: filtered("former")) == ["update A", "update P"])
+        #expect(try bench.changes(filtered("former")) == nil)
+    }
 }
