@@ -77,7 +77,9 @@ extension Planner {
                 let isLost: Bool =
                     denies.isNamed(by: step.entry)
                     ? stays || !LingeringDenies.canKeep(in: step.entry) : step.entry.hasDeny(withPatternOf: entry)
-                guard isLost else { continue }
+                // `notes` has the policies that move from a retained resource to its replacement.
+                let isNoted: Bool = replaced[entry.key] != nil && retained.contains(entry.key)
+                guard isLost || (stays && !isNoted && step.entry.isPolicy(of: entry)) else { continue }
                 warnings.append(
                     "The former \(entry.logicalID) loses the Deny that \(step.resource.logicalID) has for it, "
                         + (stays ? "although it stays." : "before it is deleted.")

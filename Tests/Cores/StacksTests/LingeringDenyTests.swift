@@ -158,4 +158,11 @@ import Testing
         #expect(try !warns(managed("qb", "one")))
         #expect(try warns(managed("qb", "two")))
     }
+
+    @Test func thePlanNamesTheDenyThatAnAbandonedQueueLoses() throws {
+        try bench.deploy(deniedUser("ua"))
+        let renamed = deniedUser("ua").replacing("'QueueName':'q'", with: "'QueueName':'other'")
+        let notes = try bench.engine().plan(try bench.request(renamed, abandons: ["Q"])).notes
+        #expect(notes == ["The former Q loses the Deny that D has for it, although it stays."])
+    }
 }
