@@ -191,6 +191,10 @@ final class ResourceWriter {
                     "It tests a part of an account's id or a region, and may decide otherwise in a new one."
                 remarks.add(.attention, "\(path) of the \(address.title)", reason)
             }
+            if keys.last?.lowercased() == "aws:userid", text.hasBytePrefix("AROA") || text.hasBytePrefix("AIDA") {
+                let reason: String = "It tests the unique id of a role or a user, and a copy gets another id."
+                remarks.add(.attention, "\(path) of the \(address.title)", reason)
+            }
             return converted ?? literal(text, at: keys.last == "Sid" ? "StatementId" : path)
         }
     }

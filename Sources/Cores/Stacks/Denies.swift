@@ -112,7 +112,8 @@ extension ResourceSpec {
             let arn: String = "arn:\(site.partition):iam::\(site.account):policy\(path)\(name)"
             let list: String = isInline ? "Policies" : "ManagedPolicyArns"
             var elements: [JSONValue] = result.properties[list]?.array ?? []
-            elements.append(isInline ? JSONValue.object(inline) : JSONValue.string(arn))
+            let element: JSONValue = isInline ? .object(inline) : .string(arn)
+            if !elements.contains(element) { elements.append(element) }
             result.properties[list] = .array(elements)
         }
         return result

@@ -106,9 +106,9 @@ struct Rollback {
         }
     }
 
-    /// The new policies that must go before a restoration removes a Deny.
+    /// The new policies that must go before a restoration removes a Deny, or an attachment or a group that may have one.
     private func grants(among doomed: [Entry], limitedBy changed: [Entry]) -> [Entry] {
-        guard changed.contains(where: \.undoing.removesDeny) else { return [] }
+        guard changed.contains(where: { $0.undoing.removesDeny || $0.undoing.removesLink }) else { return [] }
         let attached: [String] = (changed + doomed).filter { $0.holderKey != nil }.flatMap(\.dependencies)
         return doomed.filter { $0.onlyAllows && !attached.contains($0.logicalID) }
     }

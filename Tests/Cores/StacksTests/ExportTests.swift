@@ -268,6 +268,18 @@ import Testing
         #expect(try bench.export().remarks.filter { $0.kind == .attention }.map(\.subject) == expected)
     }
 
+    @Test func aTestOfAUniqueIDIsRemarked() throws {
+        let bench = try ExportBench()
+        try bench.run(
+            """
+            sqs CreateQueue 'QueueName':'q','Attributes':{'~Policy':{'Statement':{'Effect':'Deny','Principal':'*',
+             'Action':'sqs:ReceiveMessage','Resource':'*','Condition':{'StringLike':{'aws:userid':'AROAEXAMPLEEXAMPLEEXA:*'}}}}}
+            """
+        )
+        let subjects = try bench.export().remarks.filter { $0.kind == .attention }.map(\.subject)
+        #expect(subjects == ["PolicyDocument of the policy of the queue q"])
+    }
+
     @Test func nothingRunsTwiceUntilItsParameterSaysSo() throws {
         let bench = try ExportBench()
         let now = bench.scene.shard.now

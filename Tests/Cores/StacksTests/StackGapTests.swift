@@ -427,4 +427,30 @@ import Testing
         #expect(history(of: "A", "P", in: filtered("former")) == ["update A", "update P"])
         #expect(try bench.changes(filtered("former")) == nil)
     }
+
+    @Test(arguments: ["@Guard,@Work", "@Work,@Guard"])
+    func aPolicyWithADenyIsAttachedFirstAndDetachedLast(list: String) throws {
+        let policies =
+            "Guard IAM::ManagedPolicy 'ManagedPolicyName':'guard',\(Self.document(["Deny SendMessage"]))"
+            + "\nWork IAM::ManagedPolicy \(Self.document(["Allow SendMessage"]))"
+        func order(_ role: String) -> [Bool] {
+            calls("Attach", "Detach", in: policies + role).map {
+                String(decoding: $0.request.content, as: UTF8.self).contains("guard")
+            }
+        }
+        let role = "\nR IAM::Role \(Self.trust)"
+        let attached = role + ",'ManagedPolicyArns':[\(list)]"
+        #expect(
+            [attached, role, attached, ""].map(order) == [
+                [true, false], [false, true], [true, false], [false, true],
+            ]
+        )
+    }
+
+    @Test func aRollbackDeletesANewAllowBeforeItDetachesAPolicy() throws {
+        let managed = "\nM IAM::ManagedPolicy \(Self.document(["Deny SendMessage"]))"
+        try bench.deploy(Self.user + managed)
+        let limited = Self.user + ",'ManagedPolicyArns':[@M]" + managed + policy("A", "Allow SendMessage")
+        #expect(history(of: "A", "U", in: limited + failing()) == ["update U", "create A", "delete A", "restore U"])
+    }
 }

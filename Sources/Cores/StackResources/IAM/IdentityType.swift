@@ -123,14 +123,11 @@ struct IdentityType: CallSequenceType {
         // IAM would refuse only after the entity has lost its own policies.
         let additions: [String] = try additions(to: live, of: spec, at: site)
         guard additions.isEmpty else { throw CallFailure.additions(additions, to: holder.title) }
-        // Any call can be refused, so the Denies go last. The managed policies that are known to have one end the spec's list.
+        // Any call can be refused, so the Denies go last.
         let inline: [InlinePolicy] = policies(of: holder, in: live.properties)
         for policy in inline where !policy.denies { try policy.delete(at: site) }
-        let groups: JSONObject = live.properties.selecting(["Groups"])
-        try link(holder, live: groups, from: spec.properties, to: [:], at: site)
-        let attached: JSONObject = live.properties.selecting(["ManagedPolicyArns"])
-            .restricting(["ManagedPolicyArns"], to: spec.properties)
-        try link(holder, live: attached, from: spec.properties, to: [:], at: site)
+        let links: JSONObject = live.properties.restricting(["ManagedPolicyArns"], to: spec.properties)
+        try link(holder, live: links, from: spec.properties, to: [:], at: site)
         for policy in inline where policy.denies { try policy.delete(at: site) }
         try site.caller.callIfPresent(.iam, "Delete\(noun)", holder.input())
     }
@@ -205,13 +202,35 @@ struct IdentityType: CallSequenceType {
                 former.strings(in: list).hasIAMName($0) && !wanted.strings(in: list).hasIAMName($0)
             }
         }
-        for arn in added("ManagedPolicyArns") { try holder.attach(arn, at: site) }
+        // Policies with a Deny are attached first and detached last. Groups, which are not read, are in between.
+        let attached: [String] = added("ManagedPolicyArns")
+        let detached: [String] = removed("ManagedPolicyArns")
+        let isOrdered: Bool = attached.count + added("Groups").count > 1 || detached.count + removed("Groups").count > 1
+        var denying: [String] = []
+        for arn in isOrdered ? attached + detached : [] where try mayDeny(arn, at: site) { denying.append(arn) }
+        for arn in attached where denying.contains(arn) { try holder.attach(arn, at: site) }
         for group in added("Groups") {
             try site.caller.perform(.iam, "AddUserToGroup", holder.input(["GroupName": .string(group)]))
         }
-        for arn in removed("ManagedPolicyArns") { try holder.detach(arn, at: site) }
+        for arn in attached where !denying.contains(arn) { try holder.attach(arn, at: site) }
+        for arn in detached where !denying.contains(arn) { try holder.detach(arn, at: site) }
         for group in removed("Groups") {
             try site.caller.callIfPresent(.iam, "RemoveUserFromGroup", holder.input(["GroupName": .string(group)]))
+        }
+        for arn in detached where denying.contains(arn) { try holder.detach(arn, at: site) }
+    }
+
+    /// Also true if the caller may not read the policy.
+    private func mayDeny(_ arn: String, at site: ResourceSite) throws(CallFailure) -> Bool {
+        do throws(CallFailure) {
+            var key: JSONObject = ["PolicyArn": .string(arn)]
+            key["VersionId"] = try site.caller.call(.iam, "GetPolicy", key)["Policy"]?.object?["DefaultVersionId"]
+            let version: JSONObject = try site.caller.call(.iam, "GetPolicyVersion", key)
+            let fields: JSONObject = ["PolicyDocument": version["PolicyVersion"]?.object?["Document"] ?? .null]
+            return !JSONValue.object(ManagedPolicyType().schema.templateForm(of: fields)).denyStatements.isEmpty
+        } catch {
+            guard error.kind == .denied || error.kind == .missing else { throw error }
+            return true
         }
     }
 
