@@ -163,15 +163,16 @@ async def put(node, options, seconds):
     call = Call(node, ACCOUNT, "events", "PutEvents", bench_put.request_body())
     before, threads, cpu, started = node.metrics(), thread_times(node), node.cpu_seconds(), time.monotonic()
     await run(load_command(call, options.connections, options, ["-D", str(seconds)]))
-    # The node may take in the last calls only when h2load has ended.
-    events, accepted, deadline = 0, 1, time.monotonic() + 60
-    while events != accepted and time.monotonic() < deadline:
+    # The node may take in the last calls only when h2load has ended, or even during the next measurement. So the totals are compared.
+    delivered, accepted, deadline = 0, 1, time.monotonic() + 60
+    while delivered != accepted and time.monotonic() < deadline:
         await settle(node)
         took, after = time.monotonic() - started, node.metrics()
-        events = after["busbar_deliveries_delivered_total"] - before.get("busbar_deliveries_delivered_total", 0)
-        accepted = after["busbar_events_accepted_total"] - before.get("busbar_events_accepted_total", 0)
-    if events != accepted or events == 0:
-        raise SystemExit(f"{accepted} events were accepted and {events} delivered")
+        delivered = after["busbar_deliveries_delivered_total"]
+        accepted = after["busbar_events_accepted_total"]
+    events = delivered - before.get("busbar_deliveries_delivered_total", 0)
+    if delivered != accepted or events == 0:
+        raise SystemExit(f"{accepted} events were accepted and {delivered} delivered, {events} of them in this measurement")
     stages = {name: seconds - threads.get(name, 0) for name, seconds in thread_times(node).items()}
     return {
         "rate": events / took, "cpu_us": (node.cpu_seconds() - cpu) * 1e6 / events,
