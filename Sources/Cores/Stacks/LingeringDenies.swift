@@ -6,12 +6,14 @@ import StackResources
 struct LingeringDenies {
     private static let sidSuffix: String = "UntilDeleted"
 
-    private let arns: Set<TextKey>
+    /// By `stem`.
+    private let arns: [TextKey: String]
 
     /// `leaving` are the resources that will be deleted.
     init(for leaving: [Entry]) {
         let texts: [String] = leaving.compactMap { $0.identity?.attributes["Arn"]?.string ?? $0.identity?.reference }
-        arns = Set(texts.filter { $0.hasBytePrefix("arn:") }.map(Self.stem))
+        let known: [String] = texts.filter { $0.hasBytePrefix("arn:") }
+        arns = Dictionary(known.map { (Self.stem(of: $0), $0) }) { first, _ in first }
     }
 
     /// Whether a Deny of the entry names one of them.
@@ -95,14 +97,24 @@ struct LingeringDenies {
     }
 
     private func leaving(in values: JSONValue?) -> JSONValue? {
-        let found: [JSONValue] = (values?.elements ?? []).filter { arns.contains(Self.stem(of: $0.string ?? "")) }
+        let found: [JSONValue] = (values?.elements ?? []).filter { names(leaving: $0.string ?? "") }
         return found.isEmpty ? nil : .array(found)
     }
 
-    /// Without the wildcard for the versions of a function, or for the streams of a log group.
+    /// The partition, the region and the account may be wildcards.
+    private func names(leaving text: String) -> Bool {
+        guard let arn = arns[Self.stem(of: text)] else { return false }
+        let places: [Substring] = arn.split(separator: ":", omittingEmptySubsequences: false)
+        return zip(text.split(separator: ":", omittingEmptySubsequences: false), places).prefix(5)
+            .allSatisfy { $0 == "*" || $0 == $1 }
+    }
+
+    /// The service and the resource, without the wildcard for the versions of a function or for the streams of a log group.
     private static func stem(of arn: String) -> TextKey {
-        var stem: Substring = arn[...]
-        while stem.last == "*" || stem.last == ":" { stem.removeLast() }
-        return TextKey(String(stem))
+        let fields: [Substring] = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+        guard fields.count == 6 else { return TextKey("") }
+        var resource: Substring = fields[5]
+        while resource.last == "*" || resource.last == ":" { resource.removeLast() }
+        return TextKey("\(fields[2]):\(resource)")
     }
 }

@@ -147,6 +147,16 @@ final class StackRun {
         return record.entries.values.contains { $0.type == Activity.archive && $0.role == .current } ? .keys : .nominal
     }
 
+    /// Whether the command may remove a Deny of an identity.
+    private var removesDenies: Bool {
+        let isOfIAM: (Entry) -> Bool = { $0.type.hasBytePrefix("AWS::IAM::") }
+        let steps: [Step] = (plan.deployment?.steps ?? []).filter { isOfIAM($0.entry) }
+        if isRollingBack { return steps.contains { $0.access.addsDeny || $0.access.addsLink } }
+        let used: Set<TextKey> = Set(steps.map(\.entry.key))
+        return steps.contains { $0.access.removesDeny || $0.access.removesLink }
+            || plan.former.sortedEntries.contains { isOfIAM($0) && $0.denies && !used.contains($0.key) }
+    }
+
     /// Deletes a resource and its entry, or says why not.
     func obstacle(toDeleting entry: Entry, with policies: [Entry] = []) -> String? {
         let allowed: DataConsent = dataConsent
@@ -162,6 +172,10 @@ final class StackRun {
         }
         switch deletion {
         case .withheld(let contents):
+            if removesDenies {
+                let limit: String = "only if it names its ARN, or is in its own policy. Check who can read it."
+                report(.note("A Deny that this command removes stays in force for \(entry.logicalID) \(limit)"))
+            }
             let rule: String = isRollingBack ? "a rollback does not destroy" : "only --delete-data destroys"
             return "it holds \(contents), which \(rule)"
         case .nothingFound where entry.identity == nil:

@@ -165,4 +165,15 @@ import Testing
         let notes = try bench.engine().plan(try bench.request(renamed, abandons: ["Q"])).notes
         #expect(notes == ["The former Q loses the Deny that D has for it, although it stays."])
     }
+
+    @Test func aDenyWithWildcardsForItsPlaceLingersToo() throws {
+        func resources(_ name: String) -> String {
+            deniedQueue(name).replacing("@Q.Arn", with: "'arn:aws:sqs:*:*:\(name)'")
+        }
+        try bench.deploy(resources("qa"))
+        send(to: "qb", before: "PutRule")
+        #expect(bench.failure { try bench.deploy(resources("qb") + Self.failing) }.hasPrefix("incomplete"))
+        #expect(try deniedQueues() == ["qa", "qb"])
+        #expect(bench.progress.contains { "\($0)".contains("stays in force for Q only if it names its ARN") })
+    }
 }
