@@ -19,6 +19,8 @@ import Testing
     struct Project: CustomTestStringConvertible {
         var testDescription: String
         var resources: String
+        /// What a rollback keeps, because it may have data.
+        var leftovers: [String] = []
 
         func version(_ number: Int) -> String { resources.replacing("#", with: "\(number)") }
     }
@@ -53,10 +55,13 @@ import Testing
         let first: StackRequest
         let second: StackRequest
         let failing: StackRequest
+        let leftovers: [String]
+        var expected: String { command != .rollBack ? "" : leftovers.isEmpty ? "rolledBack" : "incomplete" }
 
         init(_ project: Project, _ command: Command) throws {
             bench = try EngineBench()
             self.command = command
+            leftovers = project.leftovers
             isLarge = project.resources != small.resources
             first = try bench.request(project.version(1))
             second = try bench.request(project.version(2))
@@ -76,7 +81,7 @@ import Testing
             let start = bench.scene.callCount
             let clean = perform()
             let calls = Array(bench.scene.calls[start...])
-            try #require(clean.prefix(10) == (command == .rollBack ? "rolledBack" : ""), "\(clean)")
+            try #require(clean.prefix(10) == expected, "\(clean)")
             try deleteIfPresent()
             var round = 0
             // Until its failure, a rollback is an update.
@@ -107,9 +112,10 @@ import Testing
             var version: Int?
             if choice % 4 == 0, command != .delete {
                 let outcome = perform()
-                try #require(outcome.prefix(10) == (command == .rollBack ? "rolledBack" : ""), "\(outcome)")
+                try #require(outcome.prefix(10) == expected, "\(outcome)")
                 version = command == .update ? 1 : 0
-                if command == .rollBack { try #require(try bench.changes(first) == []) }
+                if command == .rollBack { try #require(try bench.changes(first) == leftovers) }
+                if command == .rollBack, !leftovers.isEmpty { try bench.deploy(first) }
             } else if choice % 4 == 1 || choice % 4 == 2 {
                 version = choice % 2
                 try bench.deploy(choice % 2 == 0 ? first : second)
@@ -172,10 +178,17 @@ import Testing
 
     private static let large: [Project] = [
         Project(
-            testDescription: "events",
+            testDescription: "archives",
             resources: """
                 Bus Events::EventBus 'Name':'b#'
                 Archive Events::Archive 'SourceArn':@Bus.Arn
+                """,
+            leftovers: ["delete Archive", "delete Bus"]
+        ),
+        Project(
+            testDescription: "events",
+            resources: """
+                Bus Events::EventBus 'Name':'b#'
                 Grant Events::EventBusPolicy 'StatementId':'s#','Action':'events:PutEvents','Principal':'444455556666'
                 Link Events::Connection 'Description':'#','AuthorizationType':'BASIC',\
                 'AuthParameters':{'BasicAuthParameters':{'Username':'u','Password':'p'}}
