@@ -33,6 +33,13 @@ package struct MessageFilter: Sendable {
     /// Why PutRule would refuse one of the patterns. Stored filters need not pass this check.
     package var refusal: String? { self.set.patterns.lazy.compactMap { PatternExpansion($0).refusal }.first }
 
+    /// The steps of compiling: for each byte of the patterns and of their full paths, and for each field of a branch.
+    package var compilingSteps: Int {
+        let fields: Int = set.patterns.flatMap(\.branches).reduce(0) { $0 + $1.conditions.count }
+        let pathBytes: Int = set.patterns.flatMap(\.paths).reduce(0) { $0 + $1.count }
+        return 256 * textBytes + 32 * pathBytes + 64 * fields
+    }
+
     /// Compiles patterns that were accepted before.
     package init(patterns texts: [String]) throws(Fault) { try self.init(texts, mode: .stored, work: .unlimited) }
 

@@ -61,7 +61,8 @@ struct CatalogWrite {
     func chargeCompiling(from state: CatalogState, _ ledger: MemoryLedger, to charge: (AccountID, Int) -> Void) {
         for case (.rule(let bus, let name, let rule), let footprint) in zip(deltas, footprints)
         where rule?.pattern.map({ TextKey($0) }) != state.entries[bus]?.rules[name]?.pattern.map({ TextKey($0) }) {
-            charge(bus.account, PatternExpansion.stepsPerByte * (footprint.bytes + ledger.bytes(of: footprint.key)))
+            let removing: Int = PatternExpansion.steps(forRuleOf: ledger.bytes(of: footprint.key))
+            charge(bus.account, removing + PatternExpansion.steps(forRuleOf: footprint.bytes))
         }
     }
 

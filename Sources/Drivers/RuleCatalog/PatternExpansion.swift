@@ -1,11 +1,13 @@
 import EventPattern
 
-/// The size of a compiled pattern. Each branch of `$or` has its own copy of the paths and operands of its fields, so 4 KB of text
-/// can become hundreds of megabytes.
+/// The size of a compiled pattern. Each branch of `$or` counts with the paths and operands of its fields, so 4 KB of text
+/// can count as hundreds of megabytes.
 package struct PatternExpansion {
     static let maximumBytes: Int = 8 << 20
-    /// The steps of compiling, for each byte of a footprint.
+    /// The steps of compiling paths and operands, for each byte of their footprint.
     package static let stepsPerByte: Int = 16
+    /// A larger footprint comes from repetitions, which cost less: the branches of `$or`, and the common part of nested paths.
+    private static let unexpandedBytes: Int = 512 << 10
     /// What a part of a path or an operand counts beside its text.
     private static let itemBytes: Int = 32
 
@@ -27,6 +29,11 @@ package struct PatternExpansion {
     /// The memory of a compiled pattern: its branches, and the tree of paths and operands that they share.
     package static func footprint(of pattern: Pattern, text: String) -> Int {
         PatternExpansion(pattern).bytes + footprint(ofPathsIn: text) + pattern.paths.reduce(0) { $0 + 2 * $1.count }
+    }
+
+    /// The steps of adding a rule with this footprint to a matcher, or of removing it.
+    package static func steps(forRuleOf bytes: Int) -> Int {
+        stepsPerByte * min(bytes, unexpandedBytes) + 3 * max(0, bytes - unexpandedBytes)
     }
 
     /// The memory of what the paths and placeholders in a text compile to.

@@ -162,7 +162,8 @@ package final class PipeCatalog {
             definition.filter?.isEncrypted = pipe.boundKey != nil
             let bytes = Self.compiledBytes(settings.filter, parameters)
             router.ledger.memory.set(Self.compiledKey(key), bytes: bytes, of: key.account)
-            router.context.work(about: key.account).charge(PatternExpansion.stepsPerByte * bytes)
+            let templateSteps: Int = PatternExpansion.stepsPerByte * (bytes - (settings.filter?.footprint ?? 0))
+            router.context.work(about: key.account).charge(templateSteps + (settings.filter?.compilingSteps ?? 0))
         } else {
             version.defect = .unreadableParameters
         }

@@ -32,6 +32,22 @@ import Testing
         }
     }
 
+    /// The branches share a field, one field is named twice, and some branches need no token.
+    @Test func aRuleWithManyBranchesIsRemovedWithoutItsTwin() throws {
+        let choices = (0..<3).map {
+            #""p\#($0)":{"$or":[{"x":[1,2]},{"x":[2,3]},{"y":[{"anything-but":1}]},{"z":[{"exists":false}]}]}"#
+        }
+        let pattern = #"{\#(choices.joined(separator: ",")),"v":[7,8,{"exists":false}]}"#
+        let events = ["{}", #"{"p0":{"x":2,"z":0},"p1":{"y":5,"z":0},"v":8}"#, #"{"p0":{"x":4,"z":0}}"#, #"{"v":9}"#]
+        var matcher = try matcher([pattern, pattern])
+        let before = matcher
+        matcher.remove(0)
+        #expect(events.map { matching(before, $0) } == [[0, 1], [0, 1], [], []])
+        #expect(events.map { matching(matcher, $0) } == [[1], [1], [], []])
+        matcher.remove(1)
+        #expect(events.flatMap { matching(matcher, $0) } == [])
+    }
+
     @Test func emptyMatcherMatchesNothing() {
         #expect(matching(RuleMatcher(), #"{"a":1}"#).isEmpty)
     }

@@ -167,7 +167,6 @@ struct Program {
 struct BranchBlock {
     var head: BlockHead
     var rule: UInt32
-    var index: UInt32
     var conditions: UInt32
     var words: UInt32
 

@@ -86,14 +86,14 @@ struct ItemList {
         ItemChunk.at(own).pointee.total += 1
     }
 
-    /// Removes the first item for which `matches` returns true. The time is linear in the length of the list.
-    mutating func remove(_ matches: (MatcherItem) -> Bool) {
+    /// Removes the first `count` items for which `matches` returns true. The time is linear in the length of the list.
+    mutating func remove(count: Int = 1, _ matches: (MatcherItem) -> Bool) {
         var kept: [MatcherItem] = []
-        var isFound = false
+        var found: Int = 0
         visit { item in
-            if !isFound, matches(item) { isFound = true } else { kept.append(item) }
+            if found < count, matches(item) { found += 1 } else { kept.append(item) }
         }
-        guard isFound else { return }
+        assert(found == count)
         for item in kept { item.visitReference(Blocks.retain) }
         visitReferences(Blocks.release)
         word = 0

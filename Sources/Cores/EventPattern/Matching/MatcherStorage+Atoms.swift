@@ -113,9 +113,10 @@ extension MatcherStorage {
         }
     }
 
-    func removeItem(_ node: Block, _ key: AtomKey, _ matches: (MatcherItem) -> Bool) {
+    func removeItem(_ node: Block, _ key: AtomKey, count: Int = 1, _ matches: (MatcherItem) -> Bool) {
         let (entry, _) = key.withKey { MatcherMap.own(&PathNode.at(node).pointee.values, $0) }
-        MapEntry.at(entry).pointee.items.remove(matches)
+        MapEntry.at(entry).pointee.items.remove(count: count, matches)
+        MapEntry.at(entry).pointee.users -= UInt32(count - 1)
         removeUser(node, key)
     }
 }

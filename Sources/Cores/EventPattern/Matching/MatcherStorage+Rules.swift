@@ -1,14 +1,24 @@
 extension MatcherStorage {
+    /// A condition whose path and atoms are in the matcher.
+    private struct RegisteredCondition {
+        let node: Block
+        /// Its part of a ``BranchBlock``.
+        let words: [UInt64]
+        /// How often a branch that waits for it would be a candidate in vain, roughly; nil if none can wait for it.
+        var cost: Int?
+    }
+
     /// Adds a rule whose number is free. The storage must be uniquely referenced.
     func add(_ rule: UInt32, _ pattern: Pattern) {
         var compiled = CompiledRule(pattern)
-        var needsSearch = false
-        let isSingleAtom = compiled.isSingleAtom
-        for index in compiled.branches.indices {
-            let sharesNodes = changeShared(compiled.branches[index], by: 1)
-            needsSearch = needsSearch || sharesNodes
-            add(&compiled, index, of: rule, isSingleAtom: isSingleAtom, sharesNodes: sharesNodes)
+        var registered: [RegisteredCondition] = compiled.conditions.map { register($0) }
+        if compiled.isSingleAtom {
+            compiled.conditions[0].accesses = 1
+            addItem(registered[0].node, compiled.conditions[0].atoms[0], .rule(rule))
+        } else {
+            for index in compiled.branches.indices { addBranch(index, of: &compiled, number: rule, &registered) }
         }
+        let needsSearch: Bool = compiled.branches.contains(where: \.sharesNodes)
         let recipe = compiled.recipe
         let block = Blocks.allocate(RecipeBlock.size(recipe.count))
         let box = needsSearch ? Unmanaged.passRetained(PatternBox(pattern)) : nil
@@ -32,119 +42,110 @@ extension MatcherStorage {
             count: Int(RecipeBlock.at(recipe).pointee.length)
         )
         let compiled = CompiledRule(recipe: Array(bytes))
-        for (index, branch) in compiled.branches.enumerated() {
-            _ = changeShared(branch, by: -1)
-            func isBranch(_ item: MatcherItem) -> Bool {
-                if item == .rule(rule) { return true }
-                guard item.tag == MatcherItem.Kind.branch.rawValue, let block = item.block else { return false }
-                return BranchBlock.at(block).pointee.rule == rule
-                    && BranchBlock.at(block).pointee.index == UInt32(index)
+        func isOwn(_ item: MatcherItem) -> Bool {
+            if item == .rule(rule) { return true }
+            guard item.tag == MatcherItem.Kind.branch.rawValue, let block = item.block else { return false }
+            return BranchBlock.at(block).pointee.rule == rule
+        }
+        if compiled.unconditionalBranches > 0 { always.remove(count: compiled.unconditionalBranches, isOwn) }
+        for condition in compiled.conditions {
+            let node: Block = changeUse(of: condition, by: -1)
+            if condition.accesses > 0 {
+                for key in condition.accessKeys { removeItem(node, key, count: condition.accesses, isOwn) }
             }
-            if branch.access < 0 { always.remove(isBranch) }
-            for (position, condition) in branch.conditions.enumerated() {
-                let node = ownNode(condition.path)
-                let isCounted = condition.acceptsAbsence || !condition.exclusions.isEmpty
-                if isCounted { PathNode.at(node).pointee.counted -= 1 }
-                if position == branch.access {
-                    for key in accessKeys(of: condition) { removeItem(node, key, isBranch) }
-                }
-                for key in condition.atoms { removeUser(node, key) }
-                for key in condition.exclusions { removeUser(node, key) }
-                prune(condition.path)
-            }
+            for key in condition.atoms { removeUser(node, key) }
+            for key in condition.exclusions { removeUser(node, key) }
+            prune(condition.path)
         }
         withKey(of: rule) { MatcherMap.remove(&rules, $0) }
         count -= 1
     }
 
-    private func add(
-        _ rule: inout CompiledRule,
+    private func register(_ condition: CompiledRule.Condition) -> RegisteredCondition {
+        let node: Block = changeUse(of: condition, by: 1)
+        var words: [UInt64] = [
+            PathNode.at(node).pointee.id << 1 | (condition.acceptsAbsence ? 1 : 0),
+            UInt64(condition.atoms.count) | UInt64(condition.exclusions.count) << 32,
+        ]
+        var cost: Int = 0
+        for key in condition.atoms {
+            let entry = addUser(node, key)
+            cost += key.kind.cost + min(MapEntry.at(entry).pointee.items.count, 1 << 20)
+            words.append(MapEntry.at(entry).pointee.id)
+        }
+        for key in condition.exclusions {
+            words.append(MapEntry.at(addUser(node, key)).pointee.id)
+            cost += AtomKind.any.cost
+        }
+        return RegisteredCondition(node: node, words: words, cost: condition.acceptsAbsence ? nil : cost)
+    }
+
+    /// Adds a condition to, or removes it from, the counts of the nodes on its path. Returns the last node.
+    private func changeUse(of condition: CompiledRule.Condition, by change: Int32) -> Block {
+        var depth: Int = 0
+        let last: Block = ownNode(condition.path) { node, _, _ in
+            if depth < condition.sharedDepth { PathNode.at(node).pointee.shared += change }
+            depth += 1
+        }
+        if condition.isCounted { PathNode.at(last).pointee.counted += change }
+        return last
+    }
+
+    /// The branch waits for its condition with the lowest cost.
+    private func addBranch(
         _ index: Int,
-        of number: UInt32,
-        isSingleAtom: Bool,
-        sharesNodes: Bool
+        of rule: inout CompiledRule,
+        number: UInt32,
+        _ registered: inout [RegisteredCondition]
     ) {
-        let branch = rule.branches[index]
-        var words: [UInt64] = []
-        var lowestCost = Int.max
-        for (position, condition) in branch.conditions.enumerated() {
-            let node = ownNode(condition.path)
-            if condition.acceptsAbsence || !condition.exclusions.isEmpty { PathNode.at(node).pointee.counted += 1 }
-            words.append(PathNode.at(node).pointee.id << 1 | (condition.acceptsAbsence ? 1 : 0))
-            words.append(UInt64(condition.atoms.count) | UInt64(condition.exclusions.count) << 32)
-            var cost = 0
-            for key in condition.atoms {
-                let entry = addUser(node, key)
-                cost += key.kind.cost + min(MapEntry.at(entry).pointee.items.count, 1 << 20)
-                words.append(MapEntry.at(entry).pointee.id)
-            }
-            for key in condition.exclusions {
-                words.append(MapEntry.at(addUser(node, key)).pointee.id)
-                cost += AtomKind.any.cost
-            }
-            if !condition.acceptsAbsence, cost < lowestCost {
-                lowestCost = cost
-                rule.branches[index].access = position
-            }
+        let branch: CompiledRule.Branch = rule.branches[index]
+        var access: Int?
+        var lowestCost: Int = .max
+        for condition in branch.conditions {
+            guard let cost = registered[condition].cost, cost < lowestCost else { continue }
+            lowestCost = cost
+            access = condition
         }
-        if isSingleAtom {
-            let condition = branch.conditions[0]
-            addItem(ownNode(condition.path), condition.atoms[0], .rule(number))
-            return
-        }
-        let block = Blocks.allocate(BranchBlock.size(words.count))
+        let awaited: CompiledRule.Condition? = access.map { rule.conditions[$0] }
+        let hasOnlyAtoms: Bool = awaited?.exclusions.isEmpty == true
         var head = BlockHead(.branch)
-        let access = rule.branches[index].access
-        let isRepeatable =
-            rule.branches.count > 1 || access < 0 || branch.conditions[access].atoms.count > 1
-            || !branch.conditions[access].exclusions.isEmpty
-        head.flags = (isRepeatable ? BranchBlock.isRepeatable : 0) | (sharesNodes ? BranchBlock.sharesNodes : 0)
-        if branch.conditions.count == 1, branch.conditions[0].exclusions.isEmpty, access == 0 {
-            head.flags |= BranchBlock.isDecided
+        let isRepeatable: Bool = rule.branches.count > 1 || !hasOnlyAtoms || awaited?.atoms.count ?? 0 > 1
+        head.flags = (isRepeatable ? BranchBlock.isRepeatable : 0) | (branch.sharesNodes ? BranchBlock.sharesNodes : 0)
+        if branch.conditions.count == 1, hasOnlyAtoms { head.flags |= BranchBlock.isDecided }
+        let block: Block = Self.makeBlock(head, rule: number, of: branch, registered)
+        defer { Blocks.release(block) }
+        guard let access, let awaited else {
+            rule.unconditionalBranches += 1
+            Blocks.retain(block)
+            return always.add(.branch(block))
         }
+        rule.conditions[access].accesses += 1
+        if hasOnlyAtoms { registered[access].cost = lowestCost + awaited.atoms.count }
+        for key in awaited.accessKeys {
+            Blocks.retain(block)
+            addItem(registered[access].node, key, .branch(block))
+        }
+    }
+
+    private static func makeBlock(
+        _ head: BlockHead,
+        rule: UInt32,
+        of branch: CompiledRule.Branch,
+        _ registered: [RegisteredCondition]
+    ) -> Block {
+        let count: Int = branch.conditions.reduce(0) { $0 + registered[$1].words.count }
+        let block: Block = Blocks.allocate(BranchBlock.size(count))
         block.initializeMemory(
             as: BranchBlock.self,
-            to: BranchBlock(
-                head: head,
-                rule: number,
-                index: UInt32(index),
-                conditions: UInt32(branch.conditions.count),
-                words: UInt32(words.count)
-            )
+            to: BranchBlock(head: head, rule: rule, conditions: UInt32(branch.conditions.count), words: UInt32(count))
         )
-        for (position, word) in words.enumerated() { BranchBlock.words(block)[position] = word }
-        if access < 0 {
-            Blocks.retain(block)
-            always.add(.branch(block))
-        } else {
-            let node = ownNode(branch.conditions[access].path)
-            for key in accessKeys(of: branch.conditions[access]) {
-                Blocks.retain(block)
-                addItem(node, key, .branch(block))
+        var position: Int = 0
+        for condition in branch.conditions {
+            for word in registered[condition].words {
+                BranchBlock.words(block)[position] = word
+                position += 1
             }
         }
-        Blocks.release(block)
-    }
-
-    /// The atoms that make a branch a candidate through a condition. If the condition has exclusions, any token does.
-    private func accessKeys(of condition: CompiledRule.Condition) -> [AtomKey] {
-        condition.exclusions.isEmpty ? condition.atoms : [AtomKey(kind: .any)]
-    }
-
-    /// Adds a branch to, or removes it from, the count of every node that has several of its fields at or below it. Returns
-    /// whether there is such a node.
-    private func changeShared(_ branch: CompiledRule.Branch, by change: Int32) -> Bool {
-        guard branch.conditions.count > 1 else { return false }
-        var fields: [Block: Int] = [:]
-        for condition in branch.conditions {
-            _ = ownNode(condition.path) { node, _, _ in fields[node, default: 0] += 1 }
-        }
-        var isShared = false
-        // The sum does not depend on the order. The removal of the conditions prunes the nodes.
-        for (node, count) in fields where count > 1 {
-            isShared = true
-            PathNode.at(node).pointee.shared += change
-        }
-        return isShared
+        return block
     }
 }

@@ -20,7 +20,7 @@ struct PathNode {
     var scans = ItemList()
     /// The number of conditions that need to know how many tokens are here.
     var counted: Int32 = 0
-    /// The number of branches with several fields at or below this node.
+    /// Positive if a branch has several fields at or below this node. It counts the conditions there of the rules with such a branch.
     var shared: Int32 = 0
 
     /// Some child has children, so a name that contains dots may lead to a node. Never removed.

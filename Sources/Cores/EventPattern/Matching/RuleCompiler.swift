@@ -1,25 +1,54 @@
 /// A rule as atoms: what is added to a matcher with the rule, and removed with it.
+///
+/// The branches of `$or` share their conditions, so each is registered once, however many branches have it.
 struct CompiledRule {
-    struct Condition: Hashable {
+    struct Condition {
         var path: [UInt8]
         var acceptsAbsence = false
         /// One of these must fire.
         var atoms: [AtomKey] = []
         /// Or there must be a token that one of these does not exclude.
         var exclusions: [AtomKey] = []
+        /// See ``SharedPaths/depths``.
+        var sharedDepth: Int = 0
+        /// The number of branches that become candidates through this condition.
+        var accesses: Int = 0
+
+        /// Whether it needs to know how many tokens are at its path.
+        var isCounted: Bool { acceptsAbsence || !exclusions.isEmpty }
+
+        /// The atoms that make a branch a candidate. If the condition has exclusions, any token does.
+        var accessKeys: [AtomKey] { exclusions.isEmpty ? atoms : [AtomKey(kind: .any)] }
     }
 
     struct Branch {
-        var conditions: [Condition]
-        /// The condition whose atoms make the branch a candidate. -1 if the branch must be checked for every event.
-        var access = -1
+        /// Indexes into ``CompiledRule/conditions``.
+        let conditions: [Int]
+        /// Whether several of its fields are at or below one node.
+        let sharesNodes: Bool
     }
 
-    var branches: [Branch]
+    var conditions: [Condition] = []
+    /// A recipe omits them, because a removal does not need them.
+    private(set) var branches: [Branch] = []
+    /// The number of branches that must be checked for every event.
+    var unconditionalBranches: Int = 0
 
     init(_ pattern: Pattern) {
-        let conditions = pattern.conditions.map { Self.compile($0, path: pattern.paths[$0.path]) }
-        branches = pattern.branches.map { branch in Branch(conditions: branch.conditions.map { conditions[Int($0)] }) }
+        // A later field can replace an earlier one in all branches.
+        var indexes: [Int?] = Array(repeating: nil, count: pattern.conditions.count)
+        var lists: [[Int]] = []
+        for branch in pattern.branches {
+            for number in branch.conditions where indexes[Int(number)] == nil {
+                let condition: Pattern.Condition = pattern.conditions[Int(number)]
+                indexes[Int(number)] = conditions.count
+                conditions.append(Self.compile(condition, path: pattern.paths[condition.path]))
+            }
+            lists.append(branch.conditions.compactMap { indexes[Int($0)] })
+        }
+        let shared: SharedPaths = SharedPaths(conditions.map(\.path), branches: lists)
+        for index in conditions.indices { conditions[index].sharedDepth = shared.depths[index] }
+        branches = zip(lists, shared.branches).map { Branch(conditions: $0, sharesNodes: $1) }
     }
 
     private static func compile(_ condition: Pattern.Condition, path: [UInt8]) -> Condition {
@@ -35,45 +64,39 @@ struct CompiledRule {
         return compiled
     }
 
-    /// The rule in bytes.
+    /// What a removal needs, in bytes.
     var recipe: [UInt8] {
         var writer = KeyWriter()
-        writer.append(UInt16(branches.count))
-        for branch in branches {
-            writer.append(Int16(branch.access))
-            writer.append(UInt16(branch.conditions.count))
-            for condition in branch.conditions {
-                writer.append(condition.path)
-                writer.append(UInt8(condition.acceptsAbsence ? 1 : 0))
-                writer.append(UInt16(condition.atoms.count))
-                for atom in condition.atoms { writer.append(atom) }
-                writer.append(UInt16(condition.exclusions.count))
-                for exclusion in condition.exclusions { writer.append(exclusion) }
-            }
+        writer.append(UInt32(unconditionalBranches))
+        for condition in conditions {
+            writer.append(condition.path)
+            writer.append(UInt8(condition.acceptsAbsence ? 1 : 0))
+            writer.append(UInt32(condition.sharedDepth))
+            writer.append(UInt32(condition.accesses))
+            writer.append(UInt16(condition.atoms.count))
+            for atom in condition.atoms { writer.append(atom) }
+            writer.append(UInt16(condition.exclusions.count))
+            for exclusion in condition.exclusions { writer.append(exclusion) }
         }
         return writer.bytes
     }
 
     init(recipe: [UInt8]) {
         var reader = KeyReader(recipe)
-        branches = []
-        for _ in 0..<reader.number(UInt16.self) {
-            var branch = Branch(conditions: [], access: Int(reader.number(Int16.self)))
-            for _ in 0..<reader.number(UInt16.self) {
-                var condition = Condition(path: reader.text(), acceptsAbsence: reader.number(UInt8.self) == 1)
-                for _ in 0..<reader.number(UInt16.self) { condition.atoms.append(reader.key()) }
-                for _ in 0..<reader.number(UInt16.self) { condition.exclusions.append(reader.key()) }
-                branch.conditions.append(condition)
-            }
-            branches.append(branch)
+        unconditionalBranches = Int(reader.number(UInt32.self))
+        while !reader.isAtEnd {
+            var condition = Condition(path: reader.text(), acceptsAbsence: reader.number(UInt8.self) == 1)
+            condition.sharedDepth = Int(reader.number(UInt32.self))
+            condition.accesses = Int(reader.number(UInt32.self))
+            for _ in 0..<reader.number(UInt16.self) { condition.atoms.append(reader.key()) }
+            for _ in 0..<reader.number(UInt16.self) { condition.exclusions.append(reader.key()) }
+            conditions.append(condition)
         }
     }
 
     /// Whether this rule consists of a single atom.
     var isSingleAtom: Bool {
-        guard branches.count == 1, branches[0].conditions.count == 1 else { return false }
-        let condition = branches[0].conditions[0]
-        return condition.atoms.count == 1 && condition.exclusions.isEmpty && !condition.acceptsAbsence
+        branches.count == 1 && conditions.count == 1 && conditions[0].atoms.count == 1 && !conditions[0].isCounted
     }
 }
 

@@ -59,7 +59,7 @@ extension Catalog {
                 steps = 0
             }
             batches[batches.count - 1].append(delta)
-            if case .rule = delta { steps += PatternExpansion.stepsPerByte * delta.footprint(record: []) }
+            if case .rule = delta { steps += PatternExpansion.steps(forRuleOf: delta.footprint(record: [])) }
         } then: { [self] in
             batches[...].forEachInTurn { [self] batch, next in
                 write(whilePaused: batch, completion: next)
