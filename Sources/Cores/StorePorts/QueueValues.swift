@@ -188,7 +188,8 @@ public struct QueueReceipt: Sendable, Equatable {
     /// The messages that moved to the dead-letter queue on the way.
     public var redriven: [MessageKey]
     /// When the next message becomes visible, if fewer came than were asked for and one is waiting. It is visible already if the
-    /// receive ended early because it moved many others.
+    /// receive ended early because it moved many others. A full receive may name it too, if it has left no visible message, which
+    /// saves an empty receive.
     public var nextVisibleAt: Timestamp?
 
     /// Creates an outcome.

@@ -94,7 +94,7 @@ extension QueueDriver {
     /// Receives messages and hides them. With a wait, answers when there is a message, or without messages when the wait is
     /// over.
     ///
-    /// A receive joins the line if others wait already. Otherwise it looks at once, and waits only if it finds nothing. It can
+    /// A receive joins the line if others wait already, or if the last one has just emptied the queue. Otherwise it looks at once, and waits only if it finds nothing. It can
     /// also fail with ``QueueFault/overLimit(inFlight:)`` or ``QueueFault/busy``.
     ///
     /// - Parameters:
@@ -163,6 +163,11 @@ extension QueueDriver {
         if waiter.wait > .zero, !state.waiters.isEmpty {
             enqueue(waiter)
             startWaiters(of: state)
+        } else if waiter.wait > .zero, let drained = state.drained, drained.holds(for: state, at: clock.now),
+            state.inFlight < limits.inFlightPerQueue, keyFault(state.queue.key) == nil
+        {
+            enqueue(waiter)
+            if waiter.isQueued { arm(state, at: drained.nextVisibleAt) }
         } else {
             attempt(waiter) { [self] version, _ in
                 guard !waiter.isDone else { return }
@@ -336,6 +341,9 @@ extension QueueDriver {
             return then(version, true)
         }
         state.pace.note(receipt, at: receivedAt, isCurrent: version == state.version)
+        if let next = receipt.nextVisibleAt, !state.queue.attributes.isFIFO {
+            state.drained = DrainedQueue(version: version, checkedAt: receivedAt, nextVisibleAt: next)
+        }
         noteRedriven(receipt.redriven, from: state)
         let nominal: Timestamp = receivedAt + (.zero - state.queue.attributes.retention)
         // Only old messages pay for the question about suspensions.

@@ -59,9 +59,12 @@ extension QueueDriver {
         }
     }
 
-    /// Wakes the waiting receives when the next message becomes visible.
+    /// Wakes the waiting receives when the next message becomes visible. An earlier timer stays, because the receive that it starts
+    /// sets the next one.
     func arm(_ state: QueueState, at instant: Timestamp) {
+        guard state.wakeTimer == nil || instant < state.wakeTime else { return }
         cancelWakeTimer(state)
+        state.wakeTime = instant
         guard !state.isRemoved, !isShutDown else { return }
         let delay = max(.milliseconds(1), instant - clock.now)
         state.wakeTimer = clock.schedule(after: delay, for: .account(state.queue.key.account)) { [weak self] in

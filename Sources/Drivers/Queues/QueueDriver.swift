@@ -257,10 +257,13 @@ final class QueueState {
     /// Whether another one must look when those are done.
     var needsPump: Bool = false
     var pace: ConsumerPace = ConsumerPace()
+    var drained: DrainedQueue?
     var watchers: [any QueueWatcher] = []
     /// Receives for which the store is looking. Each may move messages to the dead-letter queue.
     var receiving = 0
     var wakeTimer: TimerToken?
+    /// When `wakeTimer` fires.
+    var wakeTime: Timestamp = .distantFuture
     /// An upper bound of the messages in flight: expired timeouts are not seen, so the messages are counted again at the limit.
     var inFlight: Int
     var purgedAt: Timestamp?

@@ -21,6 +21,13 @@ struct ResidentMessageTests {
         return sends[0].messages
     }
 
+    @Test func aFullReceiveTellsWhetherItHasEmptiedTheQueue() throws {
+        let test = try StoreUnderTest(change: Self.patient)
+        try deliver(2, in: test)
+        #expect(try test.receive(1, now: 5, limit: 1, hiddenUntil: 50).nextVisibleAt == nil)
+        #expect(try test.receive(1, now: 6, limit: 1, hiddenUntil: 60).nextVisibleAt == .at(50))
+    }
+
     @Test func aCrashKeepsContentsReceiptsAndDeletes() throws {
         let test = try StoreUnderTest(change: Self.patient)
         let messages = try deliver(3, in: test)

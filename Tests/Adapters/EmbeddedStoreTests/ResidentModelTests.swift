@@ -121,7 +121,18 @@ private final class ResidentRun {
     private func receive(_ queue: UInt64) throws {
         let (limit, end) = (pick(0...8), now + Int64(pick(0...60)))
         let redrive = pick(0...3) == 0 ? QueueRedrive(maxReceiveCount: 1, deadLetterQueue: 2) : nil
-        let receipt = try compare { try $0.receive(queue, now: now, limit: limit, hiddenUntil: end, redrive: redrive) }
+        let receipt = try test.receive(queue, now: now, limit: limit, hiddenUntil: end, redrive: redrive)
+        var expected = try model.receive(queue, now: now, limit: limit, hiddenUntil: end, redrive: redrive)
+        if receipt.messages.count == limit, receipt.nextVisibleAt != nil {
+            // A full receive may name the time only if nothing else is left.
+            let others = try model.messages(queue, limit: 10_000).filter {
+                !receipt.messages.map(\.key).contains($0.key)
+            }
+            let times = others.map(\.visibleAt) + [.at(end)]
+            try #require(others.allSatisfy { $0.visibleAt > .at(now) }, "at \(now)")
+            expected.nextVisibleAt = times.min()
+        }
+        try #require(receipt == expected, "at \(now)")
         received[queue, default: []] += receipt.messages.map {
             MessageDeletion(key: $0.key, receipt: now % 3 == 0 ? $0.receiveCount : nil)
         }

@@ -130,6 +130,28 @@ import Testing
         #expect(third.bodies == ["delayed"])
     }
 
+    @Test(arguments: [false, true]) func aWaitOnAQueueThatWasJustEmptiedDoesNotAskTheStore(sends: Bool) throws {
+        let bench = try QueueBench()
+        let url = try bench.create("q", ["VisibilityTimeout": "5"])
+        try bench.send("x", to: url)
+        #expect(try bench.receive(url, ["MaxNumberOfMessages": 2]).count == 1)
+        let pending = try wait(bench, url, drain: false)
+        #expect(bench.driver.queues[bench.key("q")]?.receiving == 0 && bench.driver.statistics.waiters == 1)
+        bench.advance(.milliseconds(4_999))
+        #expect(pending.results.isEmpty)
+        if sends { try bench.send("y", to: url) } else { bench.advance(.milliseconds(1)) }
+        #expect(pending.bodies == [sends ? "y" : "x"])
+    }
+
+    @Test(arguments: [0, 30]) func aWaitFindsWhatBecameVisibleAfterTheQueueWasEmptied(timeout: Int) throws {
+        let bench = try QueueBench()
+        let url = try bench.create("q", ["VisibilityTimeout": .string("\(timeout)")])
+        try bench.send("x", to: url)
+        #expect(try bench.receive(url, ["MaxNumberOfMessages": 2]).count == 1)
+        if timeout > 0 { try bench.send("y", to: url) }
+        #expect(try wait(bench, url).bodies == [timeout > 0 ? "y" : "x"])
+    }
+
     @Test func wakesWhenVisibilityChanges() throws {
         let bench = try QueueBench()
         let url = try bench.create("q")

@@ -49,6 +49,7 @@ final class ResidentQueue {
     private var firstTimeout: Timestamp = .distantFuture
 
     var isEmpty: Bool { waiting.isEmpty && inFlight.isEmpty }
+    var hasUnreceived: Bool { !waiting.isEmpty }
 
     /// The lowest key counts as the oldest message, which is exact to within the time that messages stay resident.
     var size: QueueSize {

@@ -63,7 +63,7 @@ extension RocksEngine {
             )
             receiving.receipt.messages.append(message.received(at: receipt.time))
         }
-        if !receiving.isOpen {
+        if queue.hasUnreceived {
             receiving.receipt.nextVisibleAt = nil
         } else if let next = queue.nextTimeout() {
             receiving.receipt.nextVisibleAt = min(next, receiving.receipt.nextVisibleAt ?? next)
