@@ -72,7 +72,7 @@ enum StringKeyTable {
         "ServiceKit": ["Kind", "index", "prefixes"],
         "Sessions": ["Key"],
         "SigV4": ["Scope"],
-        "Stacks": ["functions", "newNeeds"],
+        "Stacks": ["functions", "newNeeds", "unusedNeeds"],
         "Trust": [
             "EdgeSerial", "accounts", "adding", "addresses", "all", "cells", "changedCells", "credentials", "done",
             "edges", "gateways", "granted", "grantees", "handlers", "heard", "held", "image", "keys", "kinds", "known",

@@ -10,6 +10,8 @@ struct AccessChange {
     var removesAllow: Bool = false
     var addsDeny: Bool = false
     var removesDeny: Bool = false
+    /// The statements that it removes or alters.
+    var removedDenies: [JSONValue] = []
     /// An identity gains or loses a managed policy or a group, which may both allow and deny.
     var addsLink: Bool = false
     var removesLink: Bool = false
@@ -30,6 +32,7 @@ struct AccessChange {
         removesAllow = removesAllow || other.removesAllow
         addsDeny = addsDeny || other.addsDeny
         removesDeny = removesDeny || other.removesDeny
+        removedDenies += other.removedDenies
         addsLink = addsLink || other.addsLink
         removesLink = removesLink || other.removesLink
     }
@@ -56,6 +59,7 @@ extension AccessChange {
         addsLink = added.hasLink
         removesAllow = removed.hasAllow
         removesDeny = removed.hasDeny
+        removedDenies = removed.denies
         removesLink = removed.hasLink
     }
 
@@ -64,6 +68,7 @@ extension AccessChange {
         let hasAllow: Bool
         let hasDeny: Bool
         let hasLink: Bool
+        let denies: [JSONValue]
 
         init(of type: String, in properties: JSONObject, beyond other: JSONObject) {
             func differs(in names: [String]) -> Bool {
@@ -84,7 +89,8 @@ extension AccessChange {
             let isPermission: Bool = isPolicy && all.isEmpty && properties["Action"] != nil
             hasAllow =
                 own.contains { $0.denyStatements.isEmpty } || (isPermission && differs(in: ["Action", "Principal"]))
-            hasDeny = own.contains { !$0.denyStatements.isEmpty } || differs(in: [Entry.boundary])
+            denies = own.flatMap(\.denyStatements)
+            hasDeny = !denies.isEmpty || differs(in: [Entry.boundary])
             hasLink = !isPolicy && differs(in: AccessChange.links)
         }
     }

@@ -148,6 +148,12 @@ enum Activity {
         [function, "AWS::Lambda::Alias", "AWS::Lambda::Permission", "AWS::Events::ApiDestination"].contains(type)
     }
 
+    /// Whether it has data, or gives access to data, until it is deleted.
+    static func holdsData(_ type: String) -> Bool {
+        [archive, function, "AWS::SQS::Queue", "AWS::Events::EventBus", "AWS::Logs::LogGroup", "AWS::KMS::Key"]
+            .contains(type)
+    }
+
     static func hasStatements(_ type: String) -> Bool {
         sharesPolicies(type) || grantsAccess(type) || type == "AWS::KMS::Key"
     }

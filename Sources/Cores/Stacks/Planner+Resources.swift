@@ -222,8 +222,11 @@ extension Planner {
             step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
                 steps.contains { $0.kind == .create && $0.resource.logicalID == id }
             }
+            step.unusedNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
+                steps.contains { $0.isNew && $0.resource.logicalID == id }
+            }
             step.noteChanges(becoming: wanted)
-            warningsOfSteps += warningsOfRivals(of: step, wanted)
+            risksOfSteps += risksOfRivals(of: step, wanted)
             account(for: wanted, of: step)
             handover.note(wanted, of: step)
         }

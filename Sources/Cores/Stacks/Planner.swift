@@ -40,7 +40,7 @@ struct Planner {
     var addedBytes: Int = 0
     var handover: Handover = Handover()
     var keyAliases: KeyAliases = KeyAliases()
-    var warningsOfSteps: [String] = []
+    var risksOfSteps: [String] = []
     /// By logical id.
     var busNames: [TextKey: TextKey] = [:]
 
@@ -108,12 +108,14 @@ struct Planner {
         guard problems.isEmpty else { throw StackError.refusal(of: request.name, problems) }
         let changes: [StackChange] = obstacles + ordered.compactMap(\.change) + removals
         let entries: [TextKey: Entry] = Dictionary(steps.map { ($0.entry.key, $0.entry) }) { first, _ in first }
+        let warnings: Warnings = warnings(of: ordered, retained: retained)
         return StackPlan(
             name: request.name,
             isNew: stored == nil,
             changes: changes,
             unchangedCount: steps.count { $0.change == nil },
-            notes: notes(for: stored, retained: retained) + warnings(of: ordered, retained: retained) + losses.notes,
+            notes: notes(for: stored) + warnings.notes + losses.notes,
+            risks: warnings.risks + losses.risks,
             outputs: outputs,
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty
@@ -270,7 +272,7 @@ struct Planner {
         }
     }
 
-    private func notes(for stored: StoredStack?, retained: Set<TextKey>) -> [String] {
+    private func notes(for stored: StoredStack?) -> [String] {
         var notes: [String] = stored?.notes(on: former) ?? []
         if !binding.reused.isEmpty {
             notes.append("These parameters keep their values: \(binding.reused.joined(separator: ", ")).")
@@ -289,14 +291,6 @@ struct Planner {
                 "The grants for the former rule \(rule.logicalID) go before it does. "
                     + "What it sends in between can be refused, and become dead letters."
             )
-        }
-        for key in replaced.keys.sorted() where retained.contains(key) {
-            guard let holder = former.entries[key] else { continue }
-            for step in steps where step.change != nil && step.entry.denies && step.entry.isPolicy(of: holder) {
-                guard step.resource.source.dependencies.contains(holder.logicalID) else { continue }
-                let policy: String = "\(step.resource.logicalID), which has a Deny for it"
-                notes.append("The former \(holder.logicalID) stays, but \(policy), moves to its replacement.")
-            }
         }
         var seen: Set<TextKey> = []
         return notes + selection.notes.filter { seen.insert(TextKey($0)).inserted }

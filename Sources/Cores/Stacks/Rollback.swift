@@ -88,7 +88,12 @@ struct Rollback {
                 && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
         }
         let grants: [Entry] = changed.filter { $0.undoing.addsAllow && !$0.undoing.removesAllow }
-        let early: [Entry] = patterns.isEmpty ? [] : grants + patterns
+        // So does a rule for which such a pattern waits.
+        let takers: [Entry] = changed.filter { (entry: Entry) -> Bool in
+            guard let taker = entry.undoingOfRule, !patterns.contains(entry) else { return false }
+            return patterns.contains { $0.undoingOfRule?.mayHandEvents(to: taker) == true }
+        }
+        let early: [Entry] = patterns.isEmpty ? [] : grants + takers + patterns
         let keys: Set<TextKey> = Set(early.map(\.key))
         // A function keeps its new destinations while anything invokes it.
         let configs: [Entry] = senders.filter { $0.type == Activity.invokeConfig }

@@ -85,7 +85,7 @@ extension Planner {
 
 extension [Entry] {
     /// Delays the deletion or restoration of a rule until what sends to its bus is deleted, or has moved back.
-    /// Filters are restored after the senders.
+    /// Filters are restored after the senders, and a rule after another that gets its events back.
     func withRulesAfterSenders(restoring restored: Set<TextKey> = [], at site: ResourceSite) -> [Entry] {
         let isRestored: [Bool] = map { restored.contains($0.key) }
         // An alias sends where its function does.
@@ -103,12 +103,19 @@ extension [Entry] {
             restored.contains($0.key)
                 && FilterChange(of: $0.type, from: $0.latest.properties, to: $0.earliest.properties) != nil
         }
-        guard refilters.contains(true) || (routes + goals).contains(where: { !$0.targets.isEmpty }) else { return self }
+        let matchings: [RuleChange?] = map { restored.contains($0.key) ? $0.undoingOfRule : nil }
+        func mayHandEvents(from entry: Int, to other: Int) -> Bool {
+            guard let own = matchings[entry], let others = matchings[other] else { return false }
+            return routes[entry].bus == goals[other].bus && own.mayHandEvents(to: others)
+        }
+        let hasSender: Bool = (routes + goals).contains { !$0.targets.isEmpty }
+        guard hasSender || refilters.contains(true) || matchings.contains(where: { $0 != nil }) else { return self }
         return delaying { (entry: Int, earlier: Int) -> Bool in
             !isRestored[entry] && isRestored[earlier] && routes[entry].bus != nil
                 && routes[entry].bus == goals[earlier].bus
         } preferably: { (entry: Int, other: Int) -> Bool in
             routes[other].feeds(routes[entry])
+                || (mayHandEvents(from: entry, to: other) && !mayHandEvents(from: other, to: entry))
                 || (refilters[entry] && !refilters[other] && Activity.sends(self[other].type)
                     && !routes[entry].feeds(routes[other]))
                 || (goals[entry].feeds(goals[other]) && !routes[entry].feeds(goals[other]))

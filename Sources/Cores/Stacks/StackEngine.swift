@@ -94,6 +94,7 @@ package final class StackEngine {
             changes: changes,
             unchangedCount: 0,
             notes: stored.notes(on: former) + losses.notes,
+            risks: losses.risks,
             outputs: [],
             unusedWords: abandoning.filter { $0 != Self.everything && survey.entries(of: $0).isEmpty },
             isEmpty: false,
@@ -203,6 +204,7 @@ package final class StackEngine {
             guard let contents = change.contents else { continue }
             problems.append(TemplateError(line: nil, "\(change.logicalID) holds \(contents) (--delete-data)"))
         }
+        if !consent.acceptsRisks { problems += plan.risks.map { TemplateError(line: nil, "\($0) (--accept-risks)") } }
         guard problems.isEmpty else {
             throw StackError(
                 .needsConsent,

@@ -50,9 +50,12 @@ package struct StackConsent: Equatable, Sendable {
     package var deletes: Bool
     /// Deleting a resource that holds data, also in a rollback.
     package var destroysData: Bool
+    /// See ``StackPlan/risks``.
+    package var acceptsRisks: Bool
 
-    package init(deletes: Bool = false, destroysData: Bool = false) {
+    package init(deletes: Bool = false, destroysData: Bool = false, acceptsRisks: Bool = false) {
         self.deletes = deletes
         self.destroysData = destroysData
+        self.acceptsRisks = acceptsRisks
     }
 }

@@ -31,17 +31,22 @@ struct Step {
     var route: Route = Route()
     var access: AccessChange = AccessChange()
     var filters: FilterChange?
+    var matching: RuleChange?
+    /// The properties that an update changes, or may change.
+    var changed: [String] = []
     /// The ARN of a user or a group has its path.
     var changesARN: Bool = false
     /// The logical ids of its dependencies that are created.
     var newNeeds: Set<String> = []
+    /// The same, with those that an interrupted command has created.
+    var unusedNeeds: Set<String> = []
 
     /// Whether it is in use, and begins to use a resource that is created: a queue its dead-letter queue, or a function its role.
     fileprivate var adopts: Bool { kind != .create && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
     fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
     fileprivate var isArchive: Bool { entry.type == Activity.archive }
     /// Also if an earlier command has created it.
-    fileprivate var isNew: Bool { kind == .create || entry.role != .current }
+    var isNew: Bool { kind == .create || entry.role != .current }
 
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
@@ -56,6 +61,8 @@ struct Step {
         let formers: [JSONObject] = [entry.settled?.properties ?? [:]] + entry.attempts.map(\.properties)
         for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: properties)) }
         filters = FilterChange(of: entry, becoming: properties)
+        changed = wanted.changes(from: entry.earliest)
+        matching = isNew ? nil : RuleChange(of: entry.type, from: formers, to: properties)
         changesARN = formers.contains { $0["Path"] != properties["Path"] }
     }
 
@@ -65,7 +72,16 @@ struct Step {
             && (Activity.sends(other.entry.type) || other.entry.type == Activity.function)
     }
 
+    /// Whether the other step should precede it, because it may take over its events.
+    fileprivate func mayHandEvents(to other: Step) -> Bool {
+        guard let matching, let others = other.matching, route.bus != nil, route.bus == other.route.bus,
+            entry.key != other.entry.key
+        else { return false }
+        return matching.mayHandEvents(to: others)
+    }
+
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
+        if mayHandEvents(to: other), !other.mayHandEvents(to: self) { return true }
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
         if adopts, other.access.addsAllow, !newNeeds.isDisjoint(with: other.newNeeds) { return true }
         let maySupply: Bool = filters == nil && Activity.sends(entry.type) && !isBraked
@@ -165,7 +181,7 @@ extension [Step] {
         let hasSender: Bool = contains { !$0.route.targets.isEmpty }
         let isAwaited: [Bool] = map {
             ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts || $0.access.addsAllow
-                || $0.filters != nil
+                || $0.filters != nil || $0.matching != nil
         }
         guard isAwaited.contains(true) else { return self }
         return delaying { (step: Int, earlier: Int) -> Bool in
@@ -176,12 +192,12 @@ extension [Step] {
     }
 
     /// For steps in the order of their execution: where somebody may gain access that neither template grants.
-    func warningsOfAccess(deleting removed: [Entry]) -> [String] {
-        var warnings: [String] = []
+    func risksOfAccess(deleting removed: [Entry]) -> [String] {
+        var risks: [String] = []
         func warn(_ early: [Step], before late: String) {
             guard !early.isEmpty else { return }
             let ids: String = early.map(\.resource.logicalID).joined(separator: ", ")
-            warnings.append(
+            risks.append(
                 "The change of \(ids) must precede \(late). In between, a Deny may be missing. "
                     + "To avoid that, restrict access in one deployment, and widen it in the next."
             )
@@ -189,7 +205,7 @@ extension [Step] {
         for (index, step) in enumerated() where step.access.restricts {
             let early: [Step] = self[..<index].filter { (earlier: Step) -> Bool in
                 guard earlier.adopts else {
-                    return earlier.newNeeds.isEmpty && step.newNeeds.isEmpty
+                    return earlier.unusedNeeds.isEmpty && step.unusedNeeds.isEmpty
                         && earlier.access.opensGap(before: step.access)
                 }
                 return step.access.addsDeny && !Activity.sends(earlier.entry.type)
@@ -198,14 +214,29 @@ extension [Step] {
             warn(early, before: "that of \(step.resource.logicalID)")
         }
         for entry in removed where entry.onlyAllows {
-            warn(filter { $0.access.removesDeny && $0.newNeeds.isEmpty }, before: "the deletion of \(entry.logicalID)")
+            warn(
+                filter { $0.access.removesDeny && $0.unusedNeeds.isEmpty },
+                before: "the deletion of \(entry.logicalID)"
+            )
         }
-        return warnings
+        return risks
+    }
+
+    /// For steps in the order of their execution: where events may move between existing rules or archives, and reach neither.
+    func risksOfHandovers() -> [String] {
+        let rules: [Step] = filter { $0.matching != nil }
+        return rules.enumerated().compactMap { (index: Int, step: Step) -> String? in
+            let takers: [String] = rules[index...].filter(step.mayHandEvents).map(\.resource.logicalID)
+            guard !takers.isEmpty else { return nil }
+            return
+                "Events may move from \(step.resource.logicalID) to \(takers.joined(separator: ", ")), and reach neither "
+                + "in between. To avoid that, add to patterns and targets in one deployment, and remove from them in the next."
+        }
     }
 
     /// For steps in the order of their execution: where their dependencies have forced an order that is not safe.
-    func warningsOfOrder() -> [String] {
-        var warnings: [String] = []
+    func warningsOfOrder() -> Warnings {
+        var warnings: Warnings = Warnings()
         var braked: [TextKey: Step] = [:]
         var senders: [String] = []
         var started: [Step] = []
@@ -215,31 +246,39 @@ extension [Step] {
             let step: Step = braked[TextKey(id)] ?? next
             guard !next.isBraked, step.change != nil else { continue }
             if Activity.grantsAccess(step.entry.type), !senders.isEmpty {
-                warnings.append(
-                    "Because of DependsOn, \(id) takes effect only after \(senders.joined(separator: ", ")). "
-                        + "Events in between can be refused and become dead letters, or arrive before a Deny does."
-                )
+                let delay: String =
+                    "Because of DependsOn, \(id) takes effect only after \(senders.joined(separator: ", "))."
+                if step.access.addsDeny {
+                    warnings.risks.append("\(delay) Events in between can arrive before its Deny does.")
+                } else {
+                    warnings.notes.append("\(delay) Events in between can be refused and become dead letters.")
+                }
             }
             let changedRules: [String] = started.filter { $0.isRule && !$0.isNew && $0.route.bus == step.route.bus }
                 .map(\.resource.logicalID)
             if step.isRule, step.isNew, !changedRules.isEmpty {
-                warnings.append(
+                warnings.risks.append(
                     "Because of its dependencies, the rule \(id) starts only after the change of "
                         + "\(changedRules.joined(separator: ", ")). Events that it takes over can be lost in between."
                 )
             }
             // The rules of a new bus have no events to pass on yet.
             let isBusNew: Bool = contains {
-                $0.entry.type == "AWS::Events::EventBus" && step.newNeeds.contains($0.resource.logicalID)
+                $0.entry.type == "AWS::Events::EventBus" && step.unusedNeeds.contains($0.resource.logicalID)
             }
-            let feeders: [String] =
-                started.filter { $0.route.feeds(step.route) && !(isBusNew && $0.route.bus == step.route.bus) }
-                .map(\.resource.logicalID)
+            let feeders: [Step] = started.filter {
+                $0.route.feeds(step.route) && !(isBusNew && $0.route.bus == step.route.bus)
+            }
             if !feeders.isEmpty {
-                warnings.append(
-                    "Because of a cycle or its dependencies, \(id) is ready only after its bus gets events from "
-                        + "\(feeders.joined(separator: ", ")). Events in between can be lost."
-                )
+                let ids: String = feeders.map(\.resource.logicalID).joined(separator: ", ")
+                let delay: String =
+                    "Because of a cycle or its dependencies, \(id) is ready only after its bus gets events from \(ids)."
+                // Such events would have had no route before the deployment either.
+                if step.isNew, feeders.allSatisfy({ $0.isRule && $0.isNew }) {
+                    warnings.notes.append("\(delay) It misses those of the time in between.")
+                } else {
+                    warnings.risks.append("\(delay) Events in between can be lost.")
+                }
             }
             if Activity.brake(of: step.entry.type) != nil { senders.append(id) }
             if Activity.sends(step.entry.type) || !step.route.targets.isEmpty { started.append(step) }

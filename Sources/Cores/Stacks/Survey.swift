@@ -16,6 +16,7 @@ struct Survey {
     /// What the resources that leave the stack and stay lose by the deletions.
     struct Losses {
         var notes: [String] = []
+        var risks: [String] = []
         var problems: [TemplateError] = []
     }
 
@@ -97,14 +98,14 @@ struct Survey {
         for policy in denying where Activity.mergesStatements(policy.type) {
             guard !removed.contains(where: policy.isPolicy) else { continue }
             for entry in removed where entry.holderKey != nil && LingeringDenies(for: [entry]).isNamed(by: policy) {
-                result.notes.append(
+                result.risks.append(
                     "\(policy.logicalID), which has a Deny for \(entry.logicalID), is deleted before it."
                 )
             }
         }
         for (index, entry) in (retained + abandoned).enumerated() {
             for policy in denying where policy.hasDeny(for: entry) {
-                result.notes.append(
+                result.risks.append(
                     "\(entry.logicalID) stays, but \(policy.logicalID), which has a Deny for it, is deleted."
                 )
             }

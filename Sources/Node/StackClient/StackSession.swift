@@ -12,10 +12,12 @@ package struct StackSession {
     package struct Permissions {
         package var deletes: Bool
         package var destroysData: Bool
+        package var acceptsRisks: Bool
 
-        package init(deletes: Bool, destroysData: Bool) {
+        package init(deletes: Bool, destroysData: Bool, acceptsRisks: Bool) {
             self.deletes = deletes
             self.destroysData = destroysData
+            self.acceptsRisks = acceptsRisks
         }
     }
 
@@ -152,6 +154,12 @@ package struct StackSession {
 
     /// Refuses a plan to which the user cannot agree any more.
     private func check(_ plan: StackPlan, _ permissions: Permissions) throws(StackFailure) {
+        if !plan.risks.isEmpty, !permissions.acceptsRisks {
+            throw StackFailure(
+                "The plan of \(plan.name) can lose events or let a Deny lapse. Avoid that, or add --accept-risks:",
+                details: plan.risks
+            )
+        }
         let needsYes: Bool = plan.needsConsent && !permissions.deletes && !console.canAsk
         if plan.destroysData, !permissions.destroysData {
             let options: String = needsYes ? "--delete-data and --yes" : "--delete-data"
@@ -180,7 +188,8 @@ package struct StackSession {
         }
         let consent: StackConsent = StackConsent(
             deletes: plan.needsConsent || permissions.deletes,
-            destroysData: permissions.destroysData
+            destroysData: permissions.destroysData,
+            acceptsRisks: permissions.acceptsRisks
         )
         var outputs: [StackOutput] = []
         try console.delayingSignals { outputs = try translating(in: file) { try engine.apply(plan, consent: consent) } }

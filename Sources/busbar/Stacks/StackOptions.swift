@@ -107,12 +107,16 @@ struct StackChangeOptions: ParsableArguments {
         help: "Also delete resources with data, such as queues with messages and archives, or shorten their retention."
     )
     var deleteData: Bool = false
+    @Flag(help: "Go ahead although the plan says that events can be lost, or that a Deny can lapse.")
+    var acceptRisks: Bool = false
     @Option(
         help: ArgumentHelp("How long the stack stays locked if this command dies, from 2 to 300.", valueName: "seconds")
     )
     var lease: Int = StackClientOptions.standardLeaseSeconds
 
-    var permissions: StackSession.Permissions { StackSession.Permissions(deletes: yes, destroysData: deleteData) }
+    var permissions: StackSession.Permissions {
+        StackSession.Permissions(deletes: yes, destroysData: deleteData, acceptsRisks: acceptRisks)
+    }
 
     func validate() throws {
         guard (2...300).contains(lease) else { throw ValidationError("--lease must be from 2 to 300 seconds.") }

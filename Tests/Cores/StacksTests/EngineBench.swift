@@ -9,7 +9,7 @@ import TemplateTree
 /// Runs the commands of stacks on a scene, each as a new process. Templates are JSON with single quotes.
 final class EngineBench {
     static let lease = Duration.seconds(3)
-    static let all = StackConsent(deletes: true, destroysData: true)
+    static let all = StackConsent(deletes: true, destroysData: true, acceptsRisks: true)
 
     let scene: StackScene
     var progress: [StackProgress] = []

@@ -82,8 +82,8 @@ import Testing
     @Test func thePlanNamesTheDenyThatARetainedQueueLoses() throws {
         let retain = "|'UpdateReplacePolicy':'Retain'"
         try bench.deploy(deniedQueue("qa", retain))
-        let notes = try bench.engine().plan(try bench.request(deniedQueue("qb", retain))).notes
-        #expect(notes == ["The former Q loses the Deny that D has for it, although it stays."])
+        let risks = try bench.engine().plan(try bench.request(deniedQueue("qb", retain))).risks
+        #expect(risks == ["The former Q loses the Deny that D has for it, although it stays."])
     }
 
     /// Each write in turn fails or is the last. The next deployment must leave exactly the Deny of its template.
@@ -138,7 +138,7 @@ import Testing
 
     @Test func thePlanWarnsIfBothSidesOfADenyAreReplaced() throws {
         func warns(_ resources: String) throws -> Bool {
-            try bench.engine().plan(try bench.request(resources)).notes.contains {
+            try bench.engine().plan(try bench.request(resources)).risks.contains {
                 $0.hasPrefix("A Deny of D involves")
             }
         }
@@ -162,8 +162,8 @@ import Testing
     @Test func thePlanNamesTheDenyThatAnAbandonedQueueLoses() throws {
         try bench.deploy(deniedUser("ua"))
         let renamed = deniedUser("ua").replacing("'QueueName':'q'", with: "'QueueName':'other'")
-        let notes = try bench.engine().plan(try bench.request(renamed, abandons: ["Q"])).notes
-        #expect(notes == ["The former Q loses the Deny that D has for it, although it stays."])
+        let risks = try bench.engine().plan(try bench.request(renamed, abandons: ["Q"])).risks
+        #expect(risks == ["The former Q loses the Deny that D has for it, although it stays."])
     }
 
     @Test func aDenyWithWildcardsForItsPlaceLingersToo() throws {

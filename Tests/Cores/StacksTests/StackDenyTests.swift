@@ -61,8 +61,8 @@ import Testing
         #expect(try bench.call(.iam, "ListUserPolicies", "'UserName':'u'")["PolicyNames"]?.array == ["d"])
         let attached = try bench.call(.iam, "ListAttachedUserPolicies", "'UserName':'u'")["AttachedPolicies"]?.array
         #expect(attached?.count == 1)
-        let notes = try bench.engine().planDeletion(of: "app", abandoning: ["Q"]).notes
-        #expect(notes.contains("Q stays, but P, which has a Deny for it, is deleted."))
+        let risks = try bench.engine().planDeletion(of: "app", abandoning: ["Q"]).risks
+        #expect(risks.contains("Q stays, but P, which has a Deny for it, is deleted."))
 
         bench.scene.clearFaults()
         try bench.call(.iam, "DeleteAccessKey", "'UserName':'u','AccessKeyId':'\(key ?? "")'")
@@ -87,8 +87,8 @@ import Testing
         }
         try bench.deploy(resources("q"))
         let retaining = try bench.request(resources("next", "|'UpdateReplacePolicy':'Retain'"))
-        let notes = try bench.engine().plan(retaining).notes
-        #expect(notes.contains("The former Q stays, but P, which has a Deny for it, moves to its replacement."))
+        let risks = try bench.engine().plan(retaining).risks
+        #expect(risks.contains("The former Q stays, but P, which has a Deny for it, moves to its replacement."))
 
         let key = try bench.call(.iam, "CreateAccessKey", "'UserName':'q'")["AccessKey"]?.object?["AccessKeyId"]?.string
         bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }

@@ -43,8 +43,13 @@ import Testing
         "\nBad Events::Rule 'EventBusName':'none','EventPattern':{'source':['x']}|'DependsOn':[\(needs)]"
     }
 
-    private func notes(_ resources: String) throws -> [String] {
-        try bench.engine().plan(try bench.request(resources)).notes
+    private func risks(_ resources: String) throws -> [String] {
+        try bench.engine().plan(try bench.request(resources)).risks
+    }
+
+    private func warnings(_ resources: String) throws -> [String] {
+        let plan = try bench.engine().plan(try bench.request(resources))
+        return plan.notes + plan.risks
     }
 
     /// What a deployment, with its rollback, does to these resources.
@@ -63,7 +68,7 @@ import Testing
     @Test func aDenyComesBeforeTheAllowThatItLimitsAndGoesAfterIt() throws {
         try bench.deploy(Self.queue)
         let both = Self.queue + queuePolicy("A", "Allow SendMessage") + queuePolicy("D", "Deny PurgeQueue")
-        #expect(try notes(both) == [])
+        #expect(try warnings(both) == [])
         #expect(history(of: "A", "D", in: both + failing()) == ["create D", "create A", "delete A", "delete D"])
 
         try bench.deploy(Self.queue + queuePolicy("Z", "Allow SendMessage") + queuePolicy("D", "Deny PurgeQueue"))
@@ -98,12 +103,12 @@ import Testing
         try bench.deploy(Self.user)
         let crossed =
             policy("A", "Allow SendMessage", "Deny PurgeQueue") + policy("B", "Allow PurgeQueue", "Deny SendMessage")
-        #expect(try notes(Self.user + crossed).contains { $0.contains("A must precede that of B") })
+        #expect(try risks(Self.user + crossed).contains { $0.contains("A must precede that of B") })
 
         try bench.deploy(
             Self.user + policy("A", "Allow SendMessage") + policy("D", "Allow ListQueues", "Deny SendMessage")
         )
-        let found = try notes(Self.user + policy("D", "Allow ListQueues"))
+        let found = try risks(Self.user + policy("D", "Allow ListQueues"))
         #expect(found.contains { $0.contains("D must precede the deletion of A") })
     }
 
@@ -115,7 +120,7 @@ import Testing
                 + policy("OfRole", of: "'Roles':[@R]", "Deny SendMessage")
         }
         try bench.deploy(resources("a"))
-        #expect(try notes(resources("b")) == [])
+        #expect(try warnings(resources("b")) == [])
         let found = history(of: "Q", "F", "OfQueues", "OfRole", in: resources("b"))
         #expect(Set(found.prefix(2)) == ["update OfQueues", "update OfRole"])
         #expect(Set(found.dropFirst(2)) == ["update Q", "update F"])
@@ -132,7 +137,7 @@ import Testing
 
     @Test func aFunctionMovesToANewBusAfterItsRulesAndBackBeforeThem() throws {
         try bench.deploy(sender(to: "a"))
-        #expect(try !notes(sender(to: "b")).contains { $0.hasPrefix("Because of") })
+        #expect(try !risks(sender(to: "b")).contains { $0.hasPrefix("Because of") })
         let found = history(of: "F", "In", in: sender(to: "b") + failing(after: "'F'"))
         #expect(found == ["replace In", "update In", "update F", "restore F", "delete In"])
     }
@@ -163,7 +168,7 @@ import Testing
     @Test func eventsThatWaitForAFunctionAreMentioned() throws {
         try bench.deploy(sender(to: "a", ",'FunctionName':'f'"))
         let renamed = sender(to: "a", ",'FunctionName':'g'")
-        #expect(try notes(renamed).contains { $0.hasSuffix("are deleted or replaced: F, P.") })
+        #expect(try warnings(renamed).contains { $0.hasSuffix("are deleted or replaced: F, P.") })
         #expect(history(of: "F", in: renamed + failing(after: "'In'")) == ["replace F", "delete F"])
         #expect(bench.progress.contains { "\($0)".contains("waiting for the deleted function g.") })
     }
@@ -268,7 +273,7 @@ import Testing
         #expect(failed == ["pipe former+later", "rule later", "rule ", "rule former", "pipe former"])
         #expect(writes(filtered("later")) == ["pipe former+later", "rule later", "pipe later"])
         #expect(try bench.changes(filtered("later")) == nil)
-        #expect(try notes(filtered("a", "b", "c", "d", "e")).contains { $0.hasPrefix("P cannot have both") })
+        #expect(try risks(filtered("a", "b", "c", "d", "e")).contains { $0.hasPrefix("P cannot have both") })
     }
 
     @Test func thePlanWarnsOfDeniesThatTestWhatChanges() throws {
@@ -278,8 +283,8 @@ import Testing
                 + "[{'Effect':'Deny','Action':'events:PutRule','Resource':{'Fn::Sub':'arn:aws:events:*:*:rule/${B}/*'}}]}"
         }
         try bench.deploy(resources(path: "/", bus: "a"))
-        #expect(try notes(resources(path: "/team/", bus: "a")).contains { $0.contains("the tags or the path of U.") })
-        #expect(try notes(resources(path: "/", bus: "b")).contains { $0.hasPrefix("The former B loses the Deny") })
+        #expect(try risks(resources(path: "/team/", bus: "a")).contains { $0.contains("the tags or the path of U.") })
+        #expect(try risks(resources(path: "/", bus: "b")).contains { $0.hasPrefix("The former B loses the Deny") })
     }
 
     @Test func aPolicyWaitsForTheNewARNOfAUser() throws {
@@ -288,7 +293,7 @@ import Testing
             "\(Self.user),'Path':'/team/','Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]\n"
             + Self.queue
             + queuePolicy("D", "Deny SendMessage").replacing("'Principal':'*'", with: "'Principal':{'AWS':@U.Arn}")
-        #expect(try notes(moved).contains { $0.contains("U must precede that of D") })
+        #expect(try risks(moved).contains { $0.contains("U must precede that of D") })
         try bench.deploy(moved)
         #expect(try bench.attribute("Policy", of: "q")?.contains("user/team/u") == true)
     }
@@ -311,7 +316,7 @@ import Testing
     @Test func formerFiltersDoNotSelectForNewParameters() throws {
         try bench.deploy(filtered("former"))
         let reshaped = filtered("later") + ",'TargetParameters':{'InputTemplate':'later'}"
-        #expect(try notes(reshaped).contains { $0.hasPrefix("P cannot have both") })
+        #expect(try risks(reshaped).contains { $0.hasPrefix("P cannot have both") })
     }
 
     @Test func anInvalidFilterOfAMappingIsRefusedByThePlan() throws {
@@ -319,7 +324,7 @@ import Testing
             "\nM Lambda::EventSourceMapping 'FunctionName':@F,'EventSourceArn':@Q.Arn,"
             + "'FilterCriteria':{'Filters':[{'Pattern':'[]'}]}"
         let resources = Self.queue + "\nR IAM::Role \(Self.trust)" + function() + mapping
-        #expect(bench.failure { _ = try notes(resources) }.contains("M: "))
+        #expect(bench.failure { _ = try warnings(resources) }.contains("M: "))
     }
 
     @Test func anAllowThatMovesIsAddedBeforeItIsRemoved() throws {
@@ -331,8 +336,8 @@ import Testing
     @Test func thePlanWarnsOfAReplacedPipeWithOtherFilters() throws {
         func renamed(_ source: String) -> String { filtered(source).replacing("'Name':'p'", with: "'Name':'other'") }
         try bench.deploy(filtered("former"))
-        #expect(try notes(renamed("former")) == [])
-        #expect(try notes(renamed("later")).contains { $0.hasPrefix("The new P and the former P read one queue") })
+        #expect(try warnings(renamed("former")) == [])
+        #expect(try risks(renamed("later")).contains { $0.hasPrefix("The new P and the former P read one queue") })
     }
 
     @Test(arguments: ["Allow", "Deny"])
@@ -371,9 +376,9 @@ import Testing
             + function() + "\nM Lambda::EventSourceMapping 'FunctionName':@F,'EventSourceArn':@Q.Arn"
         try bench.deploy(resources)
         let reporting = resources + ",'FunctionResponseTypes':['ReportBatchItemFailures']"
-        #expect(try notes(reporting) == [])
+        #expect(try warnings(reporting) == [])
         bench.scene.code.files["src"] = "two"
-        #expect(try notes(reporting).contains { $0.hasPrefix("M and a function do not change at the same moment.") })
+        #expect(try risks(reporting).contains { $0.hasPrefix("M and a function do not change at the same moment.") })
     }
 
     @Test func aRuleReturnsAfterItsGrantsAndItsProducerAndWithoutANewDeny() throws {
@@ -394,7 +399,7 @@ import Testing
     @Test func consumersThatNameTheirNewBusGetNoWarning() throws {
         let more =
             "\nMore Events::Rule 'EventBusName':@B,'EventPattern':{'source':['y']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
-        #expect(try notes(sender(to: "a") + more) == [])
+        #expect(try warnings(sender(to: "a") + more) == [])
     }
 
     /// Kills a deployment after its last write of this kind.

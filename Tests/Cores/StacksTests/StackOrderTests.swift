@@ -23,7 +23,8 @@ import Testing
     }
 
     private func warnings(_ resources: String) throws -> [String] {
-        try bench.engine().plan(try bench.request(resources)).notes.filter { $0.hasPrefix("Because of") }
+        let plan = try bench.engine().plan(try bench.request(resources))
+        return (plan.notes + plan.risks).filter { $0.hasPrefix("Because of") }
     }
 
     private func order(ofDeploying resources: String) throws -> [String] {

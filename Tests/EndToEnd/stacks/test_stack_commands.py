@@ -157,6 +157,22 @@ def test_the_guide_and_a_route_between_two_accounts(dev, workspace):
 
     check_secrets_and_control_characters(shop, workspace.folder() / "template.yaml")
     check_code_without_secrets(shop, dev, workspace.folder())
+    check_that_a_risk_needs_its_own_consent(shop, workspace.folder() / "template.yaml")
+
+
+def check_that_a_risk_needs_its_own_consent(stacks, template):
+    def buses():
+        return {bus["Name"] for bus in stacks.client("events").list_event_buses(NamePrefix="risky")["EventBuses"]}
+
+    template.write_text("{Parameters: {Name: {Type: String}}, Resources: {Bus: {Type: AWS::Events::EventBus, Properties: {Name: !Ref Name}}}}")
+    stacks.deploy(template, "--name", "risky", "--parameter", "Name=risky-1")
+    replacement = (template, "--name", "risky", "--parameter", "Name=risky-2")
+    (risk,) = stacks.json("diff", *replacement, status=2)["risks"]
+    refused = stacks.run("deploy", *replacement, "--yes", "--delete-data", status=1)
+    assert f"Risk: {risk}" in refused.stdout and "--accept-risks" in refused.stderr
+    assert buses() == {"risky-1"}
+    stacks.deploy(*replacement, "--yes", "--accept-risks")
+    assert buses() == {"risky-2"}
 
 
 def check_code_without_secrets(stacks, dev, folder):

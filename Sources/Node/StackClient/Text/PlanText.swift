@@ -12,7 +12,7 @@ enum PlanText {
             lines.append("  \(row)")
             lines += details(of: change).map { "      \($0)" }
         }
-        return lines + plan.notes.map { "Note: \($0)" } + [summary(of: plan)]
+        return lines + plan.notes.map { "Note: \($0)" } + plan.risks.map { "Risk: \($0)" } + [summary(of: plan)]
     }
 
     /// Why the plan needs `--delete-data`: one line for each resource.

@@ -9,6 +9,7 @@ enum StackReport {
         object["changes"] = .array(plan.changes.map { json($0) })
         object["unchanged"] = .integer(plan.unchangedCount)
         object["notes"] = json(plan.notes)
+        object["risks"] = json(plan.risks)
         object["outputs"] = json(outputs)
         return .object(object)
     }
@@ -18,6 +19,7 @@ enum StackReport {
         var object: JSONObject = ["name": .string(name), "isEmpty": .bool(true), "unchanged": .integer(0)]
         object["changes"] = .array([])
         object["notes"] = .array([])
+        object["risks"] = .array([])
         object["outputs"] = .object(JSONObject())
         return .object(object)
     }

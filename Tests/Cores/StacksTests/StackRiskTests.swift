@@ -1,0 +1,181 @@
+import EventModel
+import Stacks
+import Testing
+
+/// A plan that can lose events, or let a Deny lapse, changes nothing without consent.
+@Suite struct StackRiskTests {
+    private static let queues = "Q SQS::Queue 'QueueName':'q'\nOther SQS::Queue 'QueueName':'other'"
+    private static let trust = "'AssumeRolePolicyDocument':\(TypeBench.trust.filter { $0 != "\n" })"
+    private static let cautious = StackConsent(deletes: true, destroysData: true)
+
+    private let bench: EngineBench
+
+    init() throws {
+        bench = try EngineBench()
+        bench.scene.code.files["src"] = "one"
+    }
+
+    private func risks(_ resources: String) throws -> [String] {
+        try bench.engine().plan(try bench.request(resources)).risks
+    }
+
+    private func rule(_ id: String, _ sources: String, to queue: String = "Q", _ more: String = "") -> String {
+        "\n\(id) Events::Rule 'EventPattern':{'source':[\(sources)]},'Targets':[{'Id':'t','Arn':@\(queue).Arn}]\(more)"
+    }
+
+    /// The updates of a deployment, and those of its rollback.
+    private func history(_ resources: String) -> [String] {
+        bench.progress = []
+        _ = bench.failure { try bench.deploy(resources, consent: Self.cautious) }
+        return bench.progress.compactMap { (event: StackProgress) -> String? in
+            switch event {
+            case .done(.update, let id, _): "update \(id)"
+            case .note(let text) where text.hasPrefix("Restored "): "restore \(text.split(separator: " ")[1])"
+            default: nil
+            }
+        }
+    }
+
+    @Test func aRiskIsRefusedUntilItIsAccepted() throws {
+        try bench.deploy(Self.queues + rule("A", "'x'") + rule("B", "'y'", to: "Other"))
+        let swapped = Self.queues + rule("A", "'y'") + rule("B", "'x'", to: "Other")
+        let failure = bench.failure { try bench.deploy(swapped, consent: Self.cautious) }
+        #expect(failure.hasPrefix("needsConsent") && failure.contains("from A to B"), "\(failure)")
+        #expect(failure.contains("--accept-risks"))
+        #expect(try bench.changes(Self.queues + rule("A", "'x'") + rule("B", "'y'", to: "Other")) == nil)
+        try bench.deploy(swapped, consent: StackConsent(acceptsRisks: true))
+        #expect(try bench.changes(swapped) == nil)
+    }
+
+    @Test func theRuleThatTakesOverEventsChangesFirstAndIsRestoredLast() throws {
+        let former = Self.queues + rule("A", "'x','y'") + rule("B", "'z'", to: "Other")
+        let moved = Self.queues + rule("A", "'x'") + rule("B", "'y','z'", to: "Other")
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['A','B']"
+        try bench.deploy(former)
+        #expect(history(moved + failing) == ["update B", "update A", "restore A", "restore B"])
+        #expect(history(moved) == ["update B", "update A"])
+        #expect(history(former + failing) == ["update A", "update B", "restore B", "restore A"])
+        #expect(history(former) == ["update A", "update B"])
+    }
+
+    @Test func aRuleIsEnabledAndGetsATargetBeforeAnotherLosesThem() throws {
+        let disabled = ",'State':'DISABLED'"
+        try bench.deploy(Self.queues + rule("A", "'x'") + rule("B", "'x'", to: "Other", disabled))
+        #expect(
+            history(Self.queues + rule("A", "'x'", disabled) + rule("B", "'x'", to: "Other")) == [
+                "update B", "update A",
+            ]
+        )
+        try bench.deploy(Self.queues + rule("A", "'x'") + rule("B", "'x'", to: "Other"))
+        #expect(try risks(Self.queues + rule("A", "'x'", to: "Other") + rule("B", "'x'")).count == 1)
+    }
+
+    @Test func rulesThatExchangeNoEventsHaveNoRisk() throws {
+        try bench.deploy(Self.queues + rule("A", "'x'") + rule("B", "'x'"))
+        #expect(try risks(Self.queues + rule("A", "'y'") + rule("B", "'y'")) == [])
+        #expect(try risks(Self.queues + rule("A", "'x','y'") + rule("B", "'x','z'")) == [])
+        #expect(try risks(Self.queues + rule("A", "'x'", to: "Other") + rule("B", "'x'", to: "Other")) == [])
+    }
+
+    @Test func theSameEditOfTwoRulesIsNoRisk() throws {
+        try bench.deploy(Self.queues + rule("A", "'x','y'") + rule("B", "'x','y'", to: "Other"))
+        #expect(try risks(Self.queues + rule("A", "'x','z'") + rule("B", "'x','z'", to: "Other")) == [])
+    }
+
+    @Test func renamingAnEventInItsSenderAndItsRuleIsARisk() throws {
+        func resources(sending source: String, matching sources: String) -> String {
+            Self.queues
+                + "\nBus Events::EventBus 'Name':'b'\nR IAM::Role \(Self.trust.replacing("lambda.", with: "scheduler."))"
+                + rule("A", sources, ",'EventBusName':@Bus")
+                + "\nS Scheduler::Schedule 'ScheduleExpression':'rate(1 day)','FlexibleTimeWindow':{'Mode':'OFF'},'Target':"
+                + "{'Arn':@Bus.Arn,'RoleArn':@R.Arn,'EventBridgeParameters':{'DetailType':'t','Source':'\(source)'}}"
+        }
+        try bench.deploy(resources(sending: "x", matching: "'x'"))
+        let found = try risks(resources(sending: "y", matching: "'y'"))
+        #expect(found.count == 1 && found.allSatisfy { $0.hasPrefix("A stops matching some events") }, "\(found)")
+        try bench.deploy(resources(sending: "y", matching: "'x','y'"), consent: Self.cautious)
+        try bench.deploy(resources(sending: "y", matching: "'y'"), consent: Self.cautious)
+    }
+
+    private func consumer(_ id: String, _ more: String = "") -> String {
+        "\n\(id) Lambda::Function 'Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@R.Arn\(more)"
+    }
+
+    @Test func aRollbackRestoresBothRulesOfAHandoverBeforeTheCode() throws {
+        func resources(_ taken: String, _ left: String) -> String {
+            Self.queues + "\nR IAM::Role \(Self.trust)" + consumer("F") + rule("G", taken, to: "F") + rule("T", left)
+        }
+        try bench.deploy(resources("'z'", "'x','y'"))
+        bench.scene.code.files["src"] = "two"
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['G','T']"
+        #expect(history(resources("'y','z'", "'x'") + failing).suffix(3) == ["restore T", "restore G", "restore F"])
+    }
+
+    @Test(arguments: [false, true]) func aFirstDeploymentHasNoRiskWhereverItIsInterrupted(hasOwnBus: Bool) throws {
+        let bus = hasOwnBus ? "@Bus" : "'default'"
+        var resources = Self.queues + "\nBus Events::EventBus 'Name':'b'\nR IAM::Role \(Self.trust)"
+        for id in ["Q", "Other"] {
+            let statements = ["Allow", "Deny"].map {
+                "{'Sid':'\($0)','Effect':'\($0)','Principal':'*','Action':'sqs:ListQueueTags','Resource':'*'}"
+            }
+            resources +=
+                "\nP\(id) SQS::QueuePolicy 'Queues':[@\(id)],'PolicyDocument':{'Statement':[\(statements.joined(separator: ","))]}"
+            resources += consumer("F\(id)", ",'Environment':{'Variables':{'BUS':\(bus)}}")
+            resources += rule("To\(id)", "'x'", to: "F\(id)", ",'EventBusName':\(bus)")
+        }
+        for operation in [
+            "CreateEventBus", "CreateQueue", "POST /2015-03-31/functions", "SetQueueAttributes", "PutTargets",
+        ] {
+            bench.scene.fault = { $0.operation == operation ? .diesAfter : nil }
+            #expect(bench.failure { try bench.deploy(resources, consent: StackConsent()) } != "")
+            bench.scene.clearFaults()
+            bench.scene.advance(by: EngineBench.lease + .seconds(1))
+            #expect(try risks(resources) == [], "\(operation)")
+            try bench.deploy(resources, consent: StackConsent())
+            try bench.delete()
+        }
+    }
+
+    @Test func dependsOnCanForceARisk() throws {
+        try bench.deploy(Self.queues + rule("A", "'x','y'") + rule("B", "'z'"))
+        let found = try risks(Self.queues + rule("A", "'x'") + rule("B", "'y','z'", "|'DependsOn':'A'"))
+        #expect(found.count == 1 && found.allSatisfy { $0.hasPrefix("Events may move from A to B") }, "\(found)")
+    }
+
+    @Test func archivesThatExchangeEventsAreARisk() throws {
+        func archives(_ first: String, _ second: String) -> String {
+            "Bus Events::EventBus 'Name':'b'\nA Events::Archive 'SourceArn':@Bus.Arn,'EventPattern':{'source':['\(first)']}"
+                + "\nB Events::Archive 'SourceArn':@Bus.Arn,'EventPattern':{'source':['\(second)']}"
+        }
+        try bench.deploy(archives("x", "y"))
+        #expect(try risks(archives("y", "x")).count == 1)
+        #expect(history(archives("z", "x")) == ["update B", "update A"])
+    }
+
+    @Test func replacingABusIsARisk() throws {
+        try bench.deploy("B Events::EventBus 'Name':'a'")
+        #expect(try risks("B Events::EventBus 'Name':'b'").contains { $0.hasPrefix("The bus B is replaced") })
+        #expect(try risks("C Events::EventBus 'Name':'b'").contains { $0.hasPrefix("The bus B is replaced") })
+        #expect(try risks("B Events::EventBus 'Name':'a'\nC Events::EventBus 'Name':'b'") == [])
+    }
+
+    @Test(arguments: [
+        ("'Action':'sqs:ReceiveMessage','Resource':'*'", true),
+        ("'Action':'*','Resource':'arn:aws:sqs:*'", true),
+        ("'Action':'sqs:ReceiveMessage','NotResource':@Other.Arn", true),
+        ("'Action':'logs:GetLogEvents','Resource':'*'", false),
+        ("'Action':'sqs:ReceiveMessage','Resource':@Q.Arn", false),
+    ])
+    func aBroadDenyMustOutlastWhatItCovers(deny: String, isRisk: Bool) throws {
+        func user(_ statement: String) -> String {
+            "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':{'Version':'2012-10-17','Statement':[{\(statement)}]}}]"
+        }
+        let allowing = user("'Effect':'Allow','Action':'sqs:ListQueues','Resource':'*'")
+        try bench.deploy(Self.queues + user("'Effect':'Deny',\(deny)"))
+        #expect(try risks(Self.queues + allowing) == [])
+        let found = try risks("Other SQS::Queue 'QueueName':'other'" + allowing)
+        #expect(found.contains { $0.hasPrefix("U changes a Deny that may cover the former Q") } == isRisk, "\(found)")
+        let abandoning = try bench.request("Other SQS::Queue 'QueueName':'other'" + allowing, abandons: ["Q"])
+        #expect(try bench.engine().plan(abandoning).risks.contains { $0.hasPrefix("U changes a Deny") } == isRisk)
+    }
+}
