@@ -62,6 +62,7 @@ extension AssembledNode {
         )
         api.callMemory = router.callMemory
         api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
+        api.reviewLongPolls(after: router.decider, on: router.clock)
         return api
     }
 

@@ -36,14 +36,21 @@ extension QueueService {
             wait: wait.map { .seconds($0) },
             attempt: attempt
         )
+        let polls: LongPolls? = (receive.wait ?? queue.attributes.receiveWait) > .zero ? longPolls : nil
+        let number: UInt64 = polls?.add(request) ?? 0
         let token = driver.receive(receive, from: queue.key) { [output = call.output] result in
+            polls?.remove(number)
             Self.answer(result, queue: queue.key.name, reply) { messages in
                 guard !messages.isEmpty else { return .success([:]) }
                 let bytes = view.estimatedBytes(messages)
                 return .success(output.deferred(bytes: bytes, text: { view.text(messages, capacity: bytes) }))
             }
         }
-        call.onCancel { [driver] in driver.cancel(token) }
+        polls?.set(token, of: number)
+        call.onCancel { [driver] in
+            polls?.remove(number)
+            driver.cancel(token)
+        }
         call.onClientEnd { [driver] in driver.endWait(token) }
     }
 }

@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import KeyManagement
 import Queues
+import SansIO
 import ServiceKit
 import SigV4
 
@@ -23,6 +24,7 @@ public final class QueueService: APIService {
     let keys: KeyCatalog?
     /// Recognizes retries; without it, each attempt of a call counts.
     package var callMemory: CallMemory?
+    private(set) var longPolls: LongPolls?
     /// Is told of each new queue policy that probably does not do what its author wants.
     public var onDoubtfulPolicy: (_ queue: String, _ warning: String) -> Void = { _, _ in }
 
@@ -48,6 +50,17 @@ public final class QueueService: APIService {
         self.quotas = quotas
         (self.digest, self.keys, self.isStrict) = (digest, keys, isStrict)
         byURL = .byURL(in: driver)
+    }
+
+    /// Makes changes of policies hold for the long polls that are waiting. Without it, they are authorized only when they begin.
+    package func reviewLongPolls(after decider: PolicyDecider, on clock: any ClockPort) {
+        let polls: LongPolls = LongPolls(driver: driver, clock: clock)
+        longPolls = polls
+        decider.changeObservers.append { [weak polls] in polls?.noteIdentities(of: $0) }
+        driver.onRecord = { [weak polls, earlier = driver.onRecord] key, bytes, account in
+            earlier(key, bytes, account)
+            polls?.noteQueues(of: account)
+        }
     }
 
     /// Reports what is doubtful about a new policy.

@@ -11,6 +11,10 @@ import SansIO
 ///
 /// It is sent again only if it cannot have had an effect: it did not arrive, it only reads, or the other cell has asked for that.
 final class RemoteCall {
+    struct Reference {
+        weak var call: RemoteCall?
+    }
+
     private static let timeout: Duration = .seconds(10)
     /// Ten messages of the largest size, in which JSON escapes every byte.
     private static let maximumResultBytes: Int = 32 << 20
@@ -31,6 +35,8 @@ final class RemoteCall {
     private var resultMemory: MemoryReservation?
     private var isCancelled: Bool = false
     private var hasClientEnded: Bool = false
+    /// Its number among the client's waiting calls.
+    private var number: UInt64?
 
     private var router: EventRouter { client.router }
     private var owner: AccountID { access.resource.account }
@@ -51,14 +57,30 @@ final class RemoteCall {
         call = request.call
     }
 
+    deinit {
+        guard let number else { return }
+        client.waiting[call.caller.account]?[number] = nil
+        if client.waiting[call.caller.account]?.isEmpty == true { client.waiting[call.caller.account] = nil }
+    }
+
+    /// For a client that has ended its side of the connection, or whose policies have changed.
+    func stopWaiting() {
+        hasClientEnded = true
+        endWait()
+    }
+
+    private func watch() {
+        client.lastNumber += 1
+        number = client.lastNumber
+        client.waiting[call.caller.account, default: [:]][client.lastNumber] = Reference(call: self)
+    }
+
     func begin() {
         guard router.context.isRemote(owner) else { return runHere() }
         if access.wait > .zero {
+            watch()
             // Otherwise the long poll of a client that has gone would hide the next message.
-            call.onClientEnd { [weak self] in
-                self?.hasClientEnded = true
-                self?.endWait()
-            }
+            call.onClientEnd { [weak self] in self?.stopWaiting() }
             call.onCancel { [weak self] in
                 self?.isCancelled = true
                 self?.endWait()

@@ -13,6 +13,9 @@ final class RemoteOperationClient {
     var absent: AbsentAccounts
     private(set) weak var front: APIFront?
     private let signingName: String
+    /// The calls that may be waiting in another cell, which does not know when their callers' policies change here.
+    var waiting: [AccountID: [UInt64: RemoteCall.Reference]] = [:]
+    var lastNumber: UInt64 = 0
 
     /// Connects to the pipelines of the operations, which keep the client alive.
     @discardableResult
@@ -32,6 +35,19 @@ final class RemoteOperationClient {
             routing?.isOutOfReach = isOutOfReach
             routing?.route = { [self, name = called.name] call, access, respond in
                 do throws(AWSError) { try route(call, of: name, access, respond) } catch { respond(.failure(error)) }
+            }
+        }
+        router.decider.changeObservers.append { [weak self] in self?.endWaits(of: $0) }
+    }
+
+    /// The callers are authorized anew with their next calls. Only the other cell has all the facts to decide now.
+    private func endWaits(of changed: AccountID?) {
+        let clock: any ClockPort = router.context.clock
+        for account in changed.map({ [$0] }) ?? waiting.keys.sorted() {
+            guard let taken = waiting.removeValue(forKey: account) else { continue }
+            clock.yield(for: .account(account)) {
+                let due: [RemoteCall.Reference] = taken.sorted { $0.key < $1.key }.map(\.value)
+                clock.inPieces(due[...], for: .account(account), { $0.call?.stopWaiting() }, then: {})
             }
         }
     }

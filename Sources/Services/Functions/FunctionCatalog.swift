@@ -1,4 +1,5 @@
 import Authorization
+import EventModel
 import Router
 import ServiceKit
 
@@ -25,7 +26,9 @@ public struct FunctionCatalog {
             roleID: { [decider = router.decider] in decider.role($0)?.id },
             isPaused: { catalog.state.paused.contains($0) }
         )
-        router.decider.guardrailObservers.append { [weak workers] in workers?.endWaits(where: $0.isGuarded) }
+        router.decider.changeObservers.append { [weak workers] changed in
+            workers?.endWaits { changed == nil || $0 == changed }
+        }
         queues = InvocationQueues(router, workers: workers)
         code = CodeStore(router.context, inspector: inspector)
         port = LocalFunctions(router.context, workers: workers)

@@ -273,6 +273,20 @@ import Testing
         #expect(scene.error("events:TailEvents", next).contains("The tail has ended"))
     }
 
+    @Test(arguments: [false, true]) func aWaitingLongPollTakesNothingAfterADeny(isInQueuePolicy: Bool) throws {
+        var result: APIResult?
+        scene.begin("sqs:ReceiveMessage", "\(queue),'WaitTimeSeconds':20") { result = $0 }
+        scene.world.run(for: .seconds(1))
+        #expect(result == nil)
+        if isInQueuePolicy {
+            try scene.root("sqs:SetQueueAttributes", "\(queue),'Attributes':{'Policy':''}")
+        } else {
+            scene.deny("'Action':'sqs:ReceiveMessage','Resource':'*'")
+        }
+        scene.world.run(for: .seconds(1))
+        #expect(try #require(result).get()?["Messages"] == nil)
+    }
+
     @Test func aLongPollEndsWithItsClient() throws {
         let cancel = scene.begin("sqs:ReceiveMessage", "\(queue),'WaitTimeSeconds':20") { _ in
             Issue.record("it responded")

@@ -179,7 +179,7 @@ import Testing
         func work() {
             let request = WorkerRequest(function, worker: "w", timeout: .seconds(5), wait: .seconds(300))
             _ = workers.next(request) { [self] invocation in
-                guard let invocation else { return }
+                guard let invocation else { return shard.post { [self] in work() } }
                 runs += 1
                 shard.post { [self] in
                     _ = workers.report(.succeeded([]), of: invocation.requestID, by: "w", function: function)

@@ -141,12 +141,13 @@ public final class FunctionCaller {
             return end(worker, of: service, after: .seconds(10))
         }
         self.functions.ensureFunction(function.function) { _ in }
-        let request = WorkerRequest(
+        var request = WorkerRequest(
             function.function,
             worker: worker.name,
             timeout: function.timeout,
             wait: Self.wait
         )
+        request.isInNode = true
         worker.request = functions.workers.next(request) { [self] invocation in
             if let invocation {
                 clock.turns.run(for: service.owner, as: "function URL") { post(invocation, by: worker, of: service) }

@@ -265,7 +265,10 @@ extension FunctionWorkers {
         let affected: [FunctionAddress] = lines.keys.filter { isAffected($0.account) }.sorted { $0.arn < $1.arn }
         for line in affected.compactMap({ lines[$0] }) {
             var ended: [() -> Void] = []
-            while let request = remove(from: line, where: { _ in true }) { ended.append { request.answer(nil) } }
+            while let request = remove(from: line, where: { !$0.request.isInNode }) {
+                ended.append { request.answer(nil) }
+            }
+            if !ended.isEmpty { line.heardOf = clock.now }
             // A worker may ask again at once.
             for answer in ended { answer() }
         }

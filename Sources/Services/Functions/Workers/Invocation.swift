@@ -69,6 +69,8 @@ public struct WorkerRequest: Sendable, Equatable {
     package var runsDeployment: Bool = false
     /// The ``FunctionWorkers/launchID(_:_:)`` of the program that such a worker has ready.
     package var ready: String?
+    /// Whether the node itself is the worker, which needs no authorization.
+    package var isInNode: Bool = false
 
     /// Creates a request.
     public init(_ function: FunctionAddress, worker: String, timeout: Duration, wait: Duration, handler: String? = nil)

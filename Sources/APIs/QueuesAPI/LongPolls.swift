@@ -1,0 +1,79 @@
+import AWSWire
+import Authorization
+import EventModel
+import Queues
+import SansIO
+
+/// The receives that may be waiting. After a change of policies, it ends those that would now be refused, before they take a message.
+///
+/// Such a receive returns no messages, and the caller's next one gets the error.
+final class LongPolls {
+    private struct Poll {
+        let request: QueueRequest<Void>
+        var token: QueueReceiveToken?
+        /// Whether a review of it is scheduled.
+        var isDue: Bool = false
+    }
+
+    private let driver: QueueDriver
+    private let clock: any ClockPort
+    private var polls: [UInt64: Poll] = [:]
+    private var lastNumber: UInt64 = 0
+
+    init(driver: QueueDriver, clock: any ClockPort) {
+        self.driver = driver
+        self.clock = clock
+    }
+
+    /// Returns the number of the poll.
+    func add(_ request: QueueRequest<Void>) -> UInt64 {
+        lastNumber += 1
+        polls[lastNumber] = Poll(request: request)
+        return lastNumber
+    }
+
+    /// The poll may have ended already.
+    func set(_ token: QueueReceiveToken, of number: UInt64) { polls[number]?.token = token }
+
+    func remove(_ number: UInt64) { polls[number] = nil }
+
+    /// Follows a change of the identities of an account, or of all.
+    func noteIdentities(of changed: AccountID?) {
+        review { changed == nil || $0.call.caller.account == changed || $0.resource.account == changed }
+    }
+
+    /// Follows a change of one of an account's queues.
+    func noteQueues(of account: AccountID) {
+        review { (request: QueueRequest<Void>) -> Bool in
+            guard request.resource.account == account, let former = request.address,
+                let queue = driver.queue(former.key)
+            else { return false }
+            return !queue.attributes.policy.hasSameTexts(as: former.attributes.policy) || queue.tags != former.tags
+        }
+    }
+
+    /// Each caller's account pays for the decisions, in its next turns. The change is complete by then.
+    private func review(where isAffected: (QueueRequest<Void>) -> Bool) {
+        var due: [AccountID: [UInt64]] = [:]
+        for (number, poll) in polls where !poll.isDue && isAffected(poll.request) {
+            due[poll.request.call.caller.account, default: []].append(number)
+        }
+        for account in due.keys.sorted() {
+            let numbers: [UInt64] = (due[account] ?? []).sorted()
+            for number in numbers { polls[number]?.isDue = true }
+            clock.yield(for: .account(account)) { [weak self, clock] in
+                clock.inPieces(numbers[...], for: .account(account), { self?.endIfRefused($0) }, then: {})
+            }
+        }
+    }
+
+    private func endIfRefused(_ number: UInt64) {
+        polls[number]?.isDue = false
+        guard let poll = polls[number], let token = poll.token, let key = poll.request.address?.key else { return }
+        let resource: PolicyResource = Resolved<QueueKey>(key, in: driver).resource
+        guard poll.request.access.forBackgroundStep.refusal(of: DeclaredAction.receive.name, on: resource) != nil else {
+            return
+        }
+        driver.endWait(token)
+    }
+}
