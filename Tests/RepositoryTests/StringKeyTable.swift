@@ -72,7 +72,7 @@ enum StringKeyTable {
         "ServiceKit": ["Kind", "index", "prefixes"],
         "Sessions": ["Key"],
         "SigV4": ["Scope"],
-        "Stacks": ["functions", "newNeeds", "unusedNeeds"],
+        "Stacks": ["functions", "newNeeds"],
         "Trust": [
             "EdgeSerial", "accounts", "adding", "addresses", "all", "cells", "changedCells", "credentials", "done",
             "edges", "gateways", "granted", "grantees", "handlers", "heard", "held", "image", "keys", "kinds", "known",

@@ -28,7 +28,7 @@ import Testing
         let fleetTemplates = ["EventService+Definitions", "EventService+Definitions", "QueueService+Catalog"]
         let strangers = ["APIFront+Audit", "APIFront+Unsigned", "IntakePath", "RouterContext", "RouterContext+Work"]
         let chargedAfterwards = ["ArchiveChanges"]
-        let clients = ["TargetChecks"]
+        let clients = ["MatchedEvents", "TargetChecks"]
         #expect(
             uses(of: ".ownerless") == (operators + fleetTemplates + strangers + chargedAfterwards + clients).sorted()
         )

@@ -66,7 +66,7 @@ extension PropertyShape {
             return present.members.count == expected.members.count
                 && present.members.allSatisfy { expected[$0.key] != nil && element.matches($0.value, expected[$0.key]) }
         case .pattern:
-            return live?.sorted == wanted?.sorted
+            return live?.sorted == wanted?.sorted && !MatchedEvents.orderMatters(live, wanted)
         case .text, .integer, .boolean, .document, .any, .unsupported:
             if live?.object != nil, wanted?.object != nil { return PropertyShape.map(.any).matches(live, wanted) }
             if live?.array != nil, wanted?.array != nil { return PropertyShape.list(.any).matches(live, wanted) }

@@ -80,17 +80,18 @@ extension AccessChange {
             let isPolicy: Bool = Activity.grantsAccess(type)
             // All statements of a policy are new to a new holder.
             let hasNewHolder: Bool = isPolicy && differs(in: Placement.holderLists)
-            let known: [JSONValue] = hasNewHolder ? [] : JSONValue.object(other).statements
+            let known: [JSONValue] = JSONValue.object(other).statements
             let all: [JSONValue] = JSONValue.object(properties).statements
-            let own: [JSONValue] = all.filter { (statement: JSONValue) -> Bool in
+            let different: [JSONValue] = all.filter { (statement: JSONValue) -> Bool in
                 !known.contains { PropertyShape.document.matches(statement, $0) }
             }
+            let own: [JSONValue] = hasNewHolder ? all : different
             // A permission has its one Allow in its properties.
             let isPermission: Bool = isPolicy && all.isEmpty && properties["Action"] != nil
             hasAllow =
                 own.contains { $0.denyStatements.isEmpty } || (isPermission && differs(in: ["Action", "Principal"]))
-            denies = own.flatMap(\.denyStatements)
-            hasDeny = !denies.isEmpty || differs(in: [Entry.boundary])
+            denies = different.flatMap(\.denyStatements)
+            hasDeny = own.contains { !$0.denyStatements.isEmpty } || differs(in: [Entry.boundary])
             hasLink = !isPolicy && differs(in: AccessChange.links)
         }
     }

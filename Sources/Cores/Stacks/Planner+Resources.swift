@@ -220,12 +220,12 @@ extension Planner {
         if step.change != nil {
             step.route = route(of: step, wanted)
             step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
-                steps.contains { $0.kind == .create && $0.resource.logicalID == id }
-            }
-            step.unusedNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
                 steps.contains { $0.isNew && $0.resource.logicalID == id }
             }
             step.noteChanges(becoming: wanted)
+            if step.entry.type == Activity.function, !step.isNew, step.changed.contains("Code") {
+                step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets
+            }
             risksOfSteps += risksOfRivals(of: step, wanted)
             account(for: wanted, of: step)
             handover.note(wanted, of: step)

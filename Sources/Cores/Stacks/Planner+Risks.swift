@@ -15,7 +15,8 @@ extension Planner {
     func warnings(of ordered: [Step], retained: Set<TextKey>) -> Warnings {
         let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
         var warnings: Warnings = ordered.warningsOfOrder()
-        warnings.risks += ordered.risksOfAccess(deleting: deleted) + ordered.risksOfHandovers()
+        warnings.risks +=
+            ordered.risksOfAccess(deleting: deleted) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfReplacements(retained: retained)
         warnings.risks += risksOfLostDenies(retained: retained) + risksOfPairs() + risksOfConditions()
         warnings.risks += risksOfBroadDenies() + risksOfRenamedEvents()
@@ -42,7 +43,7 @@ extension Planner {
         for step in steps where changesCode && step.changed.contains("FunctionResponseTypes") {
             risks.append(
                 "\(step.resource.logicalID) and a function do not change at the same moment. Without ReportBatchItemFailures, "
-                    + "the messages that the code reports as failed are deleted, so turn it on before the code relies on it."
+                    + "the messages that the code reports as failed are deleted, so turn it on in an earlier deployment than the code, and off in a later one."
             )
         }
         return risks
@@ -73,15 +74,15 @@ extension Planner {
     private func risksOfRenamedEvents() -> [String] {
         let shaping: [String] = ["Target", "Targets", "TargetParameters", "Code", "Environment"]
         let senders: [Step] = steps.filter { !$0.isNew && $0.changed.contains(where: shaping.contains) }
-        return steps.filter { $0.matching?.narrows == true }.compactMap { (rule: Step) -> String? in
-            let feeders: [Step] = senders.filter {
-                $0.entry.key != rule.entry.key
-                    && Route(of: $0.entry.type, recorded: $0.entry.versions, at: survey.inspector.site).feeds(
-                        rule.route
-                    )
+        let narrowed: [Step] = steps.filter { $0.matching?.narrows == true }
+        guard !narrowed.isEmpty else { return [] }
+        let routes: [Route] = senders.map { forwarding.extending(forwarding.route(of: $0.entry), of: $0.entry) }
+        return narrowed.compactMap { (rule: Step) -> String? in
+            let feeders: [Int] = senders.indices.filter {
+                senders[$0].entry.key != rule.entry.key && routes[$0].feeds(rule.route)
             }
             guard !feeders.isEmpty else { return nil }
-            let ids: String = feeders.map(\.resource.logicalID).joined(separator: ", ")
+            let ids: String = feeders.map { senders[$0].resource.logicalID }.joined(separator: ", ")
             return
                 "\(rule.resource.logicalID) stops matching some events while senders to its bus change: \(ids). Their former "
                 + "events may find no rule. To avoid that, keep matching those until a later deployment."

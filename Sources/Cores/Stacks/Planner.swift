@@ -20,6 +20,7 @@ struct Planner {
     let blueprint: Blueprint
     /// The logical ids that are deployed or kept.
     let declared: Set<TextKey>
+    let forwarding: Forwarding
     /// As the deployment first writes it.
     var record: StackRecord
     var survey: Survey
@@ -72,6 +73,7 @@ struct Planner {
         self.record = record
         self.survey = survey
         former = record
+        forwarding = Forwarding(record.sortedEntries, at: site)
         problems = selection.problems
         nextGenerations = record.generations
         let ids: [String] = selection.resources.map(\.logicalID) + selection.kept.map(\.logicalID)

@@ -51,12 +51,21 @@ struct Rollback {
         let grants: [Entry] = grants(among: doomed, limitedBy: changed)
         let undone: [Entry] = Self.order(restoring: changed, deleting: active) + grants
         var lingering: [TextKey] = []
-        for entry in undone.withRulesAfterSenders(restoring: Set(changed.map(\.key)), at: site).withoutGaps() {
+        let forwarding: Forwarding = Forwarding(entries, at: site)
+        let ordered: [Entry] = undone.withRulesAfterSenders(
+            restoring: Set(changed.map(\.key)),
+            through: forwarding,
+            at: site
+        )
+        var running: RunningInvocations = RunningInvocations(forwarding, in: run)
+        for entry in ordered.withoutGaps() {
+            try running.wait(beforeUndoing: entry)
             if entry.role == .new {
                 try run.delete([entry])
             } else if try restoreKeepingDenies(entry) {
                 lingering.append(entry.key)
             }
+            running.noteUndoing(of: entry)
         }
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {

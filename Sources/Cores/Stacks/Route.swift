@@ -7,15 +7,21 @@ import TemplateTree
 /// The buses that a resource connects. A bus drops what no rule matches, so its rules must outlast all that sends to it.
 struct Route {
     static let targetProperties: [String] = ["Targets", "Target", "DestinationConfig"]
+    /// The properties that cannot change what a resource sends.
+    static let labels: [String] = ["Description", "Tags"]
 
     /// The bus whose events a rule or an archive matches; nil for other resources.
     var bus: TextKey?
     /// The buses to which it sends.
     var targets: Set<TextKey> = []
+    /// Those of `targets` that it reaches only through other resources.
+    var indirect: Set<TextKey> = []
     /// For a function that is created, or its version or alias: the buses to which it sends once something invokes it.
     var relayed: Set<TextKey> = []
 
     func feeds(_ rule: Route) -> Bool { rule.bus.map { targets.contains($0) } ?? false }
+
+    func feedsDirectly(_ rule: Route) -> Bool { feeds(rule) && rule.bus.map(indirect.contains) == false }
 }
 
 extension Route {
@@ -79,6 +85,11 @@ extension Planner {
                 if isCode, need.entry.type == Activity.function { route.targets.formUnion(need.route.targets) }
             }
         }
+        let needs: [String] = Activity.brake(of: type) == nil ? [] : step.resource.source.dependencies
+        let source: TextKey? = FilterChange.source(of: type, in: wanted.known)?.string.map { TextKey($0) }
+        let changesEvents: Bool =
+            step.isNew || wanted.changes(from: step.entry.earliest).contains { !Route.labels.contains($0) }
+        if changesEvents { route = forwarding.extending(route, needs: needs, source: source) }
         return isCode && step.kind == .create ? Route(relayed: route.targets) : route
     }
 }
@@ -86,15 +97,24 @@ extension Planner {
 extension [Entry] {
     /// Delays the deletion or restoration of a rule until what sends to its bus is deleted, or has moved back.
     /// Filters are restored after the senders, and a rule after another that gets its events back.
-    func withRulesAfterSenders(restoring restored: Set<TextKey> = [], at site: ResourceSite) -> [Entry] {
+    func withRulesAfterSenders(
+        restoring restored: Set<TextKey> = [],
+        through forwarding: Forwarding? = nil,
+        at site: ResourceSite
+    ) -> [Entry] {
         let isRestored: [Bool] = map { restored.contains($0.key) }
         // An alias sends where its function does.
         let senders: [Entry] = map { (entry: Entry) -> Entry in
             guard Activity.publishesCode(entry.type) else { return entry }
             return first { $0.type == Activity.function && entry.dependencies.contains($0.logicalID) } ?? entry
         }
-        let routes: [Route] = senders.map {
-            Route(of: $0.type, recorded: restored.contains($0.key) ? $0.attempts : $0.versions, at: site)
+        let routes: [Route] = senders.map { (entry: Entry) -> Route in
+            let route: Route = Route(
+                of: entry.type,
+                recorded: restored.contains(entry.key) ? entry.attempts : entry.versions,
+                at: site
+            )
+            return forwarding?.extending(route, of: entry) ?? route
         }
         let goals: [Route] = senders.map {
             Route(of: $0.type, recorded: restored.contains($0.key) ? [$0.earliest] : [], at: site)
@@ -114,7 +134,8 @@ extension [Entry] {
             !isRestored[entry] && isRestored[earlier] && routes[entry].bus != nil
                 && routes[entry].bus == goals[earlier].bus
         } preferably: { (entry: Int, other: Int) -> Bool in
-            routes[other].feeds(routes[entry])
+            (self[entry].dependencies.contains(self[other].logicalID)
+                ? routes[other].feedsDirectly(routes[entry]) : routes[other].feeds(routes[entry]))
                 || (mayHandEvents(from: entry, to: other) && !mayHandEvents(from: other, to: entry))
                 || (refilters[entry] && !refilters[other] && Activity.sends(self[other].type)
                     && !routes[entry].feeds(routes[other]))

@@ -27,7 +27,7 @@ final class StackLease: AWSCaller {
 
     func call(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure) -> JSONObject {
         do throws(CallFailure) {
-            if loss != nil || age >= duration / 3 { try put([:], releasing: false) }
+            try renewIfDue()
         } catch {
             // A type must not take this for a response about its resource.
             throw CallFailure(.refused, code: error.code, "The lease of the stack was not renewed: \(error.message)")
@@ -36,6 +36,10 @@ final class StackLease: AWSCaller {
             throw CallFailure(.refused, "Renewing the lease of the stack takes longer than the lease lasts.")
         }
         return try site.caller.call(service, operation, input)
+    }
+
+    func renewIfDue() throws(CallFailure) {
+        if loss != nil || age >= duration / 3 { try put([:], releasing: false) }
     }
 
     /// `reserve` is the number of bytes by which the body must still be able to grow.

@@ -9,13 +9,14 @@ struct Settings: Equatable {
     /// The digest of each secret, by its path, such as `AuthParameters/ApiKeyAuthParameters/ApiKeyValue`.
     var secrets: JSONObject = [:]
 
-    /// The properties that differ. The order of members does not count.
+    /// The properties that differ. The order of members counts only where it changes what a pattern matches.
     func changes(from former: Settings) -> [String] {
         guard self != former else { return [] }
         let added: [String] = former.properties.members.map(\.key).filter { properties[$0] == nil }
         return (properties.members.map(\.key) + added).filter { (name: String) -> Bool in
             properties[name].map(Self.sorted) != former.properties[name].map(Self.sorted)
                 || digests(in: name) != former.digests(in: name)
+                || (name == "EventPattern" && MatchedEvents.orderMatters(properties[name], former.properties[name]))
         }
     }
 

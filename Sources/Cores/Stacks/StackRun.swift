@@ -238,6 +238,17 @@ final class StackRun {
         throw unfinished("It was interrupted.")
     }
 
+    /// Keeps the lease during a wait that consists of such pauses. Each must be much shorter than the lease.
+    func pause(for duration: Duration) throws(StackError) {
+        try checkContinuation()
+        do throws(CallFailure) {
+            try lease.renewIfDue()
+        } catch {
+            throw unfinished("Its lease was not renewed: \(error)")
+        }
+        inspector.site.clock.pause(for: duration)
+    }
+
     /// Writes the record, and releases the lease.
     func finish() throws(StackError) {
         do throws(CallFailure) {

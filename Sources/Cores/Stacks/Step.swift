@@ -29,6 +29,8 @@ struct Step {
     var isBraked: Bool = false
     /// Empty if the plan expects no change.
     var route: Route = Route()
+    /// For a function whose code changes: the buses to which that may send new kinds of events.
+    var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
     var filters: FilterChange?
     var matching: RuleChange?
@@ -36,13 +38,11 @@ struct Step {
     var changed: [String] = []
     /// The ARN of a user or a group has its path.
     var changesARN: Bool = false
-    /// The logical ids of its dependencies that are created.
+    /// The logical ids of its dependencies that are new.
     var newNeeds: Set<String> = []
-    /// The same, with those that an interrupted command has created.
-    var unusedNeeds: Set<String> = []
 
     /// Whether it is in use, and begins to use a resource that is created: a queue its dead-letter queue, or a function its role.
-    fileprivate var adopts: Bool { kind != .create && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
+    fileprivate var adopts: Bool { !isNew && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
     fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
     fileprivate var isArchive: Bool { entry.type == Activity.archive }
     /// Also if an earlier command has created it.
@@ -80,7 +80,14 @@ struct Step {
         return matching.mayHandEvents(to: others)
     }
 
+    /// Whether its new code may send events that only the other's new pattern matches.
+    fileprivate func mayEmit(for other: Step) -> Bool {
+        guard let bus = other.route.bus, busesOfCode.contains(bus) else { return false }
+        return other.isNew || other.matching?.widens == true
+    }
+
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
+        if mayEmit(for: other) { return true }
         if mayHandEvents(to: other), !other.mayHandEvents(to: self) { return true }
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
         if adopts, other.access.addsAllow, !newNeeds.isDisjoint(with: other.newNeeds) { return true }
@@ -96,8 +103,9 @@ struct Step {
             !dependent.resource.source.dependsOn.contains(resource.logicalID)
         else { return false }
         if Activity.grantsAccess(dependent.entry.type) { return true }
-        if Activity.sends(dependent.entry.type), !dependent.isBraked { return route.feeds(dependent.route) }
-        return (adopts || !route.targets.isEmpty) && !Activity.publishesCode(dependent.entry.type)
+        if Activity.sends(dependent.entry.type), !dependent.isBraked { return route.feedsDirectly(dependent.route) }
+        let isDelayed: Bool = adopts || !route.targets.isEmpty || (!busesOfCode.isEmpty && dependent.change == nil)
+        return isDelayed && !Activity.publishesCode(dependent.entry.type)
     }
 
     /// What no delay of `earlier` may reverse. `functions` has the logical ids of functions and their parts.
@@ -178,7 +186,7 @@ extension [Step] {
     private func withSafeDelays() -> [Step] {
         let code: [Step] = filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }
         let functions: Set<String> = Set(code.map(\.resource.logicalID))
-        let hasSender: Bool = contains { !$0.route.targets.isEmpty }
+        let hasSender: Bool = contains { !$0.route.targets.isEmpty || !$0.busesOfCode.isEmpty }
         let isAwaited: [Bool] = map {
             ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts || $0.access.addsAllow
                 || $0.filters != nil || $0.matching != nil
@@ -205,7 +213,7 @@ extension [Step] {
         for (index, step) in enumerated() where step.access.restricts {
             let early: [Step] = self[..<index].filter { (earlier: Step) -> Bool in
                 guard earlier.adopts else {
-                    return earlier.unusedNeeds.isEmpty && step.unusedNeeds.isEmpty
+                    return earlier.newNeeds.isEmpty && step.newNeeds.isEmpty
                         && earlier.access.opensGap(before: step.access)
                 }
                 return step.access.addsDeny && !Activity.sends(earlier.entry.type)
@@ -215,7 +223,7 @@ extension [Step] {
         }
         for entry in removed where entry.onlyAllows {
             warn(
-                filter { $0.access.removesDeny && $0.unusedNeeds.isEmpty },
+                filter { $0.access.removesDeny && $0.newNeeds.isEmpty },
                 before: "the deletion of \(entry.logicalID)"
             )
         }
@@ -231,6 +239,27 @@ extension [Step] {
             return
                 "Events may move from \(step.resource.logicalID) to \(takers.joined(separator: ", ")), and reach neither "
                 + "in between. To avoid that, add to patterns and targets in one deployment, and remove from them in the next."
+        }
+    }
+
+    /// For steps in the order of their execution: where new code runs before a rule for its events. A function's own rules follow it anyway.
+    func risksOfNewCode() -> [String] {
+        enumerated().filter { !$0.element.busesOfCode.isEmpty }.compactMap { (index: Int, step: Step) -> String? in
+            var parts: [String] = [step.resource.logicalID]
+            for other in self
+            where Activity.publishesCode(other.entry.type)
+                && other.resource.source.dependencies.contains(where: parts.contains)
+            {
+                parts.append(other.resource.logicalID)
+            }
+            let late: [Step] = self[index...].filter {
+                step.mayEmit(for: $0) && !$0.isBraked
+                    && !$0.resource.source.dependencies.contains(where: parts.contains)
+            }
+            guard !late.isEmpty else { return nil }
+            let ids: String = late.map(\.resource.logicalID).joined(separator: ", ")
+            return "The new code of \(step.resource.logicalID) may send events before \(ids) can match them. "
+                + "To avoid that, change the rules and the code in separate deployments."
         }
     }
 
@@ -264,7 +293,7 @@ extension [Step] {
             }
             // The rules of a new bus have no events to pass on yet.
             let isBusNew: Bool = contains {
-                $0.entry.type == "AWS::Events::EventBus" && step.unusedNeeds.contains($0.resource.logicalID)
+                $0.entry.type == "AWS::Events::EventBus" && step.newNeeds.contains($0.resource.logicalID)
             }
             let feeders: [Step] = started.filter {
                 $0.route.feeds(step.route) && !(isBusNew && $0.route.bus == step.route.bus)
@@ -274,7 +303,8 @@ extension [Step] {
                 let delay: String =
                     "Because of a cycle or its dependencies, \(id) is ready only after its bus gets events from \(ids)."
                 // Such events would have had no route before the deployment either.
-                if step.isNew, feeders.allSatisfy({ $0.isRule && $0.isNew }) {
+                if step.isNew, feeders.allSatisfy({ $0.isNew && ($0.isRule || $0.entry.type == Activity.invokeConfig) })
+                {
                     warnings.notes.append("\(delay) It misses those of the time in between.")
                 } else {
                     warnings.risks.append("\(delay) Events in between can be lost.")

@@ -1,4 +1,6 @@
 import EventModel
+import StackCalls
+import StackResources
 import Stacks
 import Testing
 
@@ -95,6 +97,105 @@ import Testing
         #expect(found.count == 1 && found.allSatisfy { $0.hasPrefix("A stops matching some events") }, "\(found)")
         try bench.deploy(resources(sending: "y", matching: "'x','y'"), consent: Self.cautious)
         try bench.deploy(resources(sending: "y", matching: "'y'"), consent: Self.cautious)
+    }
+
+    /// A schedule sends to the bus In, from which unchanged resources pass everything on to the bus of the rule A.
+    private func chain(through relay: String, sending source: String, matching sources: String) -> String {
+        let trust = Self.trust.replacing(
+            #""lambda.amazonaws.com""#,
+            with: #"["lambda.amazonaws.com","events.amazonaws.com","scheduler.amazonaws.com"]"#
+        )
+        return Self.queues
+            + "\nIn Events::EventBus 'Name':'in'\nOut Events::EventBus 'Name':'out'\nR IAM::Role \(trust)"
+            + "\nS Scheduler::Schedule 'ScheduleExpression':'rate(1 day)','FlexibleTimeWindow':{'Mode':'OFF'},'Target':"
+            + "{'Arn':@In.Arn,'RoleArn':@R.Arn,'EventBridgeParameters':{'DetailType':'t','Source':'\(source)'}}"
+            + consumer("F", ",'Environment':{'Variables':{'BUS':@Out}}")
+            + "\nAll Events::Rule 'EventBusName':@In,'EventPattern':{'detail-type':['t']},'Targets':[{'Id':'t',\(relay)}]"
+            + rule("A", sources, ",'EventBusName':@Out")
+    }
+
+    @Test(arguments: ["'Arn':@Out.Arn,'RoleArn':@R.Arn", "'Arn':@F.Arn"])
+    func aSenderWaitsForTheRulesBehindWhatIsUnchanged(relay: String) throws {
+        try bench.deploy(chain(through: relay, sending: "x", matching: "'x'"))
+        #expect(try risks(chain(through: relay, sending: "y", matching: "'y'")).count == 1)
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['A','S']"
+        let widened = chain(through: relay, sending: "y", matching: "'x','y'")
+        #expect(history(widened + failing) == ["update A", "update S", "restore S", "restore A"])
+    }
+
+    @Test func newCodeWaitsForTheRulesOfOtherFunctions() throws {
+        func resources(_ first: String, _ second: String) -> String {
+            let variables = ",'Environment':{'Variables':{'BUS':'default'}}"
+            return "R IAM::Role \(Self.trust)" + consumer("F", variables) + consumer("G", variables)
+                + rule("ToF", first, to: "F") + rule("ToG", second, to: "G")
+        }
+        try bench.deploy(resources("'a'", "'b'"))
+        bench.scene.code.files["src"] = "two"
+        #expect(try risks(resources("'a','c'", "'b','d'")).contains { $0.hasPrefix("The new code of") })
+        #expect(history(resources("'a'", "'b','d'")) == ["update G", "update ToG", "update F"])
+    }
+
+    @Test func newCodeWaitsForTheRuleOfAnUnchangedFunctionThatNamesIt() throws {
+        bench.scene.code.files["other"] = "one"
+        func resources(_ sources: String) -> String {
+            "R IAM::Role \(Self.trust)" + consumer("F", ",'Environment':{'Variables':{'BUS':'default'}}")
+                + consumer("G", ",'Environment':{'Variables':{'NEXT':@F}}").replacing("'src'", with: "'other'")
+                + rule("ToG", sources, to: "G")
+        }
+        try bench.deploy(resources("'a'"))
+        bench.scene.code.files["src"] = "two"
+        #expect(history(resources("'a','b'")) == ["update ToG", "update F"])
+    }
+
+    @Test func aRollbackKeepsTheRulesOfANewBusWhileAFunctionMayStillSendToIt() throws {
+        func resources(sendingTo bus: String) -> String {
+            Self.queues + "\nA Events::EventBus 'Name':'a'\nR IAM::Role \(Self.trust)"
+                + consumer("F", ",'Timeout':60,'Environment':{'Variables':{'BUS':@\(bus)}}")
+        }
+        try bench.deploy(resources(sendingTo: "A"))
+        let added = "\nB Events::EventBus 'Name':'b'" + rule("New", "'x'", ",'EventBusName':@B")
+        var restoredAt = bench.scene.site().clock.elapsed
+        var kept = Duration.zero
+        bench.scene.fault = { [bench] call in
+            let now = bench.scene.site().clock.elapsed
+            if call.operation.hasPrefix("PUT"), call.operation.hasSuffix("/configuration") { restoredAt = now }
+            if call.operation == "RemoveTargets" { kept = now - restoredAt }
+            return nil
+        }
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':'F'"
+        let failure = bench.failure { try bench.deploy(resources(sendingTo: "B") + added + failing) }
+        bench.scene.clearFaults()
+        #expect(failure.hasPrefix("rolledBack"), "\(failure)")
+        #expect(kept > .seconds(60) && kept < .seconds(70))
+    }
+
+    @Test func aKeyThatAnEarlierCommandHasCreatedIsUsedOnlyAfterItsGrant() throws {
+        func user(_ action: String) -> String {
+            "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':\(action)}]"
+        }
+        try bench.deploy("Q SQS::Queue" + user(TypeBench.allowing("sqs:SendMessage").filter { $0 != "\n" }))
+        let grant = "{'Version':'2012-10-17','Statement':[{'Effect':'Allow','Action':'kms:*','Resource':@K.Arn}]}"
+        let keyed = "K KMS::Key\nQ SQS::Queue 'KmsMasterKeyId':@K.Arn" + user(grant)
+        bench.scene.fault = { $0.operation == "CreateKey" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(keyed) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        #expect(history(keyed) == ["update U", "update Q"])
+    }
+
+    @Test func patternsAreComparedByTheirBranches() throws {
+        func resources(_ pattern: String) -> String { Self.queues + "\nA Events::Rule 'EventPattern':{\(pattern)}" }
+        let choice = "'$or':[{'source':['b']},{'detail':{'k':['x']}}]"
+        try bench.deploy(resources("\(choice),'source':['a'],'region':['r']"))
+        #expect(try bench.changes(resources("'region':['r'],\(choice),'source':['a']")) == nil)
+        let overridden = resources("'region':['r'],'source':['a'],\(choice)")
+        #expect(history(overridden) == ["update A"])
+        #expect(try bench.changes(overridden) == nil)
+        func events(_ pattern: String) throws -> MatchedEvents {
+            MatchedEvents(pattern: .object(try EngineBench.json(pattern)))
+        }
+        #expect(try !events("'source':['a']").covers(events("'source':['a'],\(choice)")))
+        #expect(try events("'$or':[{'source':['a']},{'source':['b']}]").covers(events("'source':['a']")))
     }
 
     private func consumer(_ id: String, _ more: String = "") -> String {
