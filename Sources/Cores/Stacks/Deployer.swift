@@ -158,12 +158,14 @@ final class Deployer {
         for work in wave {
             guard !run.isInterrupted() else { throw .interrupted }
             let step: Step = work.step
+            if step.matching?.narrows == true, !run.awaitInvocations(needing: step.entry) { throw .interrupted }
             let identity: ResourceIdentity
             do throws(CallFailure) {
                 identity = try step.kind == .create ? create(work) : update(work)
             } catch {
                 throw failure(step.resource.logicalID, error)
             }
+            if !step.isNew { run.noteChange(of: step.entry) }
             run.record.entries[step.entry.key]?.identity = identity
             // Whatever earlier attempts have added is removed now.
             run.record.entries[step.entry.key]?.attempts = [work.wanted.settings]

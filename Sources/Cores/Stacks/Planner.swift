@@ -124,6 +124,7 @@ struct Planner {
                 && record.committing(deployment, entries: entries, outputs: outputs) == former,
             needsConsent: changes.contains { $0.contents != nil || $0.removesDeny || needsConsent($0) },
             version: stored?.version ?? 0,
+            updatedAt: stored?.summary.updatedAt,
             former: former,
             record: record,
             deployment: deployment

@@ -57,15 +57,16 @@ struct Rollback {
             through: forwarding,
             at: site
         )
-        var running: RunningInvocations = RunningInvocations(forwarding, in: run)
+        run.invocations.forwarding = forwarding
+        run.invocations.endOfEarlier = nil
         for entry in ordered.withoutGaps() {
-            try running.wait(beforeUndoing: entry)
-            if entry.role == .new {
+            guard entry.role != .new else {
                 try run.delete([entry])
-            } else if try restoreKeepingDenies(entry) {
-                lingering.append(entry.key)
+                continue
             }
-            running.noteUndoing(of: entry)
+            if entry.undoingOfRule?.narrows == true { try run.requireEndOfInvocations(needing: entry) }
+            if try restoreKeepingDenies(entry) { lingering.append(entry.key) }
+            run.noteChange(of: entry)
         }
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {

@@ -15,6 +15,8 @@ package final class StackEngine {
     private let holder: String
     private let digester: any SecretDigester
     private let leaseDuration: Duration
+    /// The seconds since 1970.
+    private let now: () -> Double
     private let report: (StackProgress) -> Void
     private let isInterrupted: () -> Bool
     private var random: any RandomNumberGenerator
@@ -26,6 +28,7 @@ package final class StackEngine {
         digester: any SecretDigester,
         random: any RandomNumberGenerator,
         leaseDuration: Duration = .seconds(30),
+        now: @escaping () -> Double,
         report: @escaping (StackProgress) -> Void = { _ in },
         isInterrupted: @escaping () -> Bool = { false }
     ) {
@@ -35,6 +38,7 @@ package final class StackEngine {
         self.digester = digester
         self.random = random
         self.leaseDuration = .seconds(leaseDuration.components.seconds)
+        self.now = now
         self.report = report
         self.isInterrupted = isInterrupted
     }
@@ -100,6 +104,7 @@ package final class StackEngine {
             isEmpty: false,
             needsConsent: true,
             version: stored.version,
+            updatedAt: stored.summary.updatedAt,
             former: former,
             record: record,
             deployment: nil
@@ -126,6 +131,7 @@ package final class StackEngine {
             consent: consent,
             lease: lease,
             site: site,
+            changedAt: plan.updatedAt.map { site.clock.elapsed - .seconds(max(0, now() - $0)) },
             report: report,
             isInterrupted: isInterrupted
         )

@@ -85,6 +85,8 @@ package struct StackPlan {
     package let needsConsent: Bool
     /// The version of the record that was planned with; zero for a new stack.
     let version: Int
+    /// When that version was written, in seconds since 1970.
+    let updatedAt: Double?
     /// The record as it is stored.
     let former: StackRecord
     /// The record as the command first writes it.

@@ -26,6 +26,7 @@ final class StackRun {
     var isRollingBack: Bool = false
     /// What could not be deleted or restored.
     var leftovers: [TemplateError] = []
+    var invocations: RunningInvocations
     /// The buses to which those may still send.
     private var fedBuses: Set<TextKey> = []
 
@@ -34,6 +35,7 @@ final class StackRun {
         consent: StackConsent,
         lease: StackLease,
         site: ResourceSite,
+        changedAt: Duration?,
         report: @escaping (StackProgress) -> Void,
         isInterrupted: @escaping () -> Bool
     ) {
@@ -46,6 +48,7 @@ final class StackRun {
         self.isInterrupted = isInterrupted
         inspector = Inspector(of: plan.record, named: plan.name, at: leased)
         record = plan.record
+        invocations = RunningInvocations(of: plan.former.sortedEntries, changedAt: changedAt, at: site)
     }
 
     /// Takes the lease, if the record is still the one that was planned with.
@@ -130,7 +133,9 @@ final class StackRun {
                 let policies: [Entry] =
                     isIdentity && (entry.role == .unused || isRollingBack)
                     ? recorded : denying.filter { $0.isPolicy(of: entry) }
+                try requireEndOfInvocations(needing: entry)
                 reason = obstacle(toDeleting: entry, with: policies)
+                noteChange(of: entry)
             }
             guard let reason else { continue }
             try checkContinuation()
@@ -238,16 +243,36 @@ final class StackRun {
         throw unfinished("It was interrupted.")
     }
 
-    /// Keeps the lease during a wait that consists of such pauses. Each must be much shorter than the lease.
-    func pause(for duration: Duration) throws(StackError) {
-        try checkContinuation()
-        do throws(CallFailure) {
-            try lease.renewIfDue()
-        } catch {
-            throw unfinished("Its lease was not renewed: \(error)")
+    /// Waits until no running invocation needs the resource as it is. False if the command is interrupted, or cannot renew its lease.
+    func awaitInvocations(needing entry: Entry) -> Bool {
+        let clock: any BlockingClock = inspector.site.clock
+        guard !plan.isDeletion, let end = invocations.end(ofThoseNeeding: entry), clock.elapsed < end else {
+            return true
         }
-        inspector.site.clock.pause(for: duration)
+        let seconds: Int64 = (end - clock.elapsed + .milliseconds(999)).components.seconds
+        report(.note("Waiting \(seconds) s for running invocations whose events may need \(entry.logicalID) as it is."))
+        while clock.elapsed < end {
+            guard !isInterrupted() else { return false }
+            do throws(CallFailure) {
+                try lease.renewIfDue()
+            } catch {
+                report(.note("The lease of the stack was not renewed: \(error)"))
+                return false
+            }
+            // Much shorter than the shortest lease.
+            clock.pause(for: .milliseconds(250))
+        }
+        return true
     }
+
+    /// The same for the steps that end the command if they cannot go on.
+    func requireEndOfInvocations(needing entry: Entry) throws(StackError) {
+        guard !awaitInvocations(needing: entry) else { return }
+        try checkContinuation()
+        throw unfinished("It could not wait for running invocations.")
+    }
+
+    func noteChange(of former: Entry) { invocations.noteChange(of: former, at: inspector.site.clock.elapsed) }
 
     /// Writes the record, and releases the lease.
     func finish() throws(StackError) {

@@ -36,6 +36,7 @@ package struct StackSession {
             digester: ScryptDigester(),
             random: SystemRandomNumberGenerator(),
             leaseDuration: lease,
+            now: { Date().timeIntervalSince1970 },
             report: { console.say($0.description) },
             isInterrupted: { console.isInterrupted }
         )

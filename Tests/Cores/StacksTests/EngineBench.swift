@@ -33,6 +33,7 @@ final class EngineBench {
             digester: Digester(),
             random: SeededGenerator(seed: seed),
             leaseDuration: Self.lease,
+            now: scene.secondsSince1970,
             report: { [unowned self] in progress.append($0) },
             isInterrupted: { [unowned self] in isInterrupted }
         )

@@ -32,7 +32,13 @@ import Testing
     private func deploy(code: String, key: String = "first key", skipping more: [String] = []) throws {
         scene.code.files["code"] = code
         let random = SeededGenerator(seed: UInt64(scene.callCount + 1))
-        let engine = StackEngine(site: scene.site(), holder: "test", digester: Digester(), random: random)
+        let engine = StackEngine(
+            site: scene.site(),
+            holder: "test",
+            digester: Digester(),
+            random: random,
+            now: scene.secondsSince1970
+        )
         let request = StackRequest(
             name: "shop",
             template: try StackTemplate(TemplateNode(try JSONValue(parsing: Self.template))),

@@ -169,6 +169,48 @@ import Testing
         #expect(kept > .seconds(60) && kept < .seconds(70))
     }
 
+    /// How long a deployment takes.
+    private func duration(of resources: String) throws -> Int64 {
+        let start = bench.scene.site().clock.elapsed
+        try bench.deploy(resources, consent: Self.cautious)
+        return (bench.scene.site().clock.elapsed - start).components.seconds
+    }
+
+    private func producer(on bus: String, matching sources: String) -> String {
+        Self.queues + "\nA Events::EventBus 'Name':'a'\nB Events::EventBus 'Name':'b'\nR IAM::Role \(Self.trust)"
+            + consumer("F", ",'Timeout':60,'Environment':{'Variables':{'BUS':@\(bus)}}")
+            + rule("Out", sources, ",'EventBusName':@\(bus)")
+    }
+
+    @Test func aRuleOutlastsTheInvocationsOfAFunctionThatMovesAway() throws {
+        #expect(try duration(of: producer(on: "A", matching: "'x'")) < 10)
+        bench.scene.advance(by: .seconds(100))
+        #expect(try (60..<70).contains(duration(of: producer(on: "B", matching: "'x'"))))
+    }
+
+    @Test(arguments: [20, 100]) func aRuleIsNarrowedOnlyAfterTheInvocationsOfTheLastDeployment(pause: Int) throws {
+        try bench.deploy(producer(on: "A", matching: "'x'"))
+        bench.scene.code.files["src"] = "two"
+        #expect(try duration(of: producer(on: "A", matching: "'x','y'")) < 10)
+        bench.scene.advance(by: .seconds(pause))
+        #expect(try (pause < 60 ? 40..<50 : 0..<10).contains(duration(of: producer(on: "A", matching: "'y'"))))
+    }
+
+    @Test func theDestinationsOfAnAliasOutlastItsInvocations() throws {
+        func resources(_ alias: String) -> String {
+            let sending =
+                ",'Policies':[{'PolicyName':'a','PolicyDocument':\(TypeBench.allowing("sqs:*").filter { $0 != "\n" })}]"
+            return Self.queues + "\nR IAM::Role \(Self.trust)\(sending)" + consumer("F", ",'Timeout':60")
+                + "\nV Lambda::Version 'FunctionName':@F\nL Lambda::Alias 'FunctionName':@F,'FunctionVersion':@V.Version,'Name':'\(alias)'"
+                + "\nC Lambda::EventInvokeConfig 'FunctionName':@F,'Qualifier':'\(alias)',"
+                + "'DestinationConfig':{'OnSuccess':{'Destination':@Q.Arn}}|'DependsOn':'L'"
+                + "\nIn Events::Rule 'EventPattern':{'source':['x']},'Targets':[{'Id':'t','Arn':@L}]"
+        }
+        try bench.deploy(resources("live"))
+        bench.scene.advance(by: .seconds(100))
+        #expect(try (60..<70).contains(duration(of: resources("prod"))))
+    }
+
     @Test func aKeyThatAnEarlierCommandHasCreatedIsUsedOnlyAfterItsGrant() throws {
         func user(_ action: String) -> String {
             "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':\(action)}]"
