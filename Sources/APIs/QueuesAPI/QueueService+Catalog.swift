@@ -88,9 +88,23 @@ extension QueueService {
 
     private func deleteQueue(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
         let queue = try request.queue
+        let condition: JSONValue = request.call.input["OnlyIfEmpty"] ?? .bool(false)
+        guard case .bool(let onlyIfEmpty) = condition else {
+            throw AWSError(.invalidParameterValue, "OnlyIfEmpty must be true or false.")
+        }
         let reply = releasing(queue.key, reply)
-        driver.remove(queue.key) { result in
-            Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
+        func remove(then release: @escaping QueueDriver.Release) {
+            driver.remove(queue.key) { result in
+                release()
+                Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
+            }
+        }
+        guard onlyIfEmpty else { return remove {} }
+        driver.holdIfEmpty(queue.key) { result in
+            if case .success(let release?) = result { return remove(then: release) }
+            Self.answer(result, queue: queue.key.name, reply) { _ in
+                .failure(AWSError(.invalidParameterValue, "The queue is not empty."))
+            }
         }
     }
 

@@ -59,6 +59,8 @@ package struct ResourceSpec: Equatable, Sendable {
     package var owner: String
     /// Checked and prepared by its type, and with its name if the type has one. In a spec that comes from a record, secrets are null.
     package var properties: JSONObject
+    /// For a deletion: whether it must fail if data has arrived since the resource was found empty.
+    package var keepsData: Bool = false
 
     package init(owner: String, properties: JSONObject) {
         self.owner = owner

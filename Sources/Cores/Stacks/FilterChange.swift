@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StackResources
 
 /// A pipe or a mapping deletes what its filters do not match. So while its queue's senders change, it has both its former and its new ones.
 struct FilterChange {
@@ -16,6 +17,11 @@ struct FilterChange {
     /// The queue of a pipe or a mapping; nil for other types.
     static func source(of type: String, in properties: JSONObject) -> JSONValue? {
         type == pipe ? properties["Source"] : type == mapping ? properties["EventSourceArn"] : nil
+    }
+
+    /// Whether a mapping keeps the messages that its function reports as failed; nil for other types.
+    static func reportsFailures(_ type: String, _ properties: JSONObject) -> Bool? {
+        type == mapping ? properties["FunctionResponseTypes"]?.isBlank == false : nil
     }
 
     static func filters(of type: String, in properties: JSONObject) -> [JSONValue] {

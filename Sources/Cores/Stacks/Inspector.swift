@@ -129,7 +129,8 @@ struct Inspector {
                 return .withheld(contents)
             }
             result = .done
-            let whole: ResourceSpec = spec(entry, settings.properties).adopting(policies, at: site)
+            var whole: ResourceSpec = spec(entry, settings.properties).adopting(policies, at: site)
+            whole.keepsData = consent != .everything
             do throws(CallFailure) {
                 try type.delete(live, whole, at: site)
             } catch {

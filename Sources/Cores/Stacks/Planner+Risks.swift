@@ -40,7 +40,13 @@ extension Planner {
             )
         }
         let changesCode: Bool = steps.contains { $0.entry.type == Activity.function && $0.change != nil }
-        for step in steps where changesCode && step.changed.contains("FunctionResponseTypes") {
+        // A mapping that is replaced or removed polls until the end.
+        let leaving: [Bool] = former.sortedEntries.filter { !taken.contains($0.key) }
+            .compactMap { FilterChange.reportsFailures($0.type, $0.latest.properties) }
+        for step in steps where changesCode {
+            guard let reports = step.reportsFailures,
+                step.changed.contains("FunctionResponseTypes") || leaving.contains(!reports)
+            else { continue }
             risks.append(
                 "\(step.resource.logicalID) and a function do not change at the same moment. Without ReportBatchItemFailures, "
                     + "the messages that the code reports as failed are deleted, so turn it on in an earlier deployment than the code, and off in a later one."

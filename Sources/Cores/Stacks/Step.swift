@@ -33,6 +33,8 @@ struct Step {
     var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
     var filters: FilterChange?
+    /// For a mapping that changes or is new.
+    var reportsFailures: Bool?
     var matching: RuleChange?
     /// The properties that an update changes, or may change.
     var changed: [String] = []
@@ -50,6 +52,7 @@ struct Step {
 
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
+        reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
         // Null would match any former value.
         let properties: JSONObject = wanted.value.json(replacingUnknown: "\u{1}").object ?? [:]

@@ -379,6 +379,8 @@ import Testing
         #expect(try warnings(reporting) == [])
         bench.scene.code.files["src"] = "two"
         #expect(try risks(reporting).contains { $0.hasPrefix("M and a function do not change at the same moment.") })
+        let moved = "Other SQS::Queue\n" + reporting.replacing("@Q.Arn", with: "@Other.Arn")
+        #expect(try risks(moved).contains { $0.hasPrefix("M and a function do not change at the same moment.") })
     }
 
     @Test func aRuleReturnsAfterItsGrantsAndItsProducerAndWithoutANewDeny() throws {

@@ -211,6 +211,25 @@ import Testing
         #expect(try (60..<70).contains(duration(of: resources("prod"))))
     }
 
+    @Test func aMessageThatArrivesJustBeforeItsQueueIsDeletedStays() throws {
+        try bench.deploy("Q SQS::Queue 'QueueName':'q'")
+        let url = try #require(try bench.call(.sqs, "GetQueueUrl", "'QueueName':'q'")["QueueUrl"]?.string)
+        bench.scene.fault = { [bench] call in
+            if call.operation == "DeleteQueue" {
+                #expect(throws: Never.self) {
+                    try bench.call(.sqs, "SendMessage", "'QueueUrl':'\(url)','MessageBody':'last'")
+                }
+            }
+            return nil
+        }
+        let failure = bench.failure {
+            try bench.deploy("Q SQS::Queue 'QueueName':'other'", consent: StackConsent(deletes: true))
+        }
+        bench.scene.clearFaults()
+        #expect(failure.contains("The queue is not empty"), "\(failure)")
+        #expect(try bench.call(.sqs, "ReceiveMessage", "'QueueUrl':'\(url)'")["Messages"]?.array?.count == 1)
+    }
+
     @Test func aKeyThatAnEarlierCommandHasCreatedIsUsedOnlyAfterItsGrant() throws {
         func user(_ action: String) -> String {
             "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':\(action)}]"

@@ -294,6 +294,19 @@ import Testing
         #expect(bench.driver.statistics.waiters == 0)
     }
 
+    @Test func aSendDuringTheDeletionOfAnEmptyQueueIsKeptOrRefused() throws {
+        let bench = try QueueBench()
+        let url = JSONValue.string(try bench.create("q"))
+        #expect(throws: AWSError.self) { try bench.call("DeleteQueue", ["QueueUrl": url, "OnlyIfEmpty": "yes"]) }
+        let deletion = try bench.start("DeleteQueue", ["QueueUrl": url, "OnlyIfEmpty": true], drain: false)
+        let send = try bench.start("SendMessage", ["QueueUrl": url, "MessageBody": "x"])
+        #expect(throws: AWSError.self) { try #require(deletion.results.first).get() }
+        #expect(throws: Never.self) { try #require(send.results.first).get() }
+        #expect(try bench.receive(bench.url("q")).count == 1)
+        _ = try bench.call("DeleteQueue", ["QueueUrl": .string(try bench.create("empty")), "OnlyIfEmpty": true])
+        #expect(bench.driver.queue(bench.key("empty")) == nil)
+    }
+
     @Test func deletingTheQueueEndsTheWait() throws {
         let bench = try QueueBench()
         let url = try bench.create("q")

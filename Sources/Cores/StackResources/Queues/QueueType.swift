@@ -130,7 +130,8 @@ struct QueueType: ResourceType {
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
-        try site.caller.callIfPresent(.sqs, "DeleteQueue", ["QueueUrl": .string(live.identity.reference)])
+        let input: JSONObject = ["QueueUrl": .string(live.identity.reference), "OnlyIfEmpty": .bool(spec.keepsData)]
+        try site.caller.callIfPresent(.sqs, "DeleteQueue", input)
     }
 
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? {

@@ -18,7 +18,9 @@ enum PlanText {
     /// Why the plan needs `--delete-data`: one line for each resource.
     static func losses(in plan: StackPlan) -> [String] {
         plan.changes.compactMap { (change: StackChange) -> String? in
-            change.contents.map { "\(change.logicalID) (\(change.name ?? change.type)): \($0)" }
+            // The name in a replacement is that of the new resource.
+            let subject: String = change.action == .replace ? "the former \(change.type)" : change.name ?? change.type
+            return change.contents.map { "\(change.logicalID) (\(subject)): \($0)" }
         }
     }
 
