@@ -217,6 +217,9 @@ extension Planner {
                 problems.append(step.resource.error("it has the same name as \(other)"))
             }
         }
+        step.source = FilterChange.source(of: step.entry.type, in: wanted.known)
+        step.isRunning = Activity.brake(of: step.entry.type).map { wanted.known[$0.key] != $0.value } ?? false
+        step.reader = FilteredReader(of: step.entry.type, wanted.settings.properties)
         if step.change != nil {
             step.route = route(of: step, wanted)
             step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in

@@ -19,7 +19,7 @@ extension Planner {
             ordered.risksOfAccess(deleting: deleted) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfReplacements(retained: retained)
         warnings.risks += risksOfLostDenies(retained: retained) + risksOfPairs() + risksOfConditions()
-        warnings.risks += risksOfBroadDenies() + risksOfRenamedEvents()
+        warnings.risks += risksOfBroadDenies() + risksOfRenamedEvents() + risksOfFilteredReaders()
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(

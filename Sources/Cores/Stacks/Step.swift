@@ -33,6 +33,10 @@ struct Step {
     var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
     var filters: FilterChange?
+    /// For a pipe or a mapping, as the template wants it: its queue, whether it runs, and its filters if it does.
+    var source: JSONValue?
+    var isRunning: Bool = false
+    var reader: FilteredReader?
     /// For a mapping that changes or is new.
     var reportsFailures: Bool?
     var matching: RuleChange?

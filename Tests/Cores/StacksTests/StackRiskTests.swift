@@ -230,6 +230,31 @@ import Testing
         #expect(try bench.call(.sqs, "ReceiveMessage", "'QueueUrl':'\(url)'")["Messages"]?.array?.count == 1)
     }
 
+    @Test func aFilteredReaderDoesNotStartOrEndWhileASenderChanges() throws {
+        func resources(_ sources: String, pipe state: String?, named name: String = "p") -> String {
+            let pipe =
+                "\nP Pipes::Pipe 'Name':'\(name)','Source':@Q.Arn,'Target':@Other.Arn,'RoleArn':@R.Arn,'DesiredState':'\(state ?? "")',"
+                + #"'SourceParameters':{'FilterCriteria':{'Filters':[{'Pattern':'{\'body\':{\'source\':[\'a\']}}'}]}}"#
+            let access =
+                ",'Policies':[{'PolicyName':'a','PolicyDocument':\(TypeBench.allowing("sqs:*").filter { $0 != "\n" })}]"
+            return Self.queues + "\nR IAM::Role \(Self.trust.replacing("lambda.", with: "pipes."))\(access)"
+                + rule("A", sources)
+                + (state == nil ? "" : pipe)
+        }
+        try bench.deploy(resources("'a'", pipe: "RUNNING"), consent: Self.cautious)
+        for state in [nil, "STOPPED"] {
+            #expect(
+                try risks(resources("'a','b'", pipe: state)).contains { $0.hasPrefix("P deletes what its filters") }
+            )
+            #expect(try risks(resources("'a'", pipe: state)) == [])
+        }
+        #expect(try risks(resources("'a','b'", pipe: "RUNNING", named: "renamed")) == [])
+        try bench.deploy(resources("'a'", pipe: "STOPPED"), consent: Self.cautious)
+        try bench.deploy(resources("'a','b'", pipe: nil), consent: Self.cautious)
+        #expect(try risks(resources("'a'", pipe: "RUNNING")).contains { $0.hasPrefix("P begins to delete") })
+        #expect(try risks(resources("'a','b'", pipe: "RUNNING")) == [])
+    }
+
     @Test func aKeyThatAnEarlierCommandHasCreatedIsUsedOnlyAfterItsGrant() throws {
         func user(_ action: String) -> String {
             "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':\(action)}]"
