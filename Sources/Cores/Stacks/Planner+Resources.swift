@@ -226,7 +226,7 @@ extension Planner {
                 steps.contains { $0.isNew && $0.resource.logicalID == id }
             }
             step.noteChanges(becoming: wanted)
-            if step.entry.type == Activity.function, !step.isNew, step.changed.contains("Code") {
+            if step.changesCode {
                 step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets
             }
             risksOfSteps += risksOfRivals(of: step, wanted)

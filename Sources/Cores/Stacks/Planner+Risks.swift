@@ -78,8 +78,11 @@ extension Planner {
 
     /// A rule changes before the senders of its bus, which may still send what it has matched.
     private func risksOfRenamedEvents() -> [String] {
-        let shaping: [String] = ["Target", "Targets", "TargetParameters", "Code", "Environment"]
-        let senders: [Step] = steps.filter { !$0.isNew && $0.changed.contains(where: shaping.contains) }
+        let shaping: [String] =
+            Route.targetProperties + ["TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
+        let senders: [Step] = steps.filter {
+            $0.changesCode || (!$0.isNew && $0.changed.contains(where: shaping.contains))
+        }
         let narrowed: [Step] = steps.filter { $0.matching?.narrows == true }
         guard !narrowed.isEmpty else { return [] }
         let routes: [Route] = senders.map { forwarding.extending(forwarding.route(of: $0.entry), of: $0.entry) }

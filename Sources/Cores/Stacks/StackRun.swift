@@ -250,7 +250,9 @@ final class StackRun {
             return true
         }
         let seconds: Int64 = (end - clock.elapsed + .milliseconds(999)).components.seconds
-        report(.note("Waiting \(seconds) s for running invocations whose events may need \(entry.logicalID) as it is."))
+        report(
+            .note("Waiting \(seconds) s for events in functions and pipes that may need \(entry.logicalID) as it is.")
+        )
         while clock.elapsed < end {
             guard !isInterrupted() else { return false }
             do throws(CallFailure) {

@@ -54,6 +54,12 @@ struct Step {
     /// Also if an earlier command has created it.
     var isNew: Bool { kind == .create || entry.role != .current }
 
+    /// Whether a function or an alias that is in use may send or return something else afterwards.
+    var changesCode: Bool {
+        !isNew && entry.type.hasBytePrefix("AWS::Lambda::")
+            && changed.contains(where: ["Code", "Environment", "Handler", "FunctionVersion"].contains)
+    }
+
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
@@ -94,7 +100,7 @@ struct Step {
     }
 
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
-        if mayEmit(for: other) { return true }
+        if mayEmit(for: other) || (changesCode && other.filters != nil) { return true }
         if mayHandEvents(to: other), !other.mayHandEvents(to: self) { return true }
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
         if adopts, other.access.addsAllow, !newNeeds.isDisjoint(with: other.newNeeds) { return true }

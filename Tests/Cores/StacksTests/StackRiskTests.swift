@@ -255,6 +255,47 @@ import Testing
         #expect(try risks(resources("'a','b'", pipe: "RUNNING")) == [])
     }
 
+    private static var universalRole: String {
+        let trust = trust.replacing(
+            #""lambda.amazonaws.com""#,
+            with: #"["lambda.amazonaws.com","pipes.amazonaws.com"]"#
+        )
+        return
+            "\nR IAM::Role \(trust),'Policies':[{'PolicyName':'a','PolicyDocument':\(TypeBench.allowing("*").filter { $0 != "\n" })}]"
+    }
+
+    @Test(arguments: [
+        "C Lambda::EventInvokeConfig 'FunctionName':@F,'Qualifier':'$LATEST','DestinationConfig':{'OnSuccess':{'Destination':@B.Arn}}",
+        "P Pipes::Pipe 'Source':@Other.Arn,'Enrichment':@F.Arn,'Target':@B.Arn,'RoleArn':@R.Arn",
+    ]) func theResultsOfAFunctionMakeItASender(outlet: String) throws {
+        func resources(_ sources: String) -> String {
+            Self.queues + Self.universalRole + "\nB Events::EventBus 'Name':'b'" + consumer("F") + "\n" + outlet
+                + rule("A", sources, ",'EventBusName':@B")
+        }
+        try bench.deploy(resources("'x'"))
+        bench.scene.code.files["src"] = "two"
+        #expect(try risks(resources("'y'")).contains { $0.hasPrefix("A stops matching") })
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['A','F']"
+        #expect(history(resources("'x','y'") + failing) == ["update A", "update F", "restore F", "restore A"])
+    }
+
+    @Test func aRollbackWaitsForTheWindowOfAPipeBehindASender() throws {
+        func resources(_ sent: String, _ matched: String) -> String {
+            Self.queues + Self.universalRole + "\nB Events::EventBus 'Name':'b'" + rule("In", sent, to: "Other")
+                + rule("A", matched, ",'EventBusName':@B")
+                + "\nP Pipes::Pipe 'Source':@Other.Arn,'Target':@B.Arn,'RoleArn':@R.Arn,"
+                + "'SourceParameters':{'SqsQueueParameters':{'MaximumBatchingWindowInSeconds':40}}"
+        }
+        try bench.deploy(resources("'x'", "'x'"))
+        bench.scene.advance(by: .seconds(100))
+        let start = bench.scene.site().clock.elapsed
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['A','In']"
+        #expect(
+            history(resources("'x','y'", "'x','y'") + failing) == ["update A", "update In", "restore In", "restore A"]
+        )
+        #expect((40..<50).contains((bench.scene.site().clock.elapsed - start).components.seconds))
+    }
+
     @Test func aKeyThatAnEarlierCommandHasCreatedIsUsedOnlyAfterItsGrant() throws {
         func user(_ action: String) -> String {
             "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':\(action)}]"
