@@ -47,6 +47,8 @@ final class Deployer {
             if let conflict = run.recheck(deployment.exports).first {
                 throw Self.failure(run.plan.name, conflict.message)
             }
+            // Later, the wait could separate a rule from the change of its grants.
+            for step in deployment.steps { try awaitInvocations(before: step) }
             for step in deployment.steps { try add(step) }
             try runWave()
             let sharers: [Step] = deployment.steps.filter { $0.change != nil && Activity.sharesPolicies($0.entry.type) }
@@ -148,6 +150,11 @@ final class Deployer {
         }
     }
 
+    private func awaitInvocations(before step: Step) throws(StackRun.Halt) {
+        guard step.matching?.narrows == true || step.changed.contains("DestinationConfig") else { return }
+        guard run.awaitInvocations(needing: step.entry) else { throw .interrupted }
+    }
+
     private func runWave() throws(StackRun.Halt) {
         guard let first = wave.first else { return }
         do throws(CallFailure) {
@@ -158,7 +165,7 @@ final class Deployer {
         for work in wave {
             guard !run.isInterrupted() else { throw .interrupted }
             let step: Step = work.step
-            if step.matching?.narrows == true, !run.awaitInvocations(needing: step.entry) { throw .interrupted }
+            try awaitInvocations(before: step)
             let identity: ResourceIdentity
             do throws(CallFailure) {
                 identity = try step.kind == .create ? create(work) : update(work)

@@ -31,9 +31,10 @@ extension Planner {
                 continue
             }
             recorded.append(reader)
+            let handlers: [TextKey] = forwarding.functions(behind: entry).map(\.key)
             let keepsRunning: Bool = steps.contains { $0.entry.key == entry.key && $0.isRunning }
             guard !keepsRunning, !wanted.contains(reader), !leavingQueues.contains(reader.queue),
-                steps.contains(where: { $0.maySupply(reader.queue) })
+                steps.contains(where: { $0.maySupply(reader.queue) && !handlers.contains($0.entry.key) })
             else { continue }
             risks.append(
                 "\(entry.logicalID) deletes what its filters do not match until it is stopped or removed, and senders change meanwhile. "
@@ -62,6 +63,7 @@ extension Step {
 
     /// Whether its change may alter what a queue receives.
     fileprivate func maySupply(_ queue: JSONValue) -> Bool {
-        change != nil && source != queue && (Activity.sends(entry.type) || entry.type == Activity.function)
+        guard change != nil, source != queue, isNew || !changed.allSatisfy(Route.labels.contains) else { return false }
+        return Activity.sends(entry.type) || entry.type == Activity.function
     }
 }

@@ -24,6 +24,8 @@ struct Forwarding {
     private var entries: [TextKey: [Entry]] = [:]
     /// The pipes and mappings by the ARN of their queue.
     private var consumers: [TextKey: [Entry]] = [:]
+    /// The seconds of `DelaySeconds`, by the ARN of a queue.
+    private var delays: [TextKey: Int] = [:]
     /// By bus.
     private var rules: [TextKey: [Entry]] = [:]
     /// What passes on the results of a function, by its key.
@@ -37,6 +39,9 @@ struct Forwarding {
             let route: Route = route(of: entry)
             entries[TextKey(entry.logicalID), default: []].append(entry)
             targets[entry.key] = route.targets
+            if let arn = entry.identity?.attributes["Arn"]?.string {
+                delays[TextKey(arn)] = entry.versions.compactMap { $0.properties["DelaySeconds"]?.integer }.max()
+            }
             if let queue = Self.source(of: entry) { consumers[queue, default: []].append(entry) }
             if let bus = route.bus, entry.type != Activity.archive { rules[bus, default: []].append(entry) }
         }
@@ -107,7 +112,7 @@ struct Forwarding {
         if entry.type == Activity.function {
             return Self.margin + (versions.map { $0["Timeout"]?.integer ?? Self.functionTimeout }.max() ?? 0)
         }
-        guard Self.source(of: entry) != nil else { return 0 }
+        guard let queue = Self.source(of: entry) else { return 0 }
         let windows: [Int] = versions.compactMap { (properties: JSONObject) -> Int? in
             let batching: JSONObject =
                 properties["SourceParameters"]?.object?["SqsQueueParameters"]?.object ?? properties
@@ -115,7 +120,7 @@ struct Forwarding {
         }
         let enrichments: [Int] =
             Self.isEnriched(entry) ? functions(behind: entry).map(seconds) + [Self.apiDestinationTimeout] : []
-        return Self.margin + (windows.max() ?? 0) + (enrichments.max() ?? 0)
+        return Self.margin + (delays[queue] ?? 0) + (windows.max() ?? 0) + (enrichments.max() ?? 0)
     }
 
     /// The functions, and the consumers of the queues other than `source`.

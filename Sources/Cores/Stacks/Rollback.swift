@@ -64,7 +64,9 @@ struct Rollback {
                 try run.delete([entry])
                 continue
             }
-            if entry.undoingOfRule?.narrows == true { try run.requireEndOfInvocations(needing: entry) }
+            if entry.undoingOfRule?.narrows == true || entry.type == Activity.invokeConfig {
+                try run.requireEndOfInvocations(needing: entry)
+            }
             if try restoreKeepingDenies(entry) { lingering.append(entry.key) }
             run.noteChange(of: entry)
         }

@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 import StackResources
 
@@ -31,6 +32,9 @@ struct RunningInvocations {
     func end(ofThoseNeeding entry: Entry) -> Duration? {
         guard entry.identity != nil else { return nil }
         if entry.type == Activity.invokeConfig {
+            guard entry.versions.contains(where: { $0.properties["DestinationConfig"]?.isBlank == false }) else {
+                return nil
+            }
             return (forwarding.functions(behind: entry).map { functionEnds[$0.key] } + [endOfEarlier]).compactMap { $0 }
                 .max()
         }

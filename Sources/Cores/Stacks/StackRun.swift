@@ -246,7 +246,9 @@ final class StackRun {
     /// Waits until no running invocation needs the resource as it is. False if the command is interrupted, or cannot renew its lease.
     func awaitInvocations(needing entry: Entry) -> Bool {
         let clock: any BlockingClock = inspector.site.clock
-        guard !plan.isDeletion, let end = invocations.end(ofThoseNeeding: entry), clock.elapsed < end else {
+        guard !plan.isDeletion, !consent.acceptsRisks, let end = invocations.end(ofThoseNeeding: entry),
+            clock.elapsed < end
+        else {
             return true
         }
         let seconds: Int64 = (end - clock.elapsed + .milliseconds(999)).components.seconds

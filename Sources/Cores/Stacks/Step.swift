@@ -100,7 +100,7 @@ struct Step {
     }
 
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
-        if mayEmit(for: other) || (changesCode && other.filters != nil) { return true }
+        if mayEmit(for: other) { return true }
         if mayHandEvents(to: other), !other.mayHandEvents(to: self) { return true }
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
         if adopts, other.access.addsAllow, !newNeeds.isDisjoint(with: other.newNeeds) { return true }
@@ -192,13 +192,28 @@ extension [Step] {
             return ordered + starts
         }
         let all: [Step] = steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
-        return all.withSafeDelays()
+        return all.withCodeAfterFilters().withSafeDelays()
+    }
+
+    /// The logical ids of functions and their parts.
+    private var functions: Set<String> {
+        Set(filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }.map(\.resource.logicalID))
+    }
+
+    /// New code may send what only new filters match. The other delays matter more, so they come afterwards.
+    private func withCodeAfterFilters() -> [Step] {
+        guard contains(where: \.changesCode), contains(where: { $0.filters != nil }) else { return self }
+        let functions: Set<String> = functions
+        return delaying { (step: Int, earlier: Int) -> Bool in
+            self[step].staysBehind(self[earlier], functions: functions)
+        } preferably: { (step: Int, other: Int) -> Bool in
+            self[step].changesCode && self[other].filters != nil
+        }
     }
 
     /// Delays what sends to a bus until the rules of that bus are complete and enabled, and what opens access until the Denies are there.
     private func withSafeDelays() -> [Step] {
-        let code: [Step] = filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }
-        let functions: Set<String> = Set(code.map(\.resource.logicalID))
+        let functions: Set<String> = functions
         let hasSender: Bool = contains { !$0.route.targets.isEmpty || !$0.busesOfCode.isEmpty }
         let isAwaited: [Bool] = map {
             ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts || $0.access.addsAllow

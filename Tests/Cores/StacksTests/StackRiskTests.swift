@@ -163,7 +163,9 @@ import Testing
             return nil
         }
         let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':'F'"
-        let failure = bench.failure { try bench.deploy(resources(sendingTo: "B") + added + failing) }
+        let failure = bench.failure {
+            try bench.deploy(resources(sendingTo: "B") + added + failing, consent: Self.cautious)
+        }
         bench.scene.clearFaults()
         #expect(failure.hasPrefix("rolledBack"), "\(failure)")
         #expect(kept > .seconds(60) && kept < .seconds(70))
@@ -281,10 +283,11 @@ import Testing
 
     @Test func aRollbackWaitsForTheWindowOfAPipeBehindASender() throws {
         func resources(_ sent: String, _ matched: String) -> String {
-            Self.queues + Self.universalRole + "\nB Events::EventBus 'Name':'b'" + rule("In", sent, to: "Other")
+            Self.queues + ",'DelaySeconds':30" + Self.universalRole + "\nB Events::EventBus 'Name':'b'"
+                + rule("In", sent, to: "Other")
                 + rule("A", matched, ",'EventBusName':@B")
                 + "\nP Pipes::Pipe 'Source':@Other.Arn,'Target':@B.Arn,'RoleArn':@R.Arn,"
-                + "'SourceParameters':{'SqsQueueParameters':{'MaximumBatchingWindowInSeconds':40}}"
+                + "'SourceParameters':{'SqsQueueParameters':{'MaximumBatchingWindowInSeconds':10}}"
         }
         try bench.deploy(resources("'x'", "'x'"))
         bench.scene.advance(by: .seconds(100))
@@ -294,6 +297,34 @@ import Testing
             history(resources("'x','y'", "'x','y'") + failing) == ["update A", "update In", "restore In", "restore A"]
         )
         #expect((40..<50).contains((bench.scene.site().clock.elapsed - start).components.seconds))
+    }
+
+    @Test func acceptingRisksSkipsTheWait() throws {
+        try bench.deploy(producer(on: "A", matching: "'x'"))
+        let start = bench.scene.site().clock.elapsed
+        try bench.deploy(producer(on: "A", matching: "'y'"), consent: StackConsent(acceptsRisks: true))
+        #expect(bench.scene.site().clock.elapsed - start < .seconds(10))
+    }
+
+    @Test(arguments: [false, true]) func codeFollowsNewFiltersUnlessTheirPipeFeedsIt(feeds: Bool) throws {
+        func resources(_ sources: String) -> String {
+            Self.queues + Self.universalRole + "\nB Events::EventBus 'Name':'b'" + consumer("F")
+                + rule("A", feeds ? sources : "'x'", to: "F", ",'EventBusName':@B")
+                + "\nP Pipes::Pipe 'Source':@Other.Arn,'Target':@\(feeds ? "B" : "Q").Arn,'RoleArn':@R.Arn,'SourceParameters':"
+                + "{'FilterCriteria':{'Filters':[{'Pattern':'{\\'body\\':[\(sources.replacing("'", with: "\\'"))]}'}]}}"
+        }
+        try bench.deploy(resources("'x'"))
+        bench.scene.code.files["src"] = "two"
+        var calls: [String] = []
+        bench.scene.fault = { call in
+            if call.operation == "PutRule" { calls.append("A") }
+            if call.operation.hasPrefix("PUT /v1/pipes") { calls.append("P") }
+            if call.operation.hasPrefix("PUT"), call.operation.hasSuffix("/code") { calls.append("F") }
+            return nil
+        }
+        try bench.deploy(resources("'x','y'"), consent: Self.cautious)
+        bench.scene.clearFaults()
+        #expect(calls == (feeds ? ["F", "A", "P", "P"] : ["P", "F", "P"]))
     }
 
     @Test func aKeyThatAnEarlierCommandHasCreatedIsUsedOnlyAfterItsGrant() throws {
