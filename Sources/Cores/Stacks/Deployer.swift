@@ -151,7 +151,10 @@ final class Deployer {
     }
 
     private func awaitInvocations(before step: Step) throws(StackRun.Halt) {
-        guard step.matching?.narrows == true || step.changed.contains("DestinationConfig") else { return }
+        guard
+            step.matching?.narrows == true || step.filters?.narrows == true
+                || step.changed.contains("DestinationConfig")
+        else { return }
         guard run.awaitInvocations(needing: step.entry) else { throw .interrupted }
     }
 
@@ -417,6 +420,7 @@ final class Deployer {
     private func cleanUp() throws(StackError) {
         for work in postponed {
             try run.checkContinuation()
+            if work.step.filters?.narrows == true { try run.requireEndOfInvocations(needing: work.step.entry) }
             complete(work)
         }
         // A resource that is updated only in part may still need them.

@@ -64,6 +64,17 @@ struct FilterChange {
                 && !JSONValue.array(former).hasSecret)
     }
 
+    /// Whether it may begin to delete messages that it has passed.
+    var narrows: Bool {
+        guard !wanted.isEmpty else { return false }
+        func events(of filter: JSONValue) -> MatchedEvents {
+            MatchedEvents(pattern: filter.object?["Pattern"] ?? .null)
+        }
+        let passed: [MatchedEvents] = wanted.map(events)
+        return former.isEmpty
+            || !former.map(events).allSatisfy { (old: MatchedEvents) -> Bool in passed.contains { $0.covers(old) } }
+    }
+
     /// The properties until the commit; nil if they are the wanted ones.
     func interim(for properties: JSONObject) -> JSONObject? {
         guard isSafe, union != wanted, properties[path[0]]?.hasSecret == false else { return nil }

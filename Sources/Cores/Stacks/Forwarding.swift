@@ -10,8 +10,10 @@ struct Forwarding {
         var buses: [TextKey: Duration] = [:]
         /// Until they have ended, by their keys.
         var functions: [TextKey: Duration] = [:]
-
-        var longest: Duration { (Array(buses.values) + functions.values).max() ?? .zero }
+        /// The keys of the pipes and mappings.
+        var readers: [TextKey] = []
+        /// Until all have passed it on.
+        var longest: Duration = .zero
     }
 
     /// In seconds: for the start of a program or a receive, and the defaults of timeouts.
@@ -96,6 +98,7 @@ struct Forwarding {
             var next: [Entry] = []
             for entry in hop {
                 if entry.type == Activity.function { reach.functions[entry.key] = time }
+                if Self.source(of: entry) != nil { reach.readers.append(entry.key) }
                 for bus in targets[entry.key] ?? [] where bus != ownBus {
                     if reach.buses.updateValue(time, forKey: bus) == nil { next += rules[bus] ?? [] }
                 }
@@ -103,6 +106,7 @@ struct Forwarding {
             }
             hop = next.filter { seen.insert($0.key).inserted }
         }
+        reach.longest = time
         return reach
     }
 

@@ -19,7 +19,8 @@ extension Planner {
             ordered.risksOfAccess(deleting: deleted) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfReplacements(retained: retained)
         warnings.risks += risksOfLostDenies(retained: retained) + risksOfPairs() + risksOfConditions()
-        warnings.risks += risksOfBroadDenies() + risksOfRenamedEvents() + risksOfFilteredReaders()
+        warnings.risks +=
+            risksOfBroadDenies() + risksOfRenamedEvents() + risksOfFilteredReaders() + risksOfRenamedMessages()
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(
@@ -28,6 +29,26 @@ extension Planner {
             )
         }
         return warnings
+    }
+
+    /// What a sender has sent in its former form may wait in the queue for any time.
+    private func risksOfRenamedMessages() -> [String] {
+        steps.filter { $0.filters?.narrows == true }.compactMap { (reader: Step) -> String? in
+            let handlers: [TextKey] = forwarding.functions(behind: reader.entry).map(\.key)
+            let senders: [Step] = steps.filter { (step: Step) -> Bool in
+                (step.reshapesEvents || step.matching?.narrows == true) && step.source != reader.source
+                    && !(step.changesCode
+                        && forwarding.functions(behind: step.entry).contains { handlers.contains($0.key) })
+            }
+            let leaving: [Entry] = former.sortedEntries.filter {
+                !taken.contains($0.key) && forwarding.reach(of: $0).readers.contains(reader.entry.key)
+            }
+            guard !senders.isEmpty || !leaving.isEmpty else { return nil }
+            let ids: String = (senders.map(\.resource.logicalID) + leaving.map(\.logicalID)).joined(separator: ", ")
+            return
+                "\(reader.resource.logicalID) loses a filter while senders change: \(ids). It would delete their former messages "
+                + "that are still in its queue. To avoid that, keep the filter until those have passed."
+        }
     }
 
     /// Pipes and mappings delete messages.
@@ -78,11 +99,7 @@ extension Planner {
 
     /// A rule changes before the senders of its bus, which may still send what it has matched.
     private func risksOfRenamedEvents() -> [String] {
-        let shaping: [String] =
-            Route.targetProperties + ["TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
-        let senders: [Step] = steps.filter {
-            $0.changesCode || (!$0.isNew && $0.changed.contains(where: shaping.contains))
-        }
+        let senders: [Step] = steps.filter(\.reshapesEvents)
         let narrowed: [Step] = steps.filter { $0.matching?.narrows == true }
         guard !narrowed.isEmpty else { return [] }
         let routes: [Route] = senders.map { forwarding.extending(forwarding.route(of: $0.entry), of: $0.entry) }

@@ -64,8 +64,13 @@ struct Rollback {
                 try run.delete([entry])
                 continue
             }
-            if entry.undoingOfRule?.narrows == true || entry.type == Activity.invokeConfig {
+            let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
+            if narrowsFilters || entry.undoingOfRule?.narrows == true || entry.type == Activity.invokeConfig {
                 try run.requireEndOfInvocations(needing: entry)
+            }
+            if narrowsFilters, let reason = reasonToKeepFilters(of: entry) {
+                run.leave(entry, "is not restored: \(reason)")
+                continue
             }
             if try restoreKeepingDenies(entry) { lingering.append(entry.key) }
             run.noteChange(of: entry)
@@ -111,6 +116,24 @@ struct Rollback {
         let configs: [Entry] = senders.filter { $0.type == Activity.invokeConfig }
         let others: [Entry] = senders.filter { $0.type != Activity.invokeConfig }
         return early + others + changed.filter { !keys.contains($0.key) } + configs
+    }
+
+    /// The former filters would delete what a sender has sent in its new form.
+    private func reasonToKeepFilters(of reader: Entry) -> String? {
+        let source: JSONValue? = FilterChange.source(of: reader.type, in: reader.latest.properties)
+        guard !run.consent.acceptsRisks, run.invocations.hasChangedSender(of: reader),
+            let queue = run.record.sortedEntries.first(where: { $0.identity?.attributes["Arn"] == source })
+        else { return nil }
+        let inspector: Inspector = run.inspector
+        do throws(CallFailure) {
+            let contents: String? = try inspector.site.persisting { () throws(CallFailure) -> String? in
+                guard let live = try inspector.sight(queue).live else { return nil }
+                return try inspector.type(of: queue).contents(of: live, at: inspector.site)
+            }
+            return contents.map { "its queue holds \($0), which its former filters may delete" }
+        } catch {
+            return run.describe(error)
+        }
     }
 
     /// The stored intents cover all resources that a rollback changes, so a full quota does not stop it.

@@ -10,9 +10,9 @@ struct RunningInvocations {
     var forwarding: Forwarding
     /// For those that began before the stack's last change. The record no longer tells where they go.
     var endOfEarlier: Duration?
-    /// By bus, and by the key of a function.
+    /// By bus, and by the key of a function, a pipe or a mapping.
     private var busEnds: [TextKey: Duration] = [:]
-    private var functionEnds: [TextKey: Duration] = [:]
+    private var relayEnds: [TextKey: Duration] = [:]
 
     init(of entries: [Entry], changedAt: Duration?, at site: ResourceSite) {
         let recorded: Forwarding = Forwarding(entries, at: site)
@@ -25,8 +25,16 @@ struct RunningInvocations {
         guard entry.identity != nil else { return }
         let reach: Forwarding.Reach = forwarding.reach(of: entry)
         busEnds.merge(reach.buses.mapValues { now + $0 }, uniquingKeysWith: max)
-        functionEnds.merge(reach.functions.mapValues { now + $0 }, uniquingKeysWith: max)
+        relayEnds.merge(reach.functions.mapValues { now + $0 }, uniquingKeysWith: max)
+        // A reader takes the next messages only when its target is free.
+        relayEnds.merge(
+            reach.readers.filter { $0 != entry.key }.map { ($0, now + reach.longest) },
+            uniquingKeysWith: max
+        )
     }
+
+    /// Whether this command has changed something that sends to the queue of a pipe or a mapping.
+    func hasChangedSender(of reader: Entry) -> Bool { relayEnds[reader.key] != nil }
 
     /// Until when a resource must take what it takes now; nil if it need not.
     func end(ofThoseNeeding entry: Entry) -> Duration? {
@@ -35,8 +43,11 @@ struct RunningInvocations {
             guard entry.versions.contains(where: { $0.properties["DestinationConfig"]?.isBlank == false }) else {
                 return nil
             }
-            return (forwarding.functions(behind: entry).map { functionEnds[$0.key] } + [endOfEarlier]).compactMap { $0 }
+            return (forwarding.functions(behind: entry).map { relayEnds[$0.key] } + [endOfEarlier]).compactMap { $0 }
                 .max()
+        }
+        if FilterChange.source(of: entry.type, in: entry.latest.properties) != nil {
+            return [relayEnds[entry.key], endOfEarlier].compactMap { $0 }.max()
         }
         guard let bus = forwarding.route(of: entry).bus else { return nil }
         return [busEnds[bus], endOfEarlier].compactMap { $0 }.max()

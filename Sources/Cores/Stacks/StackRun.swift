@@ -133,7 +133,10 @@ final class StackRun {
                 let policies: [Entry] =
                     isIdentity && (entry.role == .unused || isRollingBack)
                     ? recorded : denying.filter { $0.isPolicy(of: entry) }
-                try requireEndOfInvocations(needing: entry)
+                // The messages of a pipe or a mapping stay in their queue.
+                if FilterChange.source(of: entry.type, in: entry.latest.properties) == nil {
+                    try requireEndOfInvocations(needing: entry)
+                }
                 reason = obstacle(toDeleting: entry, with: policies)
                 noteChange(of: entry)
             }

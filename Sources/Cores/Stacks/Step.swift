@@ -60,6 +60,13 @@ struct Step {
             && changed.contains(where: ["Code", "Environment", "Handler", "FunctionVersion"].contains)
     }
 
+    /// Whether it is in use, and may send events in another form or to another place afterwards.
+    var reshapesEvents: Bool {
+        let shaping: [String] =
+            Route.targetProperties + ["TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
+        return changesCode || (!isNew && changed.contains(where: shaping.contains))
+    }
+
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)

@@ -299,6 +299,36 @@ import Testing
         #expect((40..<50).contains((bench.scene.site().clock.elapsed - start).components.seconds))
     }
 
+    /// A rule sends a constant to a mapping, for which no worker runs.
+    private func mapped(sending value: String, filters: String...) -> String {
+        let patterns = filters.map { "{'Pattern':'{\\'body\\':{\\'v\\':[\\'\($0)\\']}}'}" }.joined(separator: ",")
+        return Self.queues + Self.universalRole + consumer("F")
+            + "\nIn Events::Rule 'EventPattern':{'source':['x']},'Targets':[{'Id':'t','Arn':@Q.Arn,'Input':'{\\'v\\':\\'\(value)\\'}'}]"
+            + "\nM Lambda::EventSourceMapping 'FunctionName':@F,'EventSourceArn':@Q.Arn,'FilterCriteria':{'Filters':[\(patterns)]}"
+    }
+
+    @Test func aFilterOutlastsTheFormerMessagesOfItsSender() throws {
+        try bench.deploy(mapped(sending: "a", filters: "a"))
+        #expect(try risks(mapped(sending: "b", filters: "b")).contains { $0.hasPrefix("M loses a filter") })
+        #expect(try duration(of: mapped(sending: "b", filters: "a", "b")) < 5)
+        bench.scene.code.files["src"] = "two"
+        #expect(try duration(of: mapped(sending: "b", filters: "b")) >= 5)
+    }
+
+    @Test(arguments: [false, true]) func aRollbackKeepsNewFiltersWhileTheirQueueHasMessages(hasMessage: Bool) throws {
+        try bench.deploy(mapped(sending: "a", filters: "a"))
+        let url = try #require(try bench.call(.sqs, "GetQueueUrl", "'QueueName':'q'")["QueueUrl"]?.string)
+        if hasMessage {
+            try bench.call(.sqs, "SendMessage", "'QueueUrl':'\(url)','MessageBody':'m','DelaySeconds':900")
+        }
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['M','In']"
+        let failure = bench.failure {
+            try bench.deploy(mapped(sending: "b", filters: "a", "b") + failing, consent: Self.cautious)
+        }
+        #expect(failure.hasPrefix(hasMessage ? "incomplete" : "rolledBack"), "\(failure)")
+        #expect(failure.contains("its queue holds 1 message") == hasMessage, "\(failure)")
+    }
+
     @Test func acceptingRisksSkipsTheWait() throws {
         try bench.deploy(producer(on: "A", matching: "'x'"))
         let start = bench.scene.site().clock.elapsed
