@@ -103,6 +103,12 @@ extension Entry {
         AccessChange(of: type, from: latest.properties, to: role == .new ? [:] : earliest.properties)
     }
 
+    /// Whether it allows more than it should, if it is not restored or deleted.
+    func mayKeepAllow(inRollback isRollingBack: Bool) -> Bool {
+        guard role != .current else { return isRollingBack && (undoing.removesAllow || undoing.removesLink) }
+        return type.hasSuffix("Policy") && AccessChange(of: type, from: latest.properties, to: [:]).removesAllow
+    }
+
     /// Whether it is a policy without a Deny.
     var onlyAllows: Bool { type.hasSuffix("Policy") && !denies }
 }

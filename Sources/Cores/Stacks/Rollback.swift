@@ -64,11 +64,7 @@ struct Rollback {
                 try run.delete([entry])
                 continue
             }
-            let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
-            if narrowsFilters || entry.undoingOfRule?.narrows == true || entry.type == Activity.invokeConfig {
-                try run.requireEndOfInvocations(needing: entry)
-            }
-            if narrowsFilters, let reason = reasonToKeepFilters(of: entry) {
+            if let reason = try obstacle(toRestoring: entry) {
                 run.leave(entry, "is not restored: \(reason)")
                 continue
             }
@@ -84,6 +80,10 @@ struct Rollback {
         let passive: [Entry] = doomed.filter { !isActive($0) && !grants.contains($0) }
         try run.delete(passive, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
         for entry in lingering.compactMap({ run.record.entries[$0] }) where keepingDenies(of: entry) == nil {
+            if let reason = try obstacle(toRestoring: entry) {
+                run.leave(entry, "is not restored: \(reason)")
+                continue
+            }
             try restore(entry)
         }
         reportWaitingEvents(of: passive, from: changed + active)
@@ -116,6 +116,20 @@ struct Rollback {
         let configs: [Entry] = senders.filter { $0.type == Activity.invokeConfig }
         let others: [Entry] = senders.filter { $0.type != Activity.invokeConfig }
         return early + others + changed.filter { !keys.contains($0.key) } + configs
+    }
+
+    /// The order of the rollback is safe only if nothing is skipped. So what protects a leftover stays too.
+    private func obstacle(toRestoring entry: Entry) throws(StackError) -> String? {
+        if entry.undoing.removesDeny || entry.undoing.removesLink, let grant = run.leftGrant {
+            return "it may have a Deny that limits an Allow of \(grant), which stays"
+        }
+        let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
+        let narrows: Bool = narrowsFilters || entry.undoingOfRule?.narrows == true
+        if narrows, run.isFedByLeftover(entry) {
+            return "a resource that stays may send what only its new form matches"
+        }
+        if narrows || entry.type == Activity.invokeConfig { try run.requireEndOfInvocations(needing: entry) }
+        return narrowsFilters ? reasonToKeepFilters(of: entry) : nil
     }
 
     /// The former filters would delete what a sender has sent in its new form.

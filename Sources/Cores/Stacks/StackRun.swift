@@ -27,8 +27,11 @@ final class StackRun {
     /// What could not be deleted or restored.
     var leftovers: [TemplateError] = []
     var invocations: RunningInvocations
-    /// The buses to which those may still send.
+    /// The buses to which those may still send, and the keys of the pipes and mappings.
     private var fedBuses: Set<TextKey> = []
+    private var fedReaders: Set<TextKey> = []
+    /// The logical id of one of them that may allow what a Deny is meant to limit.
+    private(set) var leftGrant: String?
 
     init(
         _ plan: StackPlan,
@@ -124,6 +127,8 @@ final class StackRun {
             let reason: String?
             if entry.denies, let holder = staying.first(where: entry.hasDeny) {
                 reason = "it has a Deny for \(holder.logicalID), which stays"
+            } else if entry.denies, let leftGrant {
+                reason = "its Deny may limit an Allow of \(leftGrant), which stays"
             } else if needed.contains(TextKey(entry.logicalID)) {
                 reason = "a resource that stays needs it"
             } else if let bus = route(of: entry).bus, fedBuses.contains(bus) {
@@ -232,8 +237,16 @@ final class StackRun {
 
     private func route(of entry: Entry) -> Route { Route(of: entry.type, recorded: entry.versions, at: inspector.site) }
 
+    /// Whether something that could not be deleted or restored may send to a rule, an archive, a pipe or a mapping.
+    func isFedByLeftover(_ entry: Entry) -> Bool {
+        fedReaders.contains(entry.key) || route(of: entry).bus.map(fedBuses.contains) == true
+    }
+
     func leave(_ entry: Entry, _ reason: String) {
-        fedBuses.formUnion(route(of: entry).targets)
+        let reach: Forwarding.Reach = invocations.forwarding.reach(of: entry)
+        fedBuses.formUnion(route(of: entry).targets.union(reach.buses.keys))
+        fedReaders.formUnion(reach.readers)
+        if entry.mayKeepAllow(inRollback: isRollingBack) { leftGrant = leftGrant ?? entry.logicalID }
         let subject: String = entry.name.map { "\(entry.logicalID) (\($0))" } ?? entry.logicalID
         leftovers.append(TemplateError(line: nil, "\(subject) \(reason)"))
     }

@@ -59,9 +59,12 @@ struct FunctionType: CallSequenceType {
         let names: [String] = Self.settings.map(\.name).filter {
             changed.contains($0) || former.properties[$0] != spec.properties[$0]
         }
+        let environment: JSONValue = wanted["Environment"] ?? .object([:])
+        let interim: JSONValue? =
+            needsUpload && names.contains("Environment") ? Self.keepingVariables(of: live, in: environment) : nil
         if !names.isEmpty {
             var input: JSONObject = schema.fields(names, of: Self.comparable(wanted), replacing: live.properties)
-            if names.contains("Environment") { input["Environment"] = wanted["Environment"] ?? .object([:]) }
+            if names.contains("Environment") { input["Environment"] = interim ?? environment }
             input["FunctionName"] = .string(name)
             identity = try Self.identity(of: try site.caller.call(.lambda, "UpdateFunctionConfiguration", input))
         }
@@ -69,6 +72,13 @@ struct FunctionType: CallSequenceType {
             var input: JSONObject = ["FunctionName": .string(name), "ZipFile": .string(Base64.encode(archive.bytes))]
             if changed.contains("Architectures") { input["Architectures"] = Self.architectures(in: wanted) }
             try site.caller.perform(.lambda, "UpdateFunctionCode", input)
+            if interim != nil {
+                try site.caller.perform(
+                    .lambda,
+                    "UpdateFunctionConfiguration",
+                    ["FunctionName": .string(name), "Environment": environment]
+                )
+            }
         }
         if changed.contains(Self.concurrency) {
             try Self.reserve(wanted, at: site)
@@ -89,6 +99,15 @@ struct FunctionType: CallSequenceType {
         schema.differences(of: Self.comparable(live.properties), from: Self.comparable(spec.properties)).filter {
             $0 != Self.concurrency || spec.properties[$0] != nil
         }
+    }
+
+    /// The code that runs until the upload may need the variables that go. Nil if there are none, or if both sets exceed Lambda's 4 KB.
+    private static func keepingVariables(of live: LiveResource, in environment: JSONValue) -> JSONValue? {
+        let wanted: JSONObject = environment.object?["Variables"]?.object ?? [:]
+        let present: [JSONObject.Member] = live.properties["Environment"]?.object?["Variables"]?.object?.members ?? []
+        let leaving: [JSONObject.Member] = present.filter { wanted[$0.key] == nil && $0.value.string != nil }
+        let both: JSONValue = .object(JSONObject(wanted.members + leaving))
+        return leaving.isEmpty || both.bytes.count > 4_096 ? nil : .object(["Variables": both])
     }
 
     private static let codeUnavailable: CallFailure = CallFailure(

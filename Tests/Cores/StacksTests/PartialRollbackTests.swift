@@ -1,0 +1,87 @@
+import EventModel
+import SansIO
+import StackCalls
+import Stacks
+import Testing
+
+/// A rollback that cannot undo one resource keeps what makes that resource safe.
+@Suite struct PartialRollbackTests {
+    private static let trust = "'AssumeRolePolicyDocument':\(TypeBench.trust.filter { $0 != "\n" })"
+
+    private let bench: EngineBench
+
+    init() throws {
+        bench = try EngineBench()
+        bench.scene.code.files["src"] = "one"
+    }
+
+    private func failing(after needs: String) -> String {
+        "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':[\(needs)]"
+    }
+
+    private func function(_ variables: String) -> String {
+        "R IAM::Role \(Self.trust)\nF Lambda::Function 'FunctionName':'f','Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@R.Arn,"
+            + "'Environment':{'Variables':{\(variables)}}"
+    }
+
+    @Test(arguments: [false, true], [false, true]) func aDenyStaysWithItsAllow(isAllowInline: Bool, isDenyNew: Bool)
+        throws
+    {
+        let allow = "'PolicyName':'a','PolicyDocument':\(TypeBench.allowing("sqs:SendMessage").filter { $0 != "\n" })"
+        func queue(denying actions: String) -> String {
+            let deny = "{'Effect':'Deny','Principal':'*','Action':[\(actions)],'Resource':'*'}"
+            return "\nQ SQS::Queue 'QueueName':'q'"
+                + (actions.isEmpty ? "" : "\nD SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{'Statement':[\(deny)]}")
+        }
+        try bench.deploy("U IAM::User" + queue(denying: isDenyNew ? "" : "'sqs:PurgeQueue'"))
+        let user =
+            isAllowInline ? "U IAM::User 'Policies':[{\(allow)}]" : "U IAM::User\nA IAM::Policy 'Users':[@U],\(allow)"
+        bench.scene.fault = { $0.operation == "DeleteUserPolicy" ? .refused : nil }
+        let resources =
+            user + queue(denying: "'sqs:PurgeQueue','sqs:SendMessage'")
+            + failing(after: isAllowInline ? "'U','D'" : "'A','D'")
+        let failure = bench.failure { try bench.deploy(resources) }
+        bench.scene.clearFaults()
+        #expect(failure.hasPrefix("incomplete"), "\(failure)")
+        let url = try #require(try bench.call(.sqs, "GetQueueUrl", "'QueueName':'q'")["QueueUrl"]?.string)
+        let attributes = try bench.call(.sqs, "GetQueueAttributes", "'QueueUrl':'\(url)','AttributeNames':['Policy']")
+        #expect(attributes["Attributes"]?.text.contains("sqs:SendMessage") == true)
+    }
+
+    @Test func aPatternStaysWithTheCodeThatNeedsIt() throws {
+        func resources(_ sources: String) -> String {
+            function("'BUS':'default'") + "\nOut Events::Rule 'Name':'out','EventPattern':{'source':[\(sources)]}"
+        }
+        try bench.deploy(resources("'a'"))
+        bench.scene.code.files["src"] = "two"
+        var uploads = 0
+        bench.scene.fault = { call in
+            guard call.operation.hasPrefix("PUT"), call.operation.hasSuffix("/code") else { return nil }
+            uploads += 1
+            return uploads > 1 ? .refused : nil
+        }
+        let failure = bench.failure { try bench.deploy(resources("'a','b'") + failing(after: "'F','Out'")) }
+        bench.scene.clearFaults()
+        #expect(failure.contains("a resource that stays may send"), "\(failure)")
+        #expect(try bench.call(.events, "DescribeRule", "'Name':'out'")["EventPattern"]?.string?.contains("b") == true)
+    }
+
+    @Test func aVariableOutlastsTheCodeThatMayReadIt() throws {
+        try bench.deploy(function("'OLD':'1'"))
+        bench.scene.code.files["src"] = "two"
+        var calls: [String] = []
+        bench.scene.fault = { call in
+            guard call.operation.hasPrefix("PUT /2015") else { return nil }
+            let body = String(decoding: call.request.content, as: UTF8.self)
+            calls.append(
+                call.operation.hasSuffix("/code")
+                    ? "code" : ["OLD", "NEW"].filter { body.contains($0) }.joined(separator: " ")
+            )
+            return nil
+        }
+        let failure = bench.failure { try bench.deploy(function("'NEW':'1'") + failing(after: "'F'")) }
+        bench.scene.clearFaults()
+        #expect(failure.hasPrefix("rolledBack"), "\(failure)")
+        #expect(calls == ["OLD NEW", "code", "NEW", "OLD NEW", "code", "OLD"])
+    }
+}
