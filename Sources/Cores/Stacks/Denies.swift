@@ -50,6 +50,19 @@ extension Entry {
     /// For a policy with a Deny: whether it is attached to the resource, or names it.
     func hasDeny(for entry: Entry) -> Bool { isPolicy(of: entry) || LingeringDenies(for: [entry]).isNamed(by: self) }
 
+    /// Whether a Deny of it names a function or a bus. What waits for a function, and the kept letters of a bus, outlast their deletion.
+    func protectsRemains(of entry: Entry) -> Bool {
+        (entry.type == Activity.function || entry.type == "AWS::Events::EventBus") && key != entry.key
+            && !isPolicy(of: entry)
+            && LingeringDenies(for: [entry]).isNamed(by: self)
+    }
+
+    /// The risk of deleting it together with such a Deny.
+    func riskOfRemains(deniedBy policy: Entry) -> String {
+        "Events that wait for \(logicalID), or its dead letters, outlast its deletion, but the Deny that \(policy.logicalID) has for it does not. "
+            + "To avoid that, keep a Deny that spells out its ARN, or let it drain and remove the Deny first."
+    }
+
     /// The properties of a policy without these holders in its lists, except those that `wanted` lists too.
     static func omitting(_ holders: Set<TextKey>, from properties: JSONObject, unlessIn wanted: JSONObject)
         -> JSONObject

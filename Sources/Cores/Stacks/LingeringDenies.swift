@@ -19,9 +19,10 @@ struct LingeringDenies {
     /// Whether a Deny of the entry names one of them.
     func isNamed(by entry: Entry) -> Bool {
         guard !arns.isEmpty, Activity.hasStatements(entry.type) else { return false }
-        return entry.versions.flatMap { JSONValue.object($0.properties).denyStatements }
-            .contains { narrowed($0, of: entry.type) != nil }
+        return isNamed(in: entry.versions.flatMap { JSONValue.object($0.properties).denyStatements }, of: entry.type)
     }
+
+    func isNamed(in denies: [JSONValue], of type: String) -> Bool { denies.contains { narrowed($0, of: type) != nil } }
 
     /// Whether `keeping` covers the Denies of such a resource. That of an `AWS::Events::EventBusPolicy` is its only statement.
     static func canKeep(in entry: Entry) -> Bool {

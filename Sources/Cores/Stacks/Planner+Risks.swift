@@ -21,10 +21,16 @@ extension Planner {
         warnings.risks += risksOfLostDenies(retained: retained) + risksOfPairs() + risksOfConditions()
         warnings.risks +=
             risksOfBroadDenies() + risksOfRenamedEvents() + risksOfFilteredReaders() + risksOfRenamedMessages()
+        for step in steps where step.access.removesDeny {
+            let exposed: [Entry] = deleted.filter { (entry: Entry) -> Bool in
+                step.entry.protectsRemains(of: entry) && !step.keepsDenying(entry)
+            }
+            warnings.risks += exposed.map { $0.riskOfRemains(deniedBy: step.entry) }
+        }
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(
-                "Deliveries that are still waiting can become dead letters, because these are deleted or replaced: "
+                "Deliveries that are still waiting can become dead letters, or stay under a function's former name, because these are deleted or replaced: "
                     + "\(awaited.joined(separator: ", "))."
             )
         }
@@ -203,6 +209,14 @@ extension Planner {
         guard !tested.isEmpty else { return [] }
         let ids: String = tested.map(\.resource.logicalID).joined(separator: ", ")
         return ["A Deny may test the tags or the path of \(ids). It may not apply while the deployment changes them."]
+    }
+}
+
+extension Step {
+    /// Whether no Deny that it removes or alters names the resource.
+    fileprivate func keepsDenying(_ entry: Entry) -> Bool {
+        !LingeringDenies(for: [entry]).isNamed(in: access.removedDenies, of: self.entry.type)
+            && !access.removedDenies.isEmpty
     }
 }
 

@@ -127,6 +127,10 @@ final class StackRun {
             let reason: String?
             if entry.denies, let holder = staying.first(where: entry.hasDeny) {
                 reason = "it has a Deny for \(holder.logicalID), which stays"
+            } else if isRollingBack, entry.type == Activity.function,
+                record.entries.values.contains(where: { $0.protectsRemains(of: entry) })
+            {
+                reason = "events may be waiting for it, which would outlast its Deny"
             } else if entry.denies, let leftGrant {
                 reason = "its Deny may limit an Allow of \(leftGrant), which stays"
             } else if needed.contains(TextKey(entry.logicalID)) {

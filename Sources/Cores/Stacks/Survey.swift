@@ -103,6 +103,9 @@ struct Survey {
                 )
             }
         }
+        for policy in removed {
+            result.risks += removed.filter(policy.protectsRemains).map { $0.riskOfRemains(deniedBy: policy) }
+        }
         for (index, entry) in (retained + abandoned).enumerated() {
             for policy in denying where policy.hasDeny(for: entry) {
                 result.risks.append(

@@ -66,6 +66,20 @@ import Testing
         #expect(try bench.call(.events, "DescribeRule", "'Name':'out'")["EventPattern"]?.string?.contains("b") == true)
     }
 
+    @Test func theEventsThatWaitForAFunctionKeepItsDeny() throws {
+        let deny = "{'Effect':'Deny','Action':'lambda:ReceiveInvocation','Resource':@F.Arn}"
+        let resources =
+            function("'A':'1'")
+            + "\nU IAM::User\nD IAM::Policy 'Users':[@U],'PolicyName':'d','PolicyDocument':{'Version':'2012-10-17','Statement':[\(deny)]}"
+        let failure = bench.failure { try bench.deploy(resources + failing(after: "'D'")) }
+        #expect(failure.contains("would outlast its Deny") && failure.contains("it has a Deny for F"), "\(failure)")
+        try bench.deploy(resources)
+        let renamed = try bench.request(resources.replacing("'FunctionName':'f'", with: "'FunctionName':'g'"))
+        for plan in [try bench.engine().plan(renamed), try bench.engine().planDeletion(of: "app")] {
+            #expect(plan.risks.contains { $0.hasPrefix("Events that wait for F") }, "\(plan.risks)")
+        }
+    }
+
     @Test func aVariableOutlastsTheCodeThatMayReadIt() throws {
         try bench.deploy(function("'OLD':'1'"))
         bench.scene.code.files["src"] = "two"
