@@ -18,7 +18,9 @@ extension Planner {
         warnings.risks +=
             ordered.risksOfAccess(deleting: deleted) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfReplacements(retained: retained)
-        warnings.risks += risksOfLostDenies(retained: retained) + risksOfPairs() + risksOfConditions()
+        warnings.risks +=
+            risksOfLostDenies(retained: retained) + risksOfIdentities() + risksOfKeys() + risksOfPairs()
+            + risksOfConditions()
         warnings.risks +=
             risksOfBroadDenies() + risksOfRenamedEvents() + risksOfFilteredReaders() + risksOfRenamedMessages()
         for step in steps where step.access.removesDeny {
@@ -194,6 +196,37 @@ extension Planner {
             }
         }
         return risks
+    }
+
+    /// An identity's boundary, trust and policies change in separate calls, and a rollback makes them in the same order.
+    private func risksOfIdentities() -> [String] {
+        let trust: String = "AssumeRolePolicyDocument"
+        let parts: [String] = [Entry.boundary, trust, "Policies", "ManagedPolicyArns", "Groups"]
+        return steps.filter { !$0.isNew }.compactMap { (step: Step) -> String? in
+            let changed: [String] = parts.filter(step.changed.contains)
+            let exchangesBoundary: Bool =
+                changed.contains(Entry.boundary) && step.access.addsDeny && step.access.removesDeny
+            let movesTrust: Bool = changed.contains(trust) && (step.access.addsDeny || step.access.removesDeny)
+            guard changed.count > 1, exchangesBoundary || movesTrust else { return nil }
+            return
+                "\(changed.joined(separator: " and ")) of \(step.resource.logicalID) do not change at the same moment, so a Deny may "
+                + "be missing in between. To avoid that, restrict access in one deployment, and widen it in the next."
+        }
+    }
+
+    /// A resource cannot leave a disabled key, and a key changes before its users, also in a rollback.
+    private func risksOfKeys() -> [String] {
+        steps.filter { $0.entry.type == "AWS::KMS::Key" && $0.changed.contains("Enabled") }.compactMap {
+            (key: Step) -> String? in
+            let users: [Step] = steps.filter { (step: Step) -> Bool in
+                !step.isNew && step.changed.contains { $0.lowercased().hasBytePrefix("kms") }
+            }
+            guard !users.isEmpty else { return nil }
+            let ids: String = users.map(\.resource.logicalID).joined(separator: ", ")
+            return
+                "\(key.resource.logicalID) is enabled or disabled while the key of \(ids) changes, which can leave that unusable. "
+                + "To avoid that, enable a key in an earlier deployment, and disable it in a later one."
+        }
     }
 
     /// A condition is not evaluated, so the order of a policy and of what it tests is open.

@@ -80,6 +80,47 @@ import Testing
         }
     }
 
+    private func risks(_ resources: String) throws -> [String] {
+        try bench.engine().plan(try bench.request(resources)).risks
+    }
+
+    @Test func thePartsOfAnIdentityDoNotChangeTogetherWithADeny() throws {
+        func role(boundary: String = "A", trusting service: String = "lambda", _ effect: String, _ action: String)
+            -> String
+        {
+            let all = TypeBench.allowing("*").filter { $0 != "\n" }
+            let statement = "{'Effect':'\(effect)','Action':'\(action)','Resource':'*'}"
+            return "A IAM::ManagedPolicy 'PolicyDocument':\(all)\nB IAM::ManagedPolicy 'PolicyDocument':\(all)"
+                + "\nR IAM::Role \(Self.trust.replacing("lambda.", with: service + ".")),'PermissionsBoundary':@\(boundary),"
+                + "'Policies':[{'PolicyName':'a','PolicyDocument':{'Version':'2012-10-17','Statement':[\(statement)]}}]"
+        }
+        try bench.deploy(role("Allow", "sqs:*"))
+        #expect(
+            try risks(role(boundary: "B", "Allow", "sqs:ListQueues")).contains {
+                $0.hasPrefix("PermissionsBoundary and Policies of R")
+            }
+        )
+        #expect(
+            try risks(role(trusting: "events", "Deny", "sqs:*")).contains {
+                $0.hasPrefix("AssumeRolePolicyDocument and Policies of R")
+            }
+        )
+        #expect(try risks(role(boundary: "B", "Allow", "sqs:*")) == [])
+        #expect(try risks(role(trusting: "events", "Allow", "sqs:ListQueues")) == [])
+    }
+
+    @Test func aKeyIsNotDisabledWhileAQueueLeavesIt() throws {
+        func resources(isEnabled: Bool, using key: String) -> String {
+            "A KMS::Key 'Enabled':\(isEnabled)\nB KMS::Key\nQ SQS::Queue 'KmsMasterKeyId':@\(key).Arn"
+        }
+        try bench.deploy(resources(isEnabled: true, using: "A"))
+        #expect(
+            try risks(resources(isEnabled: false, using: "B")).contains { $0.hasPrefix("A is enabled or disabled") }
+        )
+        try bench.deploy(resources(isEnabled: true, using: "B"), consent: StackConsent())
+        try bench.deploy(resources(isEnabled: false, using: "B"), consent: StackConsent())
+    }
+
     @Test func aVariableOutlastsTheCodeThatMayReadIt() throws {
         try bench.deploy(function("'OLD':'1'"))
         bench.scene.code.files["src"] = "two"
