@@ -88,7 +88,7 @@ extension Planner {
         let needs: [String] = Activity.brake(of: type) == nil ? [] : step.resource.source.dependencies
         let source: TextKey? = FilterChange.source(of: type, in: wanted.known)?.string.map { TextKey($0) }
         let changesEvents: Bool =
-            step.isNew || wanted.changes(from: step.entry.earliest).contains { !Route.labels.contains($0) }
+            step.isNew || step.entry.versions.flatMap(wanted.changes).contains { !Route.labels.contains($0) }
         if changesEvents { route = forwarding.extending(route, needs: needs, source: source) }
         return isCode && step.kind == .create ? Route(relayed: route.targets) : route
     }

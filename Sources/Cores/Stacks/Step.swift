@@ -40,7 +40,7 @@ struct Step {
     /// For a mapping that changes or is new.
     var reportsFailures: Bool?
     var matching: RuleChange?
-    /// The properties that an update changes, or may change.
+    /// The properties that an update changes, or may change, also from what an interrupted command has written.
     var changed: [String] = []
     /// The ARN of a user or a group has its path.
     var changesARN: Bool = false
@@ -81,7 +81,7 @@ struct Step {
         let formers: [JSONObject] = [entry.settled?.properties ?? [:]] + entry.attempts.map(\.properties)
         for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: properties)) }
         filters = FilterChange(of: entry, becoming: properties)
-        changed = wanted.changes(from: entry.earliest)
+        changed = entry.versions.flatMap(wanted.changes)
         matching = isNew ? nil : RuleChange(of: entry.type, from: formers, to: properties)
         changesARN = formers.contains { $0["Path"] != properties["Path"] }
     }

@@ -329,6 +329,16 @@ import Testing
         #expect(failure.contains("its queue holds 1 message") == hasMessage, "\(failure)")
     }
 
+    @Test func theWayBackFromAnInterruptedDeploymentHasItsRisks() throws {
+        try bench.deploy(mapped(sending: "a", filters: "a"))
+        bench.scene.fault = { $0.operation == "PutTargets" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(mapped(sending: "b", filters: "a", "b")) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        #expect(try risks(mapped(sending: "a", filters: "a")).contains { $0.hasPrefix("M loses a filter") })
+        #expect(try risks(mapped(sending: "b", filters: "a", "b")) == [])
+    }
+
     @Test func acceptingRisksSkipsTheWait() throws {
         try bench.deploy(producer(on: "A", matching: "'x'"))
         let start = bench.scene.site().clock.elapsed
