@@ -10,11 +10,19 @@ struct AccessChange {
     var removesAllow: Bool = false
     var addsDeny: Bool = false
     var removesDeny: Bool = false
-    /// The statements that it removes or alters.
-    var removedDenies: [JSONValue] = []
-    /// An identity gains or loses a managed policy or a group, which may both allow and deny.
-    var addsLink: Bool = false
-    var removesLink: Bool = false
+    /// The managed policies and groups that an identity gains or loses. Each may both allow and deny.
+    var addedLinks: [JSONValue] = []
+    var removedLinks: [JSONValue] = []
+    /// The parts that differ, of which each takes a call of its own.
+    var documents: Set<TextKey> = []
+
+    var addsLink: Bool { !addedLinks.isEmpty }
+    var removesLink: Bool { !removedLinks.isEmpty }
+    var mayGrantMore: Bool { addsAllow || removesDeny }
+    var mayGrantLess: Bool { removesAllow || addsDeny }
+
+    /// Whether it involves a Deny, and a part of it may grant what neither all nor none of it does.
+    var mixesDirections: Bool { mayGrantMore && mayGrantLess && (addsDeny || removesDeny) }
 
     /// Whether another change may have to wait for it.
     var restricts: Bool { addsDeny || removesAllow || addsLink || removesLink }
@@ -32,14 +40,9 @@ struct AccessChange {
         removesAllow = removesAllow || other.removesAllow
         addsDeny = addsDeny || other.addsDeny
         removesDeny = removesDeny || other.removesDeny
-        removedDenies += other.removedDenies
-        addsLink = addsLink || other.addsLink
-        removesLink = removesLink || other.removesLink
-    }
-
-    /// Whether a gap opens if it precedes the other.
-    func opensGap(before other: AccessChange) -> Bool {
-        (addsAllow && other.addsDeny) || (removesDeny && other.removesAllow)
+        addedLinks += other.addedLinks
+        removedLinks += other.removedLinks
+        documents.formUnion(other.documents)
     }
 
     private func needs(_ other: AccessChange) -> Bool {
@@ -49,6 +52,11 @@ struct AccessChange {
 }
 
 extension AccessChange {
+    init(uniting changes: [AccessChange]) {
+        self.init()
+        for change in changes { formUnion(change) }
+    }
+
     init(of type: String, from former: JSONObject, to wanted: JSONObject) {
         self.init()
         guard Activity.hasStatements(type) else { return }
@@ -56,27 +64,41 @@ extension AccessChange {
         let removed: Parts = Parts(of: type, in: former, beyond: wanted)
         addsAllow = added.hasAllow
         addsDeny = added.hasDeny
-        addsLink = added.hasLink
+        addedLinks = added.links
         removesAllow = removed.hasAllow
         removesDeny = removed.hasDeny
-        removedDenies = removed.denies
-        removesLink = removed.hasLink
+        removedLinks = removed.links
+        documents = Self.documents(in: wanted, beyond: former).union(Self.documents(in: former, beyond: wanted))
+    }
+
+    private static func documents(in properties: JSONObject, beyond other: JSONObject) -> Set<TextKey> {
+        var found: Set<TextKey> = []
+        for member in properties.members where !Route.labels.contains(member.key) && other[member.key] != member.value {
+            guard let elements = member.value.array else {
+                found.insert(TextKey(member.key))
+                continue
+            }
+            for element in elements where other[member.key]?.array?.contains(element) != true {
+                found.insert(TextKey("\(member.key)/\((element.object?["PolicyName"] ?? element).text)"))
+            }
+        }
+        return found
     }
 
     /// What one set of properties has, and another lacks.
     private struct Parts {
         let hasAllow: Bool
         let hasDeny: Bool
-        let hasLink: Bool
-        let denies: [JSONValue]
+        let links: [JSONValue]
 
         init(of type: String, in properties: JSONObject, beyond other: JSONObject) {
-            func differs(in names: [String]) -> Bool {
-                names.contains { (name: String) -> Bool in
+            func additions(to names: [String]) -> [JSONValue] {
+                names.flatMap { (name: String) -> [JSONValue] in
                     let known: [JSONValue] = other[name]?.elements ?? []
-                    return (properties[name]?.elements ?? []).contains { $0 != "" && !known.contains($0) }
+                    return (properties[name]?.elements ?? []).filter { $0 != "" && !known.contains($0) }
                 }
             }
+            func differs(in names: [String]) -> Bool { !additions(to: names).isEmpty }
             let isPolicy: Bool = Activity.grantsAccess(type)
             // All statements of a policy are new to a new holder.
             let hasNewHolder: Bool = isPolicy && differs(in: Placement.holderLists)
@@ -90,9 +112,8 @@ extension AccessChange {
             let isPermission: Bool = isPolicy && all.isEmpty && properties["Action"] != nil
             hasAllow =
                 own.contains { $0.denyStatements.isEmpty } || (isPermission && differs(in: ["Action", "Principal"]))
-            denies = different.flatMap(\.denyStatements)
             hasDeny = own.contains { !$0.denyStatements.isEmpty } || differs(in: [Entry.boundary])
-            hasLink = !isPolicy && differs(in: AccessChange.links)
+            links = isPolicy ? [] : additions(to: AccessChange.links)
         }
     }
 }

@@ -27,10 +27,12 @@ extension Planner {
         var recorded: [FilteredReader] = []
         var risks: [String] = []
         for entry in former.sortedEntries {
-            guard let reader = FilteredReader(of: entry.type, entry.earliest.properties), entry.role != .new else {
-                continue
+            // An interrupted command may have started it.
+            let versions: [FilteredReader] = entry.versions.compactMap { FilteredReader(of: entry.type, $0.properties) }
+            guard let reader = versions.first else { continue }
+            if entry.role != .new, FilteredReader(of: entry.type, entry.earliest.properties) != nil {
+                recorded.append(reader)
             }
-            recorded.append(reader)
             let handlers: [TextKey] = forwarding.functions(behind: entry).map(\.key)
             let keepsRunning: Bool = steps.contains { $0.entry.key == entry.key && $0.isRunning }
             guard !keepsRunning, !wanted.contains(reader), !leavingQueues.contains(reader.queue),

@@ -70,6 +70,12 @@ struct Forwarding {
         return reach(from: [entry], besides: route(of: entry).bus)
     }
 
+    /// All buses that the events of a resource are known to reach, also that of a rule itself.
+    func buses(behind entry: Entry) -> Set<TextKey> {
+        guard entry.type != Activity.invokeConfig else { return extending(route(of: entry), of: entry).targets }
+        return Set(reach(from: [entry], besides: nil).buses.keys)
+    }
+
     func route(of entry: Entry) -> Route { Route(of: entry.type, recorded: entry.versions, at: site) }
 
     /// The function itself, or those that a resource refers to, also through an alias or a version.

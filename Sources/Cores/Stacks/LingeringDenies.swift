@@ -19,18 +19,8 @@ struct LingeringDenies {
     /// Whether a Deny of the entry names one of them.
     func isNamed(by entry: Entry) -> Bool {
         guard !arns.isEmpty, Activity.hasStatements(entry.type) else { return false }
-        return isNamed(in: entry.versions.flatMap { JSONValue.object($0.properties).denyStatements }, of: entry.type)
-    }
-
-    func isNamed(in denies: [JSONValue], of type: String) -> Bool { denies.contains { narrowed($0, of: type) != nil } }
-
-    /// Whether `keeping` covers the Denies of such a resource. That of an `AWS::Events::EventBusPolicy` is its only statement.
-    static func canKeep(in entry: Entry) -> Bool {
-        let all: [Restriction] = Restriction.all(in: entry.latest.properties, of: entry.type)
-        let denies: [Restriction] = all.filter { $0.isDeny && $0.property != "Statement" }
-        let properties: JSONObject = entry.latest.properties
-        return denies.count == JSONValue.object(properties).denyStatements.count
-            && !denies.contains { properties[$0.property]?.hasSecret == true }
+        let denies: [JSONValue] = entry.versions.flatMap { JSONValue.object($0.properties).denyStatements }
+        return denies.contains { narrowed($0, of: entry.type) != nil }
     }
 
     /// `wanted` with what the versions deny for the leaving resources; nil if that adds nothing.
@@ -103,7 +93,7 @@ struct LingeringDenies {
     }
 
     /// The partition, the region and the account may be wildcards.
-    func names(leaving text: String) -> Bool {
+    private func names(leaving text: String) -> Bool {
         guard let arn = arns[Self.stem(of: text)] else { return false }
         let places: [Substring] = arn.split(separator: ":", omittingEmptySubsequences: false)
         return zip(text.split(separator: ":", omittingEmptySubsequences: false), places).prefix(5)

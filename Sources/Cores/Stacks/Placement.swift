@@ -8,7 +8,7 @@ import TemplateTree
 struct Placement {
     /// Lists of the resources to which a policy is attached.
     static let holderLists: [String] = ["Queues", "Roles", "Users", "Groups"]
-    private static let parentProperties: [String] =
+    static let parentProperties: [String] =
         holderLists + ["RoleName", "UserName", "GroupName", "FunctionName", "EventBusName", "DeliverySourceName"]
 
     private let type: String
@@ -110,6 +110,7 @@ struct Placement {
 enum Activity {
     static let archive: String = "AWS::Events::Archive"
     static let function: String = "AWS::Lambda::Function"
+    static let managedPolicy: String = "AWS::IAM::ManagedPolicy"
     static let invokeConfig: String = "AWS::Lambda::EventInvokeConfig"
 
     /// Whether it makes the present code and variables of a function available under a qualifier.

@@ -8,27 +8,21 @@ struct Warnings {
     var notes: [String] = []
     /// See ``StackPlan/risks``.
     var risks: [String] = []
+    var effects: PlanEffects = PlanEffects()
 }
 
 /// What no order of the steps makes safe.
 extension Planner {
     func warnings(of ordered: [Step], retained: Set<TextKey>) -> Warnings {
         let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
+        let writes: [AccessWrite] = accessWrites(deleting: deleted)
+        let senders: [ChangedSender] = changedSenders(deleting: deleted)
         var warnings: Warnings = ordered.warningsOfOrder()
-        warnings.risks +=
-            ordered.risksOfAccess(deleting: deleted) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
-        warnings.risks += risksOfSteps + risksOfConsumers() + risksOfReplacements(retained: retained)
-        warnings.risks +=
-            risksOfLostDenies(retained: retained) + risksOfIdentities() + risksOfKeys() + risksOfPairs()
-            + risksOfConditions()
-        warnings.risks +=
-            risksOfBroadDenies() + risksOfRenamedEvents() + risksOfFilteredReaders() + risksOfRenamedMessages()
-        for step in steps where step.access.removesDeny {
-            let exposed: [Entry] = deleted.filter { (entry: Entry) -> Bool in
-                step.entry.protectsRemains(of: entry) && !step.keepsDenying(entry)
-            }
-            warnings.risks += exposed.map { $0.riskOfRemains(deniedBy: step.entry) }
-        }
+        warnings.effects = effects(deleting: deleted, writes: writes, senders: senders)
+        warnings.risks += risks(of: writes) + ordered.risksOfAdoptions() + risksOfPairs() + risksOfConditions()
+        warnings.risks += risksOfNarrowing(beside: senders) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
+        warnings.risks += risksOfSteps + risksOfConsumers() + risksOfFilteredReaders()
+        warnings.risks += risksOfReplacedBuses() + risksOfKeys()
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(
@@ -37,26 +31,6 @@ extension Planner {
             )
         }
         return warnings
-    }
-
-    /// What a sender has sent in its former form may wait in the queue for any time.
-    private func risksOfRenamedMessages() -> [String] {
-        steps.filter { $0.filters?.narrows == true }.compactMap { (reader: Step) -> String? in
-            let handlers: [TextKey] = forwarding.functions(behind: reader.entry).map(\.key)
-            let senders: [Step] = steps.filter { (step: Step) -> Bool in
-                (step.reshapesEvents || step.matching?.narrows == true) && step.source != reader.source
-                    && !(step.changesCode
-                        && forwarding.functions(behind: step.entry).contains { handlers.contains($0.key) })
-            }
-            let leaving: [Entry] = former.sortedEntries.filter {
-                !taken.contains($0.key) && forwarding.reach(of: $0).readers.contains(reader.entry.key)
-            }
-            guard !senders.isEmpty || !leaving.isEmpty else { return nil }
-            let ids: String = (senders.map(\.resource.logicalID) + leaving.map(\.logicalID)).joined(separator: ", ")
-            return
-                "\(reader.resource.logicalID) loses a filter while senders change: \(ids). It would delete their former messages "
-                + "that are still in its queue. To avoid that, keep the filter until those have passed."
-        }
     }
 
     /// Pipes and mappings delete messages.
@@ -84,60 +58,12 @@ extension Planner {
         return risks
     }
 
-    private func risksOfReplacements(retained: Set<TextKey>) -> [String] {
-        var risks: [String] = []
+    private func risksOfReplacedBuses() -> [String] {
         let bus: String = "AWS::Events::EventBus"
-        let createsBus: Bool = steps.contains { $0.entry.type == bus && $0.isNew }
-        for holder in former.sortedEntries where holder.role == .current && !taken.contains(holder.key) {
-            if holder.type == bus, createsBus {
-                risks.append(
-                    "The bus \(holder.logicalID) is replaced, and what is still sent to the former one finds no rule. "
-                        + "To avoid that, add another bus with its rules, move the senders, and then remove this one."
-                )
-            }
-            guard replaced[holder.key] != nil, retained.contains(holder.key) else { continue }
-            for step in steps where step.change != nil && step.entry.denies && step.entry.isPolicy(of: holder) {
-                guard step.resource.source.dependencies.contains(holder.logicalID) else { continue }
-                let policy: String = "\(step.resource.logicalID), which has a Deny for it"
-                risks.append("The former \(holder.logicalID) stays, but \(policy), moves to its replacement.")
-            }
-        }
-        return risks
-    }
-
-    /// A rule changes before the senders of its bus, which may still send what it has matched.
-    private func risksOfRenamedEvents() -> [String] {
-        let senders: [Step] = steps.filter(\.reshapesEvents)
-        let narrowed: [Step] = steps.filter { $0.matching?.narrows == true }
-        guard !narrowed.isEmpty else { return [] }
-        let routes: [Route] = senders.map { forwarding.extending(forwarding.route(of: $0.entry), of: $0.entry) }
-        return narrowed.compactMap { (rule: Step) -> String? in
-            let feeders: [Int] = senders.indices.filter {
-                senders[$0].entry.key != rule.entry.key && routes[$0].feeds(rule.route)
-            }
-            guard !feeders.isEmpty else { return nil }
-            let ids: String = feeders.map { senders[$0].resource.logicalID }.joined(separator: ", ")
-            return
-                "\(rule.resource.logicalID) stops matching some events while senders to its bus change: \(ids). Their former "
-                + "events may find no rule. To avoid that, keep matching those until a later deployment."
-        }
-    }
-
-    /// Only a Deny that names a resource is kept until that is deleted.
-    private func risksOfBroadDenies() -> [String] {
-        let leaving: [Entry] = former.sortedEntries.filter { (entry: Entry) -> Bool in
-            let exists: Bool = record.entries[entry.key] != nil || request.abandons.contains(entry.logicalID)
-            return !taken.contains(entry.key) && exists && Activity.holdsData(entry.type) && entry.identity != nil
-        }
-        return steps.filter { $0.entry.type.hasBytePrefix("AWS::IAM::") }.compactMap { (step: Step) -> String? in
-            let exposed: [Entry] = leaving.filter { (entry: Entry) -> Bool in
-                step.access.removedDenies.contains { entry.mayBeCovered(withoutNameBy: $0) }
-            }
-            guard !exposed.isEmpty else { return nil }
-            let ids: String = exposed.map(\.logicalID).joined(separator: ", ")
-            return
-                "\(step.resource.logicalID) changes a Deny that may cover the former \(ids) by a wildcard or by NotResource, "
-                + "while that exists. To keep it in force, change the Deny in a later deployment."
+        guard steps.contains(where: { $0.entry.type == bus && $0.isNew }) else { return [] }
+        return leavingEntries.filter { $0.role == .current && $0.type == bus }.map {
+            "The bus \($0.logicalID) is replaced, and what is still sent to the former one finds no rule. "
+                + "To avoid that, add another bus with its rules, move the senders, and then remove this one."
         }
     }
 
@@ -177,43 +103,6 @@ extension Planner {
         }
     }
 
-    private func risksOfLostDenies(retained: Set<TextKey>) -> [String] {
-        var risks: [String] = []
-        for entry in former.sortedEntries where !taken.contains(entry.key) {
-            let stays: Bool = retained.contains(entry.key) || request.abandons.contains(entry.logicalID)
-            let denies: LingeringDenies = LingeringDenies(for: [entry])
-            for step in steps where step.access.removesDeny {
-                let isLost: Bool =
-                    denies.isNamed(by: step.entry)
-                    ? stays || !LingeringDenies.canKeep(in: step.entry) : step.entry.hasDeny(withPatternOf: entry)
-                // `risksOfReplacements` has the policies that move from a retained resource to its replacement.
-                let isNoted: Bool = replaced[entry.key] != nil && retained.contains(entry.key)
-                guard isLost || (stays && !isNoted && step.entry.isPolicy(of: entry)) else { continue }
-                risks.append(
-                    "The former \(entry.logicalID) loses the Deny that \(step.resource.logicalID) has for it, "
-                        + (stays ? "although it stays." : "before it is deleted.")
-                )
-            }
-        }
-        return risks
-    }
-
-    /// An identity's boundary, trust and policies change in separate calls, and a rollback makes them in the same order.
-    private func risksOfIdentities() -> [String] {
-        let trust: String = "AssumeRolePolicyDocument"
-        let parts: [String] = [Entry.boundary, trust, "Policies", "ManagedPolicyArns", "Groups"]
-        return steps.filter { !$0.isNew }.compactMap { (step: Step) -> String? in
-            let changed: [String] = parts.filter(step.changed.contains)
-            let exchangesBoundary: Bool =
-                changed.contains(Entry.boundary) && step.access.addsDeny && step.access.removesDeny
-            let movesTrust: Bool = changed.contains(trust) && (step.access.addsDeny || step.access.removesDeny)
-            guard changed.count > 1, exchangesBoundary || movesTrust else { return nil }
-            return
-                "\(changed.joined(separator: " and ")) of \(step.resource.logicalID) do not change at the same moment, so a Deny may "
-                + "be missing in between. To avoid that, restrict access in one deployment, and widen it in the next."
-        }
-    }
-
     /// A resource cannot leave a disabled key, and a key changes before its users, also in a rollback.
     private func risksOfKeys() -> [String] {
         steps.filter { $0.entry.type == "AWS::KMS::Key" && $0.changed.contains("Enabled") }.compactMap {
@@ -245,34 +134,10 @@ extension Planner {
     }
 }
 
-extension Step {
-    /// Whether no Deny that it removes or alters names the resource.
-    fileprivate func keepsDenying(_ entry: Entry) -> Bool {
-        !LingeringDenies(for: [entry]).isNamed(in: access.removedDenies, of: self.entry.type)
-            && !access.removedDenies.isEmpty
-    }
-}
-
 extension Entry {
     fileprivate var denyTexts: [String] {
         guard Activity.hasStatements(type) else { return [] }
         return JSONValue.object(earliest.properties).denyStatements.map(\.text)
-    }
-
-    /// Whether a Deny of an identity has an action of its service, and a `NotResource` or a wildcard that may match it.
-    fileprivate func mayBeCovered(withoutNameBy deny: JSONValue) -> Bool {
-        let arn: String = identity?.attributes["Arn"]?.string ?? identity?.reference ?? ""
-        let service: String = arn.split(separator: ":").dropFirst(2).first.map(String.init) ?? ""
-        let actions: [String] = (deny.object?["Action"]?.elements ?? ["*"]).compactMap(\.string)
-        guard actions.contains(where: { $0 == "*" || $0.lowercased().hasBytePrefix(service + ":") }) else {
-            return false
-        }
-        guard let resources = deny.object?["Resource"]?.elements else { return true }
-        let named: LingeringDenies = LingeringDenies(for: [self])
-        return resources.compactMap(\.string).contains { (text: String) -> Bool in
-            let start: String = String(text.prefix { !"*?$".contains($0) })
-            return start != text && arn.hasBytePrefix(start) && !named.names(leaving: text)
-        }
     }
 
     /// Whether it is attached to the resource, or has a Deny that mentions it.

@@ -118,6 +118,7 @@ struct Planner {
             unchangedCount: steps.count { $0.change == nil },
             notes: notes(for: stored) + warnings.notes + losses.notes,
             risks: warnings.risks + losses.risks,
+            effects: warnings.effects,
             outputs: outputs,
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty

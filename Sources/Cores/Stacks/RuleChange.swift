@@ -6,10 +6,18 @@ import StackResources
 struct RuleChange {
     private struct Side {
         let events: MatchedEvents
+        /// Their ARNs.
         let targets: [JSONValue]
+        /// The targets with their inputs and parameters, and without what concerns only failures and access.
+        let deliveries: [JSONValue]
 
         init(of type: String, _ properties: JSONObject) {
             targets = (properties["Targets"]?.array ?? []).compactMap { $0.object?["Arn"] }
+            deliveries = (properties["Targets"]?.array ?? []).map { (target: JSONValue) -> JSONValue in
+                var delivery: JSONObject = target.object ?? [:]
+                for name in ["Id", "RetryPolicy", "DeadLetterConfig", "RoleArn"] { delivery[name] = nil }
+                return .object(delivery)
+            }
             if properties["State"] == "DISABLED" {
                 events = .none
             } else if let pattern = properties["EventPattern"], !pattern.isBlank {
@@ -37,6 +45,12 @@ struct RuleChange {
     var narrows: Bool { formers.contains { !wanted.events.covers($0.events) } }
     /// Whether it may begin to match some events.
     var widens: Bool { formers.contains { !$0.events.covers(wanted.events) } }
+
+    /// Whether a former target goes, or gets its events in another form.
+    var changesTargets: Bool { formers.contains { !$0.deliveries.allSatisfy(wanted.deliveries.contains) } }
+    var addsTargets: Bool { formers.contains { !wanted.targets.allSatisfy($0.targets.contains) } }
+    /// Whether a former target goes, and none takes its place.
+    var onlyDropsTargets: Bool { !addsTargets && formers.contains { !$0.targets.allSatisfy(wanted.targets.contains) } }
 
     /// Whether it may give up events that the other takes over. If it changes first, neither has them in between.
     func mayHandEvents(to other: RuleChange) -> Bool {

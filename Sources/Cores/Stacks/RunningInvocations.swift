@@ -10,6 +10,8 @@ struct RunningInvocations {
     var forwarding: Forwarding
     /// For those that began before the stack's last change. The record no longer tells where they go.
     var endOfEarlier: Duration?
+    /// For those of former code, which may send to any bus.
+    private var endOfCode: Duration?
     /// By bus, and by the key of a function, a pipe or a mapping.
     private var busEnds: [TextKey: Duration] = [:]
     private var relayEnds: [TextKey: Duration] = [:]
@@ -24,6 +26,9 @@ struct RunningInvocations {
     mutating func noteChange(of entry: Entry, at now: Duration) {
         guard entry.identity != nil else { return }
         let reach: Forwarding.Reach = forwarding.reach(of: entry)
+        if entry.type == Activity.function || entry.type == "AWS::Lambda::Alias" {
+            endOfCode = max(endOfCode ?? now, now + reach.longest)
+        }
         busEnds.merge(reach.buses.mapValues { now + $0 }, uniquingKeysWith: max)
         relayEnds.merge(reach.functions.mapValues { now + $0 }, uniquingKeysWith: max)
         // A reader takes the next messages only when its target is free.
@@ -50,6 +55,6 @@ struct RunningInvocations {
             return [relayEnds[entry.key], endOfEarlier].compactMap { $0 }.max()
         }
         guard let bus = forwarding.route(of: entry).bus else { return nil }
-        return [busEnds[bus], endOfEarlier].compactMap { $0 }.max()
+        return [busEnds[bus], endOfCode, endOfEarlier].compactMap { $0 }.max()
     }
 }

@@ -99,6 +99,7 @@ package final class StackEngine {
             unchangedCount: 0,
             notes: stored.notes(on: former) + losses.notes,
             risks: losses.risks,
+            effects: PlanEffects(),
             outputs: [],
             unusedWords: abandoning.filter { $0 != Self.everything && survey.entries(of: $0).isEmpty },
             isEmpty: false,

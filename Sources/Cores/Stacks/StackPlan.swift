@@ -74,8 +74,9 @@ package struct StackPlan {
     package let changes: [StackChange]
     package let unchangedCount: Int
     package let notes: [String]
-    /// Where events or messages can be lost, or a Deny can lapse, in whatever order the steps run.
-    package let risks: [String]
+    /// Where events or messages can be lost, or a Deny can lapse, unless the user knows better.
+    package internal(set) var risks: [String]
+    let effects: PlanEffects
     package let outputs: [StackOutput]
     /// The skips and abandons that concern nothing in this stack.
     package let unusedWords: [String]

@@ -13,6 +13,9 @@ struct Step {
         case compare
     }
 
+    /// Stands for a value that is not known yet. Null would match any former value.
+    static let unknownValue: String = "\u{1}"
+
     let resource: Declared
     /// The entry that the resource has, or gets.
     var entry: Entry
@@ -32,6 +35,10 @@ struct Step {
     /// For a function whose code changes: the buses to which that may send new kinds of events.
     var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
+    /// Whether the template gives it a Deny.
+    var hasDeny: Bool = false
+    /// See ``Planner/isForNewHolders(_:)``.
+    var isForNewHolders: Bool = false
     var filters: FilterChange?
     /// For a pipe or a mapping, as the template wants it: its queue, whether it runs, and its filters if it does.
     var source: JSONValue?
@@ -64,15 +71,29 @@ struct Step {
     var reshapesEvents: Bool {
         let shaping: [String] =
             Route.targetProperties + ["TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
-        return changesCode || (!isNew && changed.contains(where: shaping.contains))
+        return changesCode || (matching?.changesTargets ?? (!isNew && changed.contains(where: shaping.contains)))
     }
+
+    /// Whether it is in use, and drops events afterwards that it takes now.
+    var narrowsRoute: Bool {
+        matching?.narrows == true || matching?.onlyDropsTargets == true || filters?.narrows == true
+    }
+
+    /// Whether it may take events that nothing has taken before.
+    var widensRoute: Bool {
+        guard change != nil else { return false }
+        return filters != nil || (matching.map { $0.widens || $0.addsTargets } ?? (route.bus != nil))
+    }
+
+    /// Whether it is a sender that is stopped or disabled.
+    var stops: Bool { !isNew && !isRunning && Activity.brake(of: entry.type).map { changed.contains($0.key) } == true }
 
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
+        let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
+        hasDeny = !JSONValue.object(properties).denyStatements.isEmpty
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
-        // Null would match any former value.
-        let properties: JSONObject = wanted.value.json(replacingUnknown: "\u{1}").object ?? [:]
         guard kind != .create else {
             access = AccessChange(of: entry.type, from: [:], to: properties)
             return
@@ -234,35 +255,18 @@ extension [Step] {
         }
     }
 
-    /// For steps in the order of their execution: where somebody may gain access that neither template grants.
-    func risksOfAccess(deleting removed: [Entry]) -> [String] {
-        var risks: [String] = []
-        func warn(_ early: [Step], before late: String) {
-            guard !early.isEmpty else { return }
-            let ids: String = early.map(\.resource.logicalID).joined(separator: ", ")
-            risks.append(
-                "The change of \(ids) must precede \(late). In between, a Deny may be missing. "
-                    + "To avoid that, restrict access in one deployment, and widen it in the next."
-            )
-        }
-        for (index, step) in enumerated() where step.access.restricts {
-            let early: [Step] = self[..<index].filter { (earlier: Step) -> Bool in
-                guard earlier.adopts else {
-                    return earlier.newNeeds.isEmpty && step.newNeeds.isEmpty
-                        && earlier.access.opensGap(before: step.access)
-                }
-                return step.access.addsDeny && !Activity.sends(earlier.entry.type)
-                    && !earlier.newNeeds.isDisjoint(with: step.newNeeds)
+    /// For steps in the order of their execution: where a new resource is used before the Deny that is meant for it.
+    func risksOfAdoptions() -> [String] {
+        enumerated().filter(\.element.access.addsDeny).compactMap { (index: Int, step: Step) -> String? in
+            let early: [Step] = self[..<index].filter {
+                $0.adopts && !Activity.sends($0.entry.type) && !$0.newNeeds.isDisjoint(with: step.newNeeds)
             }
-            warn(early, before: "that of \(step.resource.logicalID)")
+            guard !early.isEmpty else { return nil }
+            let ids: String = early.map(\.resource.logicalID).joined(separator: ", ")
+            return
+                "The change of \(ids) must precede that of \(step.resource.logicalID). In between, a Deny may be missing. "
+                + "To avoid that, add the Deny in an earlier deployment."
         }
-        for entry in removed where entry.onlyAllows {
-            warn(
-                filter { $0.access.removesDeny && $0.newNeeds.isEmpty },
-                before: "the deletion of \(entry.logicalID)"
-            )
-        }
-        return risks
     }
 
     /// For steps in the order of their execution: where events may move between existing rules or archives, and reach neither.

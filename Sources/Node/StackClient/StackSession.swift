@@ -123,7 +123,7 @@ package struct StackSession {
         }
         guard failures.isEmpty else { throw StackFailure(joining: failures) }
         try checkWords(of: plans)
-        return plans
+        return plans.withRisksOfSequence()
     }
 
     private func checkPlaces(of project: StackProject) throws(StackFailure) {

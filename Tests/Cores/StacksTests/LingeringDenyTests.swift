@@ -6,7 +6,7 @@ import Testing
 
 /// A Deny that names a replaced resource holds for as long as that resource exists.
 @Suite struct LingeringDenyTests {
-    private static let withoutData = StackConsent(deletes: true, destroysData: false)
+    private static let withoutData = StackConsent(deletes: true, destroysData: false, acceptsRisks: true)
     private static let failing = "\nBad Events::Rule 'EventBusName':'none','EventPattern':{'source':['x']}"
 
     private let bench: EngineBench
@@ -83,7 +83,7 @@ import Testing
         let retain = "|'UpdateReplacePolicy':'Retain'"
         try bench.deploy(deniedQueue("qa", retain))
         let risks = try bench.engine().plan(try bench.request(deniedQueue("qb", retain))).risks
-        #expect(risks == ["The former Q loses the Deny that D has for it, although it stays."])
+        #expect(risks.contains { $0.hasPrefix("A Deny of D changes or goes while these are replaced or removed: Q.") })
     }
 
     /// Each write in turn fails or is the last. The next deployment must leave exactly the Deny of its template.
@@ -163,7 +163,7 @@ import Testing
         try bench.deploy(deniedUser("ua"))
         let renamed = deniedUser("ua").replacing("'QueueName':'q'", with: "'QueueName':'other'")
         let risks = try bench.engine().plan(try bench.request(renamed, abandons: ["Q"])).risks
-        #expect(risks == ["The former Q loses the Deny that D has for it, although it stays."])
+        #expect(risks.contains { $0.hasPrefix("A Deny of D changes or goes while these are replaced or removed: Q.") })
     }
 
     @Test func aDenyWithWildcardsForItsPlaceLingersToo() throws {

@@ -75,9 +75,8 @@ import Testing
         #expect(failure.contains("would outlast its Deny") && failure.contains("it has a Deny for F"), "\(failure)")
         try bench.deploy(resources)
         let renamed = try bench.request(resources.replacing("'FunctionName':'f'", with: "'FunctionName':'g'"))
-        for plan in [try bench.engine().plan(renamed), try bench.engine().planDeletion(of: "app")] {
-            #expect(plan.risks.contains { $0.hasPrefix("Events that wait for F") }, "\(plan.risks)")
-        }
+        #expect(try bench.engine().plan(renamed).risks.contains { $0.contains("are replaced or removed: F.") })
+        #expect(try bench.engine().planDeletion(of: "app").risks.contains { $0.hasPrefix("Events that wait for F") })
     }
 
     private func risks(_ resources: String) throws -> [String] {
@@ -97,12 +96,12 @@ import Testing
         try bench.deploy(role("Allow", "sqs:*"))
         #expect(
             try risks(role(boundary: "B", "Allow", "sqs:ListQueues")).contains {
-                $0.hasPrefix("PermissionsBoundary and Policies of R")
+                $0.hasPrefix("The changes of R both restrict and widen")
             }
         )
         #expect(
             try risks(role(trusting: "events", "Deny", "sqs:*")).contains {
-                $0.hasPrefix("AssumeRolePolicyDocument and Policies of R")
+                $0.hasPrefix("The changes of R both restrict and widen")
             }
         )
         #expect(try risks(role(boundary: "B", "Allow", "sqs:*")) == [])

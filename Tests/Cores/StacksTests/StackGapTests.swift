@@ -68,7 +68,7 @@ import Testing
     @Test func aDenyComesBeforeTheAllowThatItLimitsAndGoesAfterIt() throws {
         try bench.deploy(Self.queue)
         let both = Self.queue + queuePolicy("A", "Allow SendMessage") + queuePolicy("D", "Deny PurgeQueue")
-        #expect(try warnings(both) == [])
+        #expect(try warnings(both).map { $0.hasPrefix("The changes of A, D both restrict and widen") } == [true])
         #expect(history(of: "A", "D", in: both + failing()) == ["create D", "create A", "delete A", "delete D"])
 
         try bench.deploy(Self.queue + queuePolicy("Z", "Allow SendMessage") + queuePolicy("D", "Deny PurgeQueue"))
@@ -103,13 +103,13 @@ import Testing
         try bench.deploy(Self.user)
         let crossed =
             policy("A", "Allow SendMessage", "Deny PurgeQueue") + policy("B", "Allow PurgeQueue", "Deny SendMessage")
-        #expect(try risks(Self.user + crossed).contains { $0.contains("A must precede that of B") })
+        #expect(try risks(Self.user + crossed).contains { $0.contains("The changes of A, B both restrict and widen") })
 
         try bench.deploy(
             Self.user + policy("A", "Allow SendMessage") + policy("D", "Allow ListQueues", "Deny SendMessage")
         )
         let found = try risks(Self.user + policy("D", "Allow ListQueues"))
-        #expect(found.contains { $0.contains("D must precede the deletion of A") })
+        #expect(found.contains { $0.contains("The changes of D, A both restrict and widen") })
     }
 
     @Test func aReplacementIsUsedOnlyWithItsDenies() throws {
@@ -120,7 +120,7 @@ import Testing
                 + policy("OfRole", of: "'Roles':[@R]", "Deny SendMessage")
         }
         try bench.deploy(resources("a"))
-        #expect(try warnings(resources("b")) == [])
+        #expect(try warnings(resources("b")).contains { $0.contains("are replaced or removed: Dead, R.") })
         let found = history(of: "Q", "F", "OfQueues", "OfRole", in: resources("b"))
         #expect(Set(found.prefix(2)) == ["update OfQueues", "update OfRole"])
         #expect(Set(found.dropFirst(2)) == ["update Q", "update F"])
@@ -284,7 +284,7 @@ import Testing
         }
         try bench.deploy(resources(path: "/", bus: "a"))
         #expect(try risks(resources(path: "/team/", bus: "a")).contains { $0.contains("the tags or the path of U.") })
-        #expect(try risks(resources(path: "/", bus: "b")).contains { $0.hasPrefix("The former B loses the Deny") })
+        #expect(try risks(resources(path: "/", bus: "b")).contains { $0.contains("are replaced or removed: B.") })
     }
 
     @Test func aPolicyWaitsForTheNewARNOfAUser() throws {
@@ -293,7 +293,7 @@ import Testing
             "\(Self.user),'Path':'/team/','Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]\n"
             + Self.queue
             + queuePolicy("D", "Deny SendMessage").replacing("'Principal':'*'", with: "'Principal':{'AWS':@U.Arn}")
-        #expect(try risks(moved).contains { $0.contains("U must precede that of D") })
+        #expect(try risks(moved).contains { $0.contains("The changes of U, D both restrict and widen") })
         try bench.deploy(moved)
         #expect(try bench.attribute("Policy", of: "q")?.contains("user/team/u") == true)
     }

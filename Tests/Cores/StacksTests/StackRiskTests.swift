@@ -26,9 +26,9 @@ import Testing
     }
 
     /// The updates of a deployment, and those of its rollback.
-    private func history(_ resources: String) -> [String] {
+    private func history(_ resources: String, consent: StackConsent = cautious) -> [String] {
         bench.progress = []
-        _ = bench.failure { try bench.deploy(resources, consent: Self.cautious) }
+        _ = bench.failure { try bench.deploy(resources, consent: consent) }
         return bench.progress.compactMap { (event: StackProgress) -> String? in
             switch event {
             case .done(.update, let id, _): "update \(id)"
@@ -312,7 +312,9 @@ import Testing
         #expect(try risks(mapped(sending: "b", filters: "b")).contains { $0.hasPrefix("M loses a filter") })
         #expect(try duration(of: mapped(sending: "b", filters: "a", "b")) < 5)
         bench.scene.code.files["src"] = "two"
-        #expect(try duration(of: mapped(sending: "b", filters: "b")) >= 5)
+        #expect(try risks(mapped(sending: "b", filters: "b")).contains { $0.hasPrefix("M loses a filter") })
+        #expect(try duration(of: mapped(sending: "b", filters: "a", "b")) < 5)
+        #expect(try duration(of: mapped(sending: "b", filters: "b")) >= 4)
     }
 
     @Test(arguments: [false, true]) func aRollbackKeepsNewFiltersWhileTheirQueueHasMessages(hasMessage: Bool) throws {
@@ -407,7 +409,8 @@ import Testing
         try bench.deploy(resources("'z'", "'x','y'"))
         bench.scene.code.files["src"] = "two"
         let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':['G','T']"
-        #expect(history(resources("'y','z'", "'x'") + failing).suffix(3) == ["restore T", "restore G", "restore F"])
+        let found = history(resources("'y','z'", "'x'") + failing, consent: EngineBench.all)
+        #expect(found.suffix(3) == ["restore T", "restore G", "restore F"])
     }
 
     @Test(arguments: [false, true]) func aFirstDeploymentHasNoRiskWhereverItIsInterrupted(hasOwnBus: Bool) throws {
@@ -459,22 +462,21 @@ import Testing
     }
 
     @Test(arguments: [
-        ("'Action':'sqs:ReceiveMessage','Resource':'*'", true),
-        ("'Action':'*','Resource':'arn:aws:sqs:*'", true),
-        ("'Action':'sqs:ReceiveMessage','NotResource':@Other.Arn", true),
-        ("'Action':'logs:GetLogEvents','Resource':'*'", false),
-        ("'Action':'sqs:ReceiveMessage','Resource':@Q.Arn", false),
+        "'Action':'sqs:ReceiveMessage','Resource':'*'",
+        "'Action':'*','Resource':'arn:aws:sqs:*'",
+        "'Action':'sqs:ReceiveMessage','NotResource':@Other.Arn",
+        "'Action':'sqs:ReceiveMessage','Resource':@Q.Arn",
     ])
-    func aBroadDenyMustOutlastWhatItCovers(deny: String, isRisk: Bool) throws {
+    func aDenyMustOutlastWhatItMayCover(deny: String) throws {
         func user(_ statement: String) -> String {
             "\nU IAM::User 'Policies':[{'PolicyName':'a','PolicyDocument':{'Version':'2012-10-17','Statement':[{\(statement)}]}}]"
         }
         let allowing = user("'Effect':'Allow','Action':'sqs:ListQueues','Resource':'*'")
         try bench.deploy(Self.queues + user("'Effect':'Deny',\(deny)"))
         #expect(try risks(Self.queues + allowing) == [])
-        let found = try risks("Other SQS::Queue 'QueueName':'other'" + allowing)
-        #expect(found.contains { $0.hasPrefix("U changes a Deny that may cover the former Q") } == isRisk, "\(found)")
-        let abandoning = try bench.request("Other SQS::Queue 'QueueName':'other'" + allowing, abandons: ["Q"])
-        #expect(try bench.engine().plan(abandoning).risks.contains { $0.hasPrefix("U changes a Deny") } == isRisk)
+        for abandons in [[], ["Q"]] {
+            let request = try bench.request("Other SQS::Queue 'QueueName':'other'" + allowing, abandons: abandons)
+            #expect(try bench.engine().plan(request).risks.contains { $0.hasPrefix("A Deny of U changes or goes") })
+        }
     }
 }

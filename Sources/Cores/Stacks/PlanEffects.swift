@@ -1,0 +1,62 @@
+import EventModel
+import SansIO
+import StackResources
+
+/// What a plan does to the routes and the access that other stacks may share with it. Nothing orders the changes of two stacks
+/// other than their sequence, and no route is followed from one to the other.
+struct PlanEffects {
+    var widensRoutes: Bool = false
+    var narrowsRoutes: Bool = false
+    var changesSenders: Bool = false
+    var removesResources: Bool = false
+    var access: AccessChange = AccessChange()
+
+    fileprivate func mayLoseEvents(before later: PlanEffects) -> Bool {
+        (narrowsRoutes && (later.widensRoutes || later.changesSenders))
+            || (changesSenders && (later.widensRoutes || later.narrowsRoutes))
+    }
+
+    fileprivate func mayLiftDeny(before later: PlanEffects) -> Bool {
+        if access.removesDeny, later.removesResources { return true }
+        return access.mayGrantMore && later.access.mayGrantLess
+            && AccessChange(uniting: [access, later.access]).mixesDirections
+    }
+}
+
+extension Planner {
+    func effects(deleting deleted: [Entry], writes: [AccessWrite], senders: [ChangedSender]) -> PlanEffects {
+        let dropsReceiver: Bool = deleted.contains { $0.identity != nil && forwarding.route(of: $0).bus != nil }
+        return PlanEffects(
+            widensRoutes: steps.contains(where: \.widensRoute),
+            narrowsRoutes: dropsReceiver || steps.contains { $0.narrowsRoute || $0.matching?.changesTargets == true },
+            changesSenders: senders.contains { $0.reshapes || !$0.buses.isEmpty },
+            removesResources: !leavingSubjects.isEmpty,
+            access: AccessChange(uniting: writes.map(\.access))
+        )
+    }
+}
+
+extension [StackPlan] {
+    /// For the plans of an app, in the order of their execution.
+    package func withRisksOfSequence() -> [StackPlan] {
+        enumerated().map { (index: Int, plan: StackPlan) -> StackPlan in
+            var result: StackPlan = plan
+            for later in self[(index + 1)...] {
+                let advice: String = "To avoid that, deploy one stack at a time with --stack, and begin with"
+                if plan.effects.mayLoseEvents(before: later.effects) {
+                    result.risks.append(
+                        "\(plan.name) changes senders or rules before \(later.name) does, so events may find no rule in between. "
+                            + "\(advice) what adds to rules and filters. Change senders next, and narrow or remove rules last."
+                    )
+                }
+                if plan.effects.mayLiftDeny(before: later.effects) {
+                    result.risks.append(
+                        "\(plan.name) widens access before \(later.name) restricts it or removes a resource, so a Deny may be "
+                            + "missing in between. \(advice) \(later.name)."
+                    )
+                }
+            }
+            return result
+        }
+    }
+}

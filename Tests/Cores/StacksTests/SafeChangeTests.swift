@@ -1,0 +1,149 @@
+import StackCalls
+import StackResources
+import Stacks
+import Testing
+
+/// Only a plan with one direction passes without `--accept-risks`, in one stack or in several.
+@Suite struct SafeChangeTests {
+    private static let queue = "Q SQS::Queue 'QueueName':'q'"
+    private static let user = "U IAM::User 'UserName':'u'"
+    private static let role = "\nR IAM::Role 'AssumeRolePolicyDocument':\(TypeBench.trust.filter { $0 != "\n" })"
+    private static let function =
+        role + "\nF Lambda::Function 'Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@R.Arn"
+
+    private let bench: EngineBench
+
+    init() throws {
+        bench = try EngineBench()
+        bench.scene.code.files["src"] = "one"
+    }
+
+    private func plan(_ resources: String, name: String = "app") throws -> StackPlan {
+        try bench.engine().plan(try bench.request(resources, name: name))
+    }
+
+    private func rule(_ id: String, _ sources: String, to targets: String...) -> String {
+        let list = targets.map { "{'Id':'\($0)','Arn':@\($0).Arn}" }.joined(separator: ",")
+        return "\n\(id) Events::Rule 'EventPattern':{'source':[\(sources)]},'Targets':[\(list)]"
+    }
+
+    private func document(_ statements: [String], principal: String = "") -> String {
+        let all = statements.map { (statement: String) -> String in
+            let words = statement.split(separator: " ")
+            return "{'Effect':'\(words[0])',\(principal)'Action':'sqs:\(words[1])','Resource':'*'}"
+        }
+        return "'PolicyDocument':{'Version':'2012-10-17','Statement':[\(all.joined(separator: ","))]}"
+    }
+
+    private func policy(_ id: String, of user: String = "@U", _ statements: [String]) -> String {
+        "\n\(id) IAM::Policy 'Users':[\(user)],'PolicyName':'\(id)',\(document(["Allow ListQueues"] + statements))"
+    }
+
+    @Test func newCodeMaySendToAnyRule() throws {
+        try bench.deploy(Self.queue + Self.function + rule("A", "'x','y'", to: "Q", "F"))
+        let narrowed = [rule("A", "'x'", to: "Q", "F"), rule("A", "'x','y'", to: "F")]
+        for change in narrowed { #expect(try plan(Self.queue + Self.function + change).risks == []) }
+        bench.scene.code.files["src"] = "two"
+        for change in narrowed {
+            let risks = try plan(Self.queue + Self.function + change).risks
+            #expect(
+                risks.contains { $0.hasPrefix("A stops matching some events while its possible senders change: F.") }
+            )
+        }
+        #expect(try plan(Self.queue + Self.function + rule("A", "'x','y','z'", to: "Q", "F")).risks == [])
+    }
+
+    @Test func aRuleIsDeletedOnlyAfterTheInvocationsOfFormerCode() throws {
+        let function = Self.function + ",'Timeout':60"
+        try bench.deploy(Self.queue + function + rule("A", "'x'", to: "Q"))
+        bench.scene.advance(by: .seconds(100))
+        bench.scene.code.files["src"] = "two"
+        let start = bench.scene.site().clock.elapsed
+        try bench.deploy(Self.queue + function, consent: StackConsent(deletes: true))
+        #expect(bench.scene.site().clock.elapsed - start > .seconds(60))
+    }
+
+    @Test func aRuleIsNotNarrowedWhileOneThatFeedsItIsNarrowedOrDeleted() throws {
+        let common = Self.queue + Self.function + ",'Environment':{'Variables':{'BUS':'default'}}"
+        try bench.deploy(common + rule("In", "'a','b'", to: "F") + rule("Out", "'x','y'", to: "Q"))
+        for first in [rule("In", "'a'", to: "F"), ""] {
+            #expect(try plan(common + first + rule("Out", "'x'", to: "Q")).risks.contains { $0.hasPrefix("Out stops") })
+            #expect(try plan(common + first + rule("Out", "'x','y'", to: "Q")).risks == [])
+        }
+        #expect(try plan(common + rule("In", "'a','b','c'", to: "F", "Q") + rule("Out", "'x'", to: "Q")).risks == [])
+    }
+
+    private static let changes = ["+Allow", "+Deny", "-Allow", "-Deny"]
+
+    @Test(arguments: changes, changes) func accessChangesInOneDirection(first: String, second: String) throws {
+        func statements(_ change: String, _ action: String, isAfter: Bool) -> [String] {
+            change.hasPrefix("+") == isAfter ? ["\(change.dropFirst()) \(action)"] : []
+        }
+        func resources(isAfter: Bool, isSplit: Bool) -> String {
+            let one = statements(first, "SendMessage", isAfter: isAfter)
+            let other = statements(second, "PurgeQueue", isAfter: isAfter)
+            return Self.user + (isSplit ? policy("A", one) + policy("B", other) : policy("A", one + other))
+        }
+        let widening = [first, second].filter(["+Allow", "-Deny"].contains)
+        let isRisk = widening.count == 1 && (first + second).contains("Deny")
+        try bench.deploy(resources(isAfter: false, isSplit: true))
+        #expect(try plan(resources(isAfter: true, isSplit: true)).risks.isEmpty != isRisk)
+        try bench.deploy(resources(isAfter: false, isSplit: false))
+        #expect(try plan(resources(isAfter: true, isSplit: false)).risks == [])
+    }
+
+    @Test func aPolicyComesAndGoesWithItsQueue() throws {
+        func resources(_ id: String, granting action: String) -> String {
+            Self.user + policy("A", ["Allow \(action)"])
+                + "\n\(id) SQS::Queue\n\(id)Policy SQS::QueuePolicy 'Queues':[@\(id)],"
+                + document(["Allow SendMessage", "Deny PurgeQueue"], principal: "'Principal':'*',")
+        }
+        try bench.deploy(resources("Q", granting: "SendMessage"), consent: StackConsent())
+        try bench.deploy(resources("Next", granting: "ReceiveMessage"), consent: StackConsent(deletes: true))
+        #expect(try bench.changes(resources("Next", granting: "ReceiveMessage")) == nil)
+    }
+
+    @Test(arguments: ["Allow", "Deny"]) func aManagedPolicyCountsAsADenyIfItMayHaveOne(effect: String) throws {
+        let managed = "\nM IAM::ManagedPolicy \(document(["\(effect) PurgeQueue"]))"
+        try bench.deploy(Self.user + managed + policy("A", []))
+        let attached = Self.user + ",'ManagedPolicyArns':[@M]" + managed
+        #expect(try plan(attached + policy("A", ["Allow SendMessage"])).risks.isEmpty == (effect == "Allow"))
+        #expect(try plan(attached + policy("A", [])).risks == [])
+    }
+
+    /// The risks of an app whose stacks `first` and `second` change in this order.
+    private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
+        let names = ["first", "second"]
+        for (name, resources) in zip(names, former) { try bench.deploy(try bench.request(resources, name: name)) }
+        return try zip(names, wanted).map { try plan($1, name: $0) }.withRisksOfSequence().flatMap(\.risks)
+    }
+
+    @Test(arguments: [false, true]) func aRuleMovesOnlyToAnEarlierStack(movesToLater: Bool) throws {
+        let stacks = ["Q SQS::Queue" + rule("A", "'x'", to: "Q"), "Q SQS::Queue"]
+        let former = movesToLater ? stacks : stacks.reversed()
+        let risks = try risksOfApp(from: former, to: former.reversed())
+        #expect(
+            risks.map { $0.hasPrefix("first changes senders or rules before second") } == (movesToLater ? [true] : [])
+        )
+    }
+
+    @Test(arguments: [false, true]) func aDenyMovesOnlyToAnEarlierStack(movesToLater: Bool) throws {
+        try bench.call(.iam, "CreateUser", "'UserName':'u'")
+        func stack(_ id: String, denies: Bool) -> String { policy(id, of: "'u'", denies ? ["Deny SendMessage"] : []) }
+        let risks = try risksOfApp(
+            from: [stack("A", denies: movesToLater), stack("B", denies: !movesToLater)],
+            to: [stack("A", denies: !movesToLater), stack("B", denies: movesToLater)]
+        )
+        #expect(risks.map { $0.hasPrefix("first widens access before second") } == (movesToLater ? [true] : []))
+    }
+
+    @Test(arguments: [false, true]) func aSenderFollowsTheRulesOfOtherStacks(isSenderFirst: Bool) throws {
+        func stacks(_ value: String, matching sources: String) -> [String] {
+            let sender = Self.function + ",'Environment':{'Variables':{'KIND':'\(value)'}}"
+            let both = [sender, "Q SQS::Queue" + rule("A", sources, to: "Q")]
+            return isSenderFirst ? both : both.reversed()
+        }
+        let risks = try risksOfApp(from: stacks("x", matching: "'x'"), to: stacks("y", matching: "'x','y'"))
+        #expect(risks.isEmpty != isSenderFirst)
+    }
+}
