@@ -137,8 +137,15 @@ extension Entry {
 extension JSONValue {
     var elements: [JSONValue] { array ?? [self] }
 
+    /// The roles with which a resource with these properties acts.
+    var roles: [JSONValue] {
+        guard let object else { return (array ?? []).flatMap(\.roles) }
+        return [object["Role"], object["RoleArn"]].compactMap { $0 }
+            + Route.targetProperties.compactMap { object[$0] }.flatMap(\.roles)
+    }
+
     /// Those of all policies within this value.
-    fileprivate var statements: [JSONValue] {
+    var statements: [JSONValue] {
         guard let object else { return (array ?? []).flatMap(\.statements) }
         return object["Effect"] == nil ? object.members.flatMap(\.value.statements) : [self]
     }

@@ -151,10 +151,7 @@ final class Deployer {
     }
 
     private func awaitInvocations(before step: Step) throws(StackRun.Halt) {
-        guard
-            step.matching?.narrows == true || step.filters?.narrows == true
-                || step.changed.contains("DestinationConfig")
-        else { return }
+        guard step.narrowsRoute || step.changed.contains("DestinationConfig") else { return }
         guard run.awaitInvocations(needing: step.entry) else { throw .interrupted }
     }
 
@@ -175,7 +172,9 @@ final class Deployer {
             } catch {
                 throw failure(step.resource.logicalID, error)
             }
-            if !step.isNew { run.noteChange(of: step.entry) }
+            if step.kind != .create, !step.isNew || step.reshapesEvents {
+                run.noteChange(of: step.entry, reshaping: step.reshapesEvents)
+            }
             run.record.entries[step.entry.key]?.identity = identity
             // Whatever earlier attempts have added is removed now.
             run.record.entries[step.entry.key]?.attempts = [work.wanted.settings]

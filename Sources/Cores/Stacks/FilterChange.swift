@@ -9,10 +9,10 @@ struct FilterChange {
     private static let mapping: String = "AWS::Lambda::EventSourceMapping"
 
     private let path: [String]
-    private let former: [JSONValue]
+    private var former: [JSONValue]
     private let wanted: [JSONValue]
     /// The former filters would select events for a target, or for parameters, that are meant for others.
-    private let changesTarget: Bool
+    private var changesTarget: Bool
 
     /// The queue of a pipe or a mapping; nil for other types.
     static func source(of type: String, in properties: JSONObject) -> JSONValue? {
@@ -43,13 +43,18 @@ struct FilterChange {
         guard former != wanted else { return nil }
     }
 
-    /// From the latest version whose filters differ, because an interrupted command may have written it.
+    /// From all versions whose filters differ, because an interrupted command may or may not have written one.
     init?(of entry: Entry, becoming properties: JSONObject) {
         let changes: [FilterChange] = entry.versions.compactMap {
             FilterChange(of: entry.type, from: $0.properties, to: properties)
         }
         guard let latest = changes.last else { return nil }
         self = latest
+        for change in changes {
+            former =
+                former.isEmpty || change.former.isEmpty ? [] : former + change.former.filter { !former.contains($0) }
+            changesTarget = changesTarget || change.changesTarget
+        }
     }
 
     /// No filter passes everything.

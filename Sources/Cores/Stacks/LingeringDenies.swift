@@ -93,7 +93,7 @@ struct LingeringDenies {
     }
 
     /// The partition, the region and the account may be wildcards.
-    private func names(leaving text: String) -> Bool {
+    func names(leaving text: String) -> Bool {
         guard let arn = arns[Self.stem(of: text)] else { return false }
         let places: [Substring] = arn.split(separator: ":", omittingEmptySubsequences: false)
         return zip(text.split(separator: ":", omittingEmptySubsequences: false), places).prefix(5)

@@ -17,7 +17,7 @@ struct PlanEffects {
     }
 
     fileprivate func mayLiftDeny(before later: PlanEffects) -> Bool {
-        if access.removesDeny, later.removesResources { return true }
+        if (access.removesDeny && later.removesResources) || (removesResources && later.access.addsDeny) { return true }
         return access.mayGrantMore && later.access.mayGrantLess
             && AccessChange(uniting: [access, later.access]).mixesDirections
     }
@@ -26,10 +26,16 @@ struct PlanEffects {
 extension Planner {
     func effects(deleting deleted: [Entry], writes: [AccessWrite], senders: [ChangedSender]) -> PlanEffects {
         let dropsReceiver: Bool = deleted.contains { $0.identity != nil && forwarding.route(of: $0).bus != nil }
+        // What a reader deletes depends on its filters, and on what its function reports.
+        let dropsReader: Bool = senders.contains {
+            FilteredReader(of: $0.entry.type, $0.entry.earliest.properties) != nil
+        }
+        let changesReports: Bool = steps.contains { $0.changed.contains("FunctionResponseTypes") }
+        let narrows: Bool = steps.contains { $0.narrowsRoute || $0.matching?.changesTargets == true }
         return PlanEffects(
-            widensRoutes: steps.contains(where: \.widensRoute),
-            narrowsRoutes: dropsReceiver || steps.contains { $0.narrowsRoute || $0.matching?.changesTargets == true },
-            changesSenders: senders.contains { $0.reshapes || !$0.buses.isEmpty },
+            widensRoutes: changesReports || steps.contains(where: \.widensRoute),
+            narrowsRoutes: dropsReceiver || dropsReader || changesReports || narrows,
+            changesSenders: !senders.isEmpty,
             removesResources: !leavingSubjects.isEmpty,
             access: AccessChange(uniting: writes.map(\.access))
         )
@@ -51,8 +57,8 @@ extension [StackPlan] {
                 }
                 if plan.effects.mayLiftDeny(before: later.effects) {
                     result.risks.append(
-                        "\(plan.name) widens access before \(later.name) restricts it or removes a resource, so a Deny may be "
-                            + "missing in between. \(advice) \(later.name)."
+                        "\(plan.name) changes access or removes a resource before \(later.name) does, so a Deny may be missing in between. "
+                            + "\(advice) what adds Denies. Remove Denies last."
                     )
                 }
             }

@@ -17,34 +17,44 @@ extension Planner {
     }
 
     /// The entries that are deleted, replaced, retained or abandoned.
-    var leavingEntries: [Entry] { former.sortedEntries.filter { !taken.contains($0.key) } }
+    var leavingEntries: [Entry] {
+        let obstacles: Set<TextKey> = Set(steps.flatMap(\.obstacles))
+        return former.sortedEntries.filter { !taken.contains($0.key) || obstacles.contains($0.key) }
+    }
 
     /// Those of them that a Deny may protect or bind.
     var leavingSubjects: [Entry] {
         leavingEntries.filter { (entry: Entry) -> Bool in
             let exists: Bool = record.entries[entry.key] != nil || request.abandons.contains(entry.logicalID)
-            return exists && entry.identity != nil && (Activity.holdsData(entry.type) || entry.holderKey != nil)
+            return exists && entry.identity != nil && !Activity.grantsAccess(entry.type)
         }
     }
 
     /// A policy that comes or goes with all its holders is not among them.
     func accessWrites(deleting deleted: [Entry]) -> [AccessWrite] {
-        var writes: [AccessWrite] = []
-        for step in steps where step.change != nil && !step.isForNewHolders {
-            let isAtomic: Bool = step.isNew || step.access.documents.count == 1
-            let access: AccessChange = resolvingLinks(of: step.access)
-            writes.append(AccessWrite(logicalID: step.resource.logicalID, access: access, isAtomic: isAtomic))
-        }
         let holders: Set<TextKey> = Set(deleted.compactMap(\.holderKey))
+        func losesAllHolders(_ policy: Entry) -> Bool {
+            !policy.holderKeys.isEmpty && holders.isSuperset(of: policy.holderKeys)
+        }
+        var writes: [AccessWrite] = []
+        for step in steps where step.change != nil {
+            // What an interrupted command has left is in use, unless this one only completes it.
+            let isFresh: Bool = step.kind == .create || (step.isNew && step.changed.isEmpty)
+            let movesOn: Bool = losesAllHolders(step.entry) && (!step.denies.isEmpty || !step.entry.denies)
+            if step.hasOnlyNewHolders, isFresh || movesOn { continue }
+            let isAtomic: Bool = isFresh || (step.access.documents.count == 1 && !step.changesRole)
+            writes.append(AccessWrite(logicalID: step.resource.logicalID, access: effect(of: step), isAtomic: isAtomic))
+        }
         for entry in deleted where Activity.grantsAccess(entry.type) {
             // The identities that list a managed policy have their own changes.
             let isUnattached: Bool = entry.holderKeys.isEmpty && entry.type == Activity.managedPolicy
-            if isUnattached || (!entry.holderKeys.isEmpty && holders.isSuperset(of: entry.holderKeys)) { continue }
-            var access: AccessChange = AccessChange()
-            for version in entry.versions {
-                access.formUnion(AccessChange(of: entry.type, from: version.properties, to: [:]))
+            if isUnattached || losesAllHolders(entry) { continue }
+            let changes: [AccessChange] = entry.versions.map {
+                AccessChange(of: entry.type, from: $0.properties, to: [:])
             }
-            writes.append(AccessWrite(logicalID: entry.logicalID, access: access, isAtomic: true))
+            writes.append(
+                AccessWrite(logicalID: entry.logicalID, access: AccessChange(uniting: changes), isAtomic: true)
+            )
         }
         return writes.filter { $0.access.mayGrantMore || $0.access.mayGrantLess }
     }
@@ -56,7 +66,8 @@ extension Planner {
             let ids: String = writes.map(\.logicalID).joined(separator: ", ")
             risks.append(
                 "The changes of \(ids) both restrict and widen access, and involve a Deny. In between, it may be missing. To avoid that, "
-                    + "add Denies and remove Allows in one deployment, and add Allows and remove Denies in the next."
+                    + "add Denies and remove Allows in one deployment, and add Allows and remove Denies in the next. "
+                    + "Change a role, a membership or an attachment in a deployment of its own."
             )
         }
         let lifting: [String] = writes.filter(\.access.removesDeny).map(\.logicalID)
@@ -71,13 +82,21 @@ extension Planner {
         return risks
     }
 
-    /// An attachment or a membership counts as an Allow, and as a Deny unless it is known to have none.
-    private func resolvingLinks(of access: AccessChange) -> AccessChange {
+    /// An attachment or a membership counts as an Allow, and as a Deny unless it is known to have none. Another role is another set of
+    /// Allows, and a boundary denies what it does not allow.
+    private func effect(of step: Step) -> AccessChange {
+        let access: AccessChange = step.access
+        let arn: JSONValue? = step.entry.identity.map { .string($0.reference) }
+        let isBoundary: Bool =
+            step.entry.type == Activity.managedPolicy && arn != nil
+            && former.entries.values.contains { $0.versions.contains { $0.properties[Entry.boundary] == arn } }
         var result: AccessChange = access
-        result.addsAllow = access.addsAllow || access.addsLink
-        result.removesAllow = access.removesAllow || access.removesLink
-        result.addsDeny = access.addsDeny || access.addedLinks.contains(where: mayDeny)
-        result.removesDeny = access.removesDeny || access.removedLinks.contains(where: mayDeny)
+        result.addsAllow = access.addsAllow || access.addsLink || step.changesRole
+        result.removesAllow = access.removesAllow || access.removesLink || step.changesRole
+        result.addsDeny =
+            access.addsDeny || access.addedLinks.contains(where: mayDeny) || (isBoundary && access.removesAllow)
+        result.removesDeny =
+            access.removesDeny || access.removedLinks.contains(where: mayDeny) || (isBoundary && access.addsAllow)
         return result
     }
 
@@ -85,25 +104,26 @@ extension Planner {
         let text: String = link.string ?? ""
         if text.contains(":iam::aws:policy/") { return text.contains("Deny") }
         let entries: [Entry] = former.sortedEntries
-        guard text == Step.unknownValue || entries.contains(where: { $0.identity?.reference == text }) else {
-            return true
-        }
+        let linked: Entry? = entries.first { $0.type.hasBytePrefix("AWS::IAM::") && $0.identity?.reference == text }
+        guard text == Step.unknownValue || linked != nil else { return true }
+        if linked?.latest.properties["ManagedPolicyArns"]?.isBlank == false { return true }
         // A group has further policies, so any Deny of an identity counts.
         let recorded: [Entry] = entries.filter { (entry: Entry) -> Bool in
             entry.versions.contains { !JSONValue.object($0.properties).denyStatements.isEmpty }
         }
-        return (recorded + steps.filter(\.hasDeny).map(\.entry)).contains { $0.type.hasBytePrefix("AWS::IAM::") }
+        return (recorded + steps.filter { !$0.denies.isEmpty }.map(\.entry)).contains {
+            $0.type.hasBytePrefix("AWS::IAM::")
+        }
     }
 
-    /// Whether it is a new identity, bus or key, or a new policy that applies only to new resources.
-    func isForNewHolders(_ step: Step) -> Bool {
-        guard step.isNew else { return false }
-        guard Activity.grantsAccess(step.entry.type) else { return true }
+    /// Whether it is a new identity, bus or key, or a policy that applies only to new resources.
+    func hasOnlyNewHolders(_ step: Step) -> Bool {
+        guard Activity.grantsAccess(step.entry.type) else { return step.isNew }
         let properties: [TemplateNode] = (Placement.parentProperties + ["Queue"]).compactMap {
             step.resource.properties[$0]
         }
         let holders: [TemplateNode] = properties.flatMap { $0.list ?? [$0] }
-        guard !holders.isEmpty else { return step.entry.type == Activity.managedPolicy }
+        guard !holders.isEmpty else { return step.isNew && step.entry.type == Activity.managedPolicy }
         return holders.allSatisfy { (holder: TemplateNode) -> Bool in
             let ids: [String] = blueprint.references(in: holder).map(\.logicalID)
             return !ids.isEmpty && step.newNeeds.isSuperset(of: ids)

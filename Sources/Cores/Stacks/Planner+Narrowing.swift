@@ -10,28 +10,33 @@ extension Planner {
     /// A resource that is in use, and sends less or something else afterwards.
     struct ChangedSender {
         let entry: Entry
-        /// Nobody knows what new code sends, or where.
-        let isCode: Bool
-        /// Whether it is the form or the destination of its events that changes.
+        /// Whether the form or the destination of its events changes. Otherwise it only sends less.
         let reshapes: Bool
+        /// Whether a function runs other code or gets other input, or leaves. Nobody knows what that sends, or where.
+        let affectsCode: Bool
         let buses: Set<TextKey>
+        /// The keys of the pipes and mappings that it is known to reach.
+        let readers: [TextKey]
     }
 
-    func changedSenders(deleting deleted: [Entry]) -> [ChangedSender] {
-        var senders: [ChangedSender] = []
-        for step in steps where step.reshapesEvents || step.narrowsRoute || step.stops {
-            let buses: Set<TextKey> = forwarding.buses(behind: step.entry).union(step.route.targets)
-            senders.append(
-                ChangedSender(entry: step.entry, isCode: step.changesCode, reshapes: step.reshapesEvents, buses: buses)
+    var changedSenders: [ChangedSender] {
+        func sender(_ entry: Entry, reshapes: Bool, alsoTo buses: Set<TextKey> = []) -> ChangedSender {
+            let reach: Forwarding.Reach = forwarding.reach(of: entry)
+            return ChangedSender(
+                entry: entry,
+                reshapes: reshapes,
+                affectsCode: (reshapes || entry.type == Activity.function) && !reach.functions.isEmpty,
+                buses: forwarding.buses(behind: entry).union(buses),
+                readers: reach.readers
             )
         }
-        for entry in deleted
-        where entry.identity != nil && (Activity.sends(entry.type) || entry.type == Activity.function) {
-            senders.append(
-                ChangedSender(entry: entry, isCode: false, reshapes: false, buses: forwarding.buses(behind: entry))
-            )
+        let updated: [ChangedSender] = steps.filter { $0.reshapesEvents || $0.narrowsRoute || $0.stops }.map {
+            sender($0.entry, reshapes: $0.reshapesEvents, alsoTo: $0.route.targets)
         }
-        return senders.filter { $0.entry.type != Activity.archive }
+        let leaving: [Entry] = leavingEntries.filter {
+            $0.identity != nil && (Activity.sends($0.type) || $0.type == Activity.function)
+        }
+        return (updated + leaving.map { sender($0, reshapes: false) }).filter { $0.entry.type != Activity.archive }
     }
 
     func risksOfNarrowing(beside senders: [ChangedSender]) -> [String] {
@@ -46,15 +51,22 @@ extension Planner {
                 receiver.filters == nil
                 ? "\(id) stops matching some events while its possible senders change: \(ids). Their former events may find no rule."
                 : "\(id) loses a filter while its possible senders change: \(ids). It would delete their former messages."
-            return "\(loss) To avoid that, narrow it in a later deployment."
+            return "\(loss) To avoid that, narrow it in a later deployment of its own."
         }
     }
 
     private func mayFeed(_ receiver: Step, from sender: ChangedSender) -> Bool {
-        if sender.isCode { return true }
+        if sender.affectsCode { return true }
         if let bus = receiver.route.bus { return sender.buses.contains(bus) }
-        // A sender may name a queue literally, or reach it through code.
-        let source: JSONValue? = FilterChange.source(of: sender.entry.type, in: sender.entry.latest.properties)
-        return receiver.filters != nil && (source == nil || source != receiver.source)
+        guard receiver.filters != nil, let queue = receiver.source?.string else { return false }
+        if FilterChange.source(of: sender.entry.type, in: sender.entry.latest.properties) == receiver.source {
+            return false
+        }
+        // A sender may spell out the ARN of a queue, or end a URL with its name.
+        let name: String = String(queue.split(separator: ":").last ?? "")
+        let namesQueue: Bool = sender.entry.versions.contains {
+            JSONValue.object($0.properties).text.contains(name + "\"")
+        }
+        return sender.reshapes || namesQueue || sender.readers.contains(receiver.entry.key)
     }
 }

@@ -226,7 +226,7 @@ extension Planner {
                 steps.contains { $0.isNew && $0.resource.logicalID == id }
             }
             step.noteChanges(becoming: wanted)
-            step.isForNewHolders = isForNewHolders(step)
+            step.hasOnlyNewHolders = hasOnlyNewHolders(step)
             if step.changesCode {
                 step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets
             }

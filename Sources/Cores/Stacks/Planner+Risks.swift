@@ -15,11 +15,13 @@ struct Warnings {
 extension Planner {
     func warnings(of ordered: [Step], retained: Set<TextKey>) -> Warnings {
         let deleted: [Entry] = record.sortedEntries.filter { !taken.contains($0.key) && !retained.contains($0.key) }
-        let writes: [AccessWrite] = accessWrites(deleting: deleted)
-        let senders: [ChangedSender] = changedSenders(deleting: deleted)
+        let obstacles: [Entry] = steps.flatMap(\.obstacles).compactMap { record.entries[$0] }
+        let writes: [AccessWrite] = accessWrites(deleting: deleted + obstacles)
+        let senders: [ChangedSender] = changedSenders
         var warnings: Warnings = ordered.warningsOfOrder()
-        warnings.effects = effects(deleting: deleted, writes: writes, senders: senders)
-        warnings.risks += risks(of: writes) + ordered.risksOfAdoptions() + risksOfPairs() + risksOfConditions()
+        warnings.effects = effects(deleting: deleted + obstacles, writes: writes, senders: senders)
+        warnings.risks +=
+            risks(of: writes) + ordered.risksOfAdoptions() + risksOfPairs() + risksOfConditions(beside: writes)
         warnings.risks += risksOfNarrowing(beside: senders) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfFilteredReaders()
         warnings.risks += risksOfReplacedBuses() + risksOfKeys()
@@ -119,10 +121,11 @@ extension Planner {
     }
 
     /// A condition is not evaluated, so the order of a policy and of what it tests is open.
-    private func risksOfConditions() -> [String] {
+    private func risksOfConditions(beside writes: [AccessWrite]) -> [String] {
         let denying: [Entry] = former.sortedEntries.filter { !$0.denyTexts.isEmpty }
-        let testsTags: Bool = denying.contains { $0.denyTexts.contains { $0.lowercased().contains("tag/") } }
-        let changesAccess: Bool = steps.contains { $0.access.restricts || $0.access.addsAllow }
+        let denies: [String] = denying.flatMap(\.denyTexts) + steps.flatMap(\.denies).map(\.text)
+        let testsTags: Bool = denies.contains { $0.lowercased().contains("tag/") }
+        let changesAccess: Bool = !writes.isEmpty
         let tested: [Step] = steps.filter { (step: Step) -> Bool in
             if step.changed.contains("Tags"), testsTags, changesAccess { return true }
             return step.changed.contains("Path")

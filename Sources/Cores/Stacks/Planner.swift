@@ -94,6 +94,10 @@ struct Planner {
         record.failure = nil
         record.pendingExports = exports.pendingExports
         record.pendingImports = exports.imports
+        let leaving: [Entry] = leavingEntries
+        for index in steps.indices {
+            steps[index].losesTarget = steps[index].matching?.losesTarget(besides: leaving) == true
+        }
         let ordered: [Step] = steps.inExecutionOrder()
         let deployment: Deployment = Deployment(
             blueprint: blueprint,

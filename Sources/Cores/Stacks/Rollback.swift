@@ -69,7 +69,7 @@ struct Rollback {
                 continue
             }
             if try restoreKeepingDenies(entry) { lingering.append(entry.key) }
-            run.noteChange(of: entry)
+            run.noteChange(of: entry, reshaping: entry.undoingOfRule?.changesTargets ?? true)
         }
         // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
         let stuck: [Entry] = run.record.sortedEntries.filter {
@@ -124,7 +124,9 @@ struct Rollback {
             return "it may have a Deny that limits an Allow of \(grant), which stays"
         }
         let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
-        let narrows: Bool = narrowsFilters || entry.undoingOfRule?.narrows == true
+        let rule: RuleChange? = entry.undoingOfRule
+        let new: [Entry] = run.record.entries.values.filter { $0.role == .new }
+        let narrows: Bool = narrowsFilters || rule?.narrows == true || rule?.losesTarget(besides: new) == true
         if narrows, run.isFedByLeftover(entry) {
             return "a resource that stays may send what only its new form matches"
         }

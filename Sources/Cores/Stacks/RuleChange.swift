@@ -49,8 +49,14 @@ struct RuleChange {
     /// Whether a former target goes, or gets its events in another form.
     var changesTargets: Bool { formers.contains { !$0.deliveries.allSatisfy(wanted.deliveries.contains) } }
     var addsTargets: Bool { formers.contains { !wanted.targets.allSatisfy($0.targets.contains) } }
-    /// Whether a former target goes, and none takes its place.
-    var onlyDropsTargets: Bool { !addsTargets && formers.contains { !$0.targets.allSatisfy(wanted.targets.contains) } }
+
+    /// Whether a former target goes that is not among the `leaving` resources.
+    func losesTarget(besides leaving: [Entry]) -> Bool {
+        let lost: [JSONValue] = formers.flatMap(\.targets).filter { !wanted.targets.contains($0) }
+        guard !lost.isEmpty else { return false }
+        let known: LingeringDenies = LingeringDenies(for: leaving)
+        return lost.contains { !known.names(leaving: $0.string ?? "") }
+    }
 
     /// Whether it may give up events that the other takes over. If it changes first, neither has them in between.
     func mayHandEvents(to other: RuleChange) -> Bool {

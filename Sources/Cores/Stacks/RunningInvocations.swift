@@ -22,11 +22,12 @@ struct RunningInvocations {
         endOfEarlier = changedAt.map { $0 + (entries.map { recorded.reach(of: $0).longest }.max() ?? .zero) }
     }
 
-    /// Call it after a resource is updated, restored or deleted, with its former entry.
-    mutating func noteChange(of entry: Entry, at now: Duration) {
+    /// Call it after a resource is updated, restored or deleted, with its former entry. With `reshaping`, the functions behind it
+    /// run other code, or get other input.
+    mutating func noteChange(of entry: Entry, reshaping: Bool, at now: Duration) {
         guard entry.identity != nil else { return }
         let reach: Forwarding.Reach = forwarding.reach(of: entry)
-        if entry.type == Activity.function || entry.type == "AWS::Lambda::Alias" {
+        if reshaping, !reach.functions.isEmpty {
             endOfCode = max(endOfCode ?? now, now + reach.longest)
         }
         busEnds.merge(reach.buses.mapValues { now + $0 }, uniquingKeysWith: max)

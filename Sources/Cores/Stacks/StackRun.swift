@@ -296,7 +296,9 @@ final class StackRun {
         throw unfinished("It could not wait for running invocations.")
     }
 
-    func noteChange(of former: Entry) { invocations.noteChange(of: former, at: inspector.site.clock.elapsed) }
+    func noteChange(of former: Entry, reshaping: Bool = false) {
+        invocations.noteChange(of: former, reshaping: reshaping, at: inspector.site.clock.elapsed)
+    }
 
     /// Writes the record, and releases the lease.
     func finish() throws(StackError) {

@@ -35,10 +35,14 @@ struct Step {
     /// For a function whose code changes: the buses to which that may send new kinds of events.
     var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
-    /// Whether the template gives it a Deny.
-    var hasDeny: Bool = false
-    /// See ``Planner/isForNewHolders(_:)``.
-    var isForNewHolders: Bool = false
+    /// The Denies that the template gives it.
+    var denies: [JSONValue] = []
+    /// See ``Planner/hasOnlyNewHolders(_:)``.
+    var hasOnlyNewHolders: Bool = false
+    /// Whether it, or one of its targets, stops acting with a role.
+    var changesRole: Bool = false
+    /// Whether it is a rule that loses a target which does not leave the stack.
+    var losesTarget: Bool = false
     var filters: FilterChange?
     /// For a pipe or a mapping, as the template wants it: its queue, whether it runs, and its filters if it does.
     var source: JSONValue?
@@ -63,7 +67,7 @@ struct Step {
 
     /// Whether a function or an alias that is in use may send or return something else afterwards.
     var changesCode: Bool {
-        !isNew && entry.type.hasBytePrefix("AWS::Lambda::")
+        kind != .create && entry.type.hasBytePrefix("AWS::Lambda::")
             && changed.contains(where: ["Code", "Environment", "Handler", "FunctionVersion"].contains)
     }
 
@@ -71,28 +75,28 @@ struct Step {
     var reshapesEvents: Bool {
         let shaping: [String] =
             Route.targetProperties + ["TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
-        return changesCode || (matching?.changesTargets ?? (!isNew && changed.contains(where: shaping.contains)))
+        return changesCode || (matching?.changesTargets ?? changed.contains(where: shaping.contains))
     }
 
     /// Whether it is in use, and drops events afterwards that it takes now.
     var narrowsRoute: Bool {
-        matching?.narrows == true || matching?.onlyDropsTargets == true || filters?.narrows == true
+        matching?.narrows == true || losesTarget || filters?.narrows == true
     }
 
     /// Whether it may take events that nothing has taken before.
     var widensRoute: Bool {
         guard change != nil else { return false }
-        return filters != nil || (matching.map { $0.widens || $0.addsTargets } ?? (route.bus != nil))
+        return filters != nil || (matching.map { $0.widens || $0.addsTargets } ?? (route.bus != nil || reader != nil))
     }
 
     /// Whether it is a sender that is stopped or disabled.
-    var stops: Bool { !isNew && !isRunning && Activity.brake(of: entry.type).map { changed.contains($0.key) } == true }
+    var stops: Bool { !isRunning && Activity.brake(of: entry.type).map { changed.contains($0.key) } == true }
 
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted) {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
         let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
-        hasDeny = !JSONValue.object(properties).denyStatements.isEmpty
+        denies = JSONValue.object(properties).denyStatements
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
         guard kind != .create else {
             access = AccessChange(of: entry.type, from: [:], to: properties)
@@ -103,7 +107,9 @@ struct Step {
         for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: properties)) }
         filters = FilterChange(of: entry, becoming: properties)
         changed = entry.versions.flatMap(wanted.changes)
-        matching = isNew ? nil : RuleChange(of: entry.type, from: formers, to: properties)
+        matching = RuleChange(of: entry.type, from: entry.versions.map(\.properties), to: properties)
+        let roles: [JSONValue] = JSONValue.object(properties).roles
+        changesRole = formers.contains { !JSONValue.object($0).roles.allSatisfy(roles.contains) }
         changesARN = formers.contains { $0["Path"] != properties["Path"] }
     }
 

@@ -94,6 +94,7 @@ struct Survey {
             else { continue }
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
+        result.risks += removed.risksOfMixedPolicies()
         let denying: [Entry] = removed.filter(\.denies)
         for policy in denying where Activity.mergesStatements(policy.type) {
             guard !removed.contains(where: policy.isPolicy) else { continue }

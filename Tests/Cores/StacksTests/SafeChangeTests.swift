@@ -111,6 +111,90 @@ import Testing
         #expect(try plan(attached + policy("A", [])).risks == [])
     }
 
+    @Test func aReplacedFunctionMayStillSendToAnyRule() throws {
+        try bench.deploy(Self.queue + Self.function + ",'FunctionName':'f'" + rule("A", "'x'", to: "Q", "F"))
+        let renamed = Self.queue + Self.function + ",'FunctionName':'g'"
+        #expect(try plan(renamed + rule("A", "'x'", to: "Q", "F")).risks == [])
+        #expect(try plan(renamed + rule("A", "'y'", to: "Q", "F")).risks.contains { $0.hasPrefix("A stops") })
+    }
+
+    @Test func aTargetIsExchangedOnlyWithoutNewCodeAndAfterTheFormerInvocations() throws {
+        let common = Self.queue + "\nOther SQS::Queue" + Self.function + ",'Timeout':60"
+        try bench.deploy(common + rule("A", "'x'", to: "Q"))
+        bench.scene.code.files["src"] = "two"
+        #expect(try plan(common + rule("A", "'x'", to: "Other")).risks.contains { $0.hasPrefix("A stops") })
+        try bench.deploy(common + rule("A", "'x'", to: "Q", "Other"), consent: StackConsent())
+        let start = bench.scene.site().clock.elapsed
+        try bench.deploy(common + rule("A", "'x'", to: "Other"), consent: StackConsent())
+        #expect(bench.scene.site().clock.elapsed - start > .seconds(55))
+    }
+
+    private func interrupt(after operation: String, _ command: () throws -> Void) {
+        bench.scene.fault = { $0.operation == operation ? .diesAfter : nil }
+        #expect(bench.failure(command) != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+    }
+
+    @Test func whatAnInterruptedDeploymentHasCreatedIsInUse() throws {
+        let common = Self.queue + Self.function
+        interrupt(after: "PutTargets") { try bench.deploy(common + rule("A", "'x'", to: "Q", "F")) }
+        #expect(try plan(common + rule("A", "'x'", to: "Q", "F")).risks == [])
+        bench.scene.code.files["src"] = "two"
+        #expect(try plan(common + rule("A", "'y'", to: "Q", "F")).risks.contains { $0.hasPrefix("A stops") })
+    }
+
+    @Test func soIsWhatAnInterruptedDeletionHasLeft() throws {
+        let common = Self.queue + "\n" + Self.user
+        let former = common + policy("A", ["Deny SendMessage"]) + policy("B", [])
+        let rules = rule("First", "'x'", to: "Q")
+        try bench.deploy(former + rules)
+        interrupt(after: "RemoveTargets") { try bench.delete() }
+        #expect(try plan(former + rules).risks == [])
+        let moved = common + policy("A", []) + policy("B", ["Deny SendMessage"])
+        #expect(try plan(moved + rules).risks.contains { $0.hasPrefix("The changes of A, B both restrict and widen") })
+    }
+
+    @Test func aFunctionLeavesARoleBeforeThatLosesADeny() throws {
+        func resources(role: String, _ effect: String) -> String {
+            Self.role.replacing("\nR ", with: "Next ") + Self.function.replacing("@R.Arn", with: "@\(role).Arn")
+                + "\nD IAM::Policy 'Roles':[@R],'PolicyName':'d',\(document(["\(effect) SendMessage"]))"
+        }
+        try bench.deploy(resources(role: "R", "Deny"))
+        #expect(try plan(resources(role: "Next", "Deny")).risks == [])
+        #expect(try plan(resources(role: "Next", "Allow")).risks.contains { $0.contains("both restrict and widen") })
+    }
+
+    @Test func aBoundaryDeniesWhatItDoesNotAllow() throws {
+        func resources(boundary: [String], granted: [String]) -> String {
+            Self.user + ",'PermissionsBoundary':@M\nM IAM::ManagedPolicy \(document(["Allow ListQueues"] + boundary))"
+                + policy("A", granted)
+        }
+        try bench.deploy(resources(boundary: [], granted: ["Allow SendMessage"]))
+        #expect(try plan(resources(boundary: ["Allow SendMessage"], granted: [])).risks.count == 1)
+    }
+
+    @Test func aRenamedQueueTakesItsPolicyAlong() throws {
+        func resources(_ name: String) -> String {
+            "Q SQS::Queue 'QueueName':'\(name)'\nP SQS::QueuePolicy 'Queues':[@Q],"
+                + document(["Allow SendMessage", "Deny PurgeQueue"], principal: "'Principal':'*',")
+        }
+        try bench.deploy(resources("a"))
+        try bench.deploy(resources("b"), consent: StackConsent(deletes: true))
+        #expect(try bench.attribute("Policy", of: "b")?.contains("Deny") == true)
+    }
+
+    @Test func policiesThatLimitEachOtherAreNotDeletedTogether() throws {
+        try bench.deploy(Self.user + policy("A", ["Deny SendMessage"]) + policy("B", []))
+        #expect(try bench.engine().planDeletion(of: "app").risks == [])
+        try bench.deploy(Self.user + policy("A", ["Deny SendMessage"]) + policy("B", ["Deny PurgeQueue"]))
+        #expect(
+            try bench.engine().planDeletion(of: "app").risks.map {
+                $0.hasPrefix("Several policies of AWS::IAM::User u")
+            } == [true]
+        )
+    }
+
     /// The risks of an app whose stacks `first` and `second` change in this order.
     private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
         let names = ["first", "second"]
@@ -134,7 +218,10 @@ import Testing
             from: [stack("A", denies: movesToLater), stack("B", denies: !movesToLater)],
             to: [stack("A", denies: !movesToLater), stack("B", denies: movesToLater)]
         )
-        #expect(risks.map { $0.hasPrefix("first widens access before second") } == (movesToLater ? [true] : []))
+        #expect(
+            risks.map { $0.hasPrefix("first changes access or removes a resource before second") }
+                == (movesToLater ? [true] : [])
+        )
     }
 
     @Test(arguments: [false, true]) func aSenderFollowsTheRulesOfOtherStacks(isSenderFirst: Bool) throws {

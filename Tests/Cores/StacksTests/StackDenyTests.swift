@@ -88,7 +88,7 @@ import Testing
         try bench.deploy(resources("q"))
         let retaining = try bench.request(resources("next", "|'UpdateReplacePolicy':'Retain'"))
         let risks = try bench.engine().plan(retaining).risks
-        #expect(risks.contains { $0.hasPrefix("A Deny of P, Inline, Managed changes or goes") })
+        #expect(risks.contains { $0.hasPrefix("A Deny of P changes or goes") })
 
         let key = try bench.call(.iam, "CreateAccessKey", "'UserName':'q'")["AccessKey"]?.object?["AccessKeyId"]?.string
         bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
