@@ -13,6 +13,8 @@ package struct ResourceSite {
     package var account: String
     /// What the stack still needs. An update or a deletion does not remove these.
     package var keptParts: SharedParts = SharedParts()
+    /// Whether an update may remove a target or a policy before it adds the next one, if a quota has no capacity for both.
+    package var acceptsGaps: Bool = false
     /// Copies of a site share them.
     let archives: CodeArchives = CodeArchives()
 
@@ -135,6 +137,13 @@ package protocol ResourceType: Sendable {
     /// The data that a deletion would destroy, such as "3 messages"; nil if there is none.
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String?
 
+    /// Whether a deletion must take a Deny from it while it can still be used.
+    func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool
+
     /// The properties in which `live` differs from `spec`, apart from defaults, spelling, secrets and what others may add.
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String]
+}
+
+extension ResourceType {
+    package func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool { false }
 }

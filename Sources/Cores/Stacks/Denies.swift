@@ -93,18 +93,12 @@ extension [Entry] {
     /// For resources that are deleted. Policies without a Deny go first, but of several with one, any may limit an Allow of another.
     func risksOfMixedPolicies() -> [String] {
         var documents: [TextKey: [JSONValue]] = [:]
+        let holders: Set<TextKey> = Set(compactMap(\.holderKey))
         for entry in self {
-            let properties: JSONObject = entry.latest.properties
-            for key in Set(entry.holderKeys) { documents[key, default: []].append(.object(properties)) }
-            guard let key = entry.holderKey, entry.type.hasBytePrefix("AWS::IAM::") else { continue }
-            documents[key, default: []] += properties["Policies"]?.array ?? []
-            for arn in properties["ManagedPolicyArns"]?.array ?? [] where arn.string?.contains(":iam::aws:") != true {
-                let managed: Entry? = first { $0.identity?.reference == arn.string }
-                documents[key, default: []].append(.object(managed?.latest.properties ?? ["Effect": "Deny"]))
+            for key in Set(entry.holderKeys).subtracting(holders) {
+                documents[key, default: []].append(.object(entry.latest.properties))
             }
         }
-        // The policies of a queue or a bus outlast it.
-        for key in filter({ !$0.type.hasBytePrefix("AWS::IAM::") }).compactMap(\.holderKey) { documents[key] = nil }
         return documents.sorted { $0.key < $1.key }.compactMap { (key: TextKey, all: [JSONValue]) -> String? in
             let denying: [JSONValue] = all.filter { !$0.denyStatements.isEmpty }
             guard denying.count > 1, denying.contains(where: { $0.statements.count > $0.denyStatements.count }) else {

@@ -113,6 +113,8 @@ struct Inspector {
         case done
         case nothingFound
         /// With the description of the data that must stay.
+        /// See ``ResourceType/outlastsItsDeny(_:at:)``.
+        case exposing
         case withheld(String)
     }
 
@@ -128,6 +130,7 @@ struct Inspector {
             {
                 return .withheld(contents)
             }
+            if !site.acceptsGaps, try type.outlastsItsDeny(live, at: site) { return .exposing }
             result = .done
             var whole: ResourceSpec = spec(entry, settings.properties).adopting(policies, at: site)
             whole.keepsData = consent != .everything

@@ -44,6 +44,7 @@ final class StackRun {
     ) {
         var leased: ResourceSite = site
         leased.caller = lease
+        leased.acceptsGaps = consent.acceptsRisks
         self.plan = plan
         self.consent = consent
         self.lease = lease
@@ -188,6 +189,8 @@ final class StackRun {
             return describe(error)
         }
         switch deletion {
+        case .exposing:
+            return "its sessions would be without its Deny for a moment (--accept-risks)"
         case .withheld(let contents):
             if removesDenies {
                 let limit: String = "only if it names its ARN, or is in its own policy. Check who can read it."

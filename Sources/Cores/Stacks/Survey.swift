@@ -24,6 +24,8 @@ struct Survey {
     private var retained: [Entry] = []
     private var abandoned: [Entry] = []
     private var deleted: [TextKey: [Entry]] = [:]
+    /// The logical ids of those that lose a Deny before they are deleted.
+    private var exposed: [String] = []
     /// Whether the resources of the template are done.
     private var isRemoving: Bool = false
     private var entriesByID: [TextKey: [Entry]] = [:]
@@ -78,6 +80,10 @@ struct Survey {
             let contents: String? = try read(entry) { () throws(CallFailure) -> String? in
                 try inspector.type(of: entry).contents(of: live, at: inspector.site)
             }
+            let isExposed: Bool = try read(entry) { () throws(CallFailure) -> Bool in
+                try inspector.type(of: entry).outlastsItsDeny(live, at: inspector.site)
+            }
+            if isExposed { exposed.append(entry.logicalID) }
             deleted[TextKey(entry.logicalID), default: []].append(entry)
             return Removal(action: .delete, contents: contents)
         }
@@ -95,6 +101,10 @@ struct Survey {
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
         result.risks += removed.risksOfMixedPolicies()
+        result.risks += exposed.map {
+            "The role \($0) must lose its policies before it can be deleted, so its sessions are without its Deny for a moment. "
+                + "To avoid that, remove all that allows them access, and then the Deny, in earlier deployments."
+        }
         let denying: [Entry] = removed.filter(\.denies)
         for policy in denying where Activity.mergesStatements(policy.type) {
             guard !removed.contains(where: policy.isPolicy) else { continue }

@@ -76,7 +76,7 @@ import Testing
         let old = try bench.spec(rule(["a:q", "b:q2", "c:c", "d:d", "e:e"]))
         let new = try bench.spec(rule(["f:q", "g:g", "c:c", "d:d", "e:e"]))
         try bench.create(old)
-        try bench.update(old, to: new)
+        try bench.update(old, to: new, acceptsGaps: true)
         #expect(try targetIDs(bench) == ["c", "d", "e", "f", "g"])
         let excess = try bench.spec(rule(["f:q", "g:g", "c:c", "d:d", "e:e", "h:h"]))
         #expect(bench.failure { try bench.update(new, to: excess) }.contains("LimitExceededException"))

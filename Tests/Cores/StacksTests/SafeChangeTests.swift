@@ -1,3 +1,4 @@
+import EventModel
 import StackCalls
 import StackResources
 import Stacks
@@ -185,14 +186,53 @@ import Testing
     }
 
     @Test func policiesThatLimitEachOtherAreNotDeletedTogether() throws {
-        try bench.deploy(Self.user + policy("A", ["Deny SendMessage"]) + policy("B", []))
+        try bench.call(.iam, "CreateUser", "'UserName':'u'")
+        let denying = policy("A", of: "'u'", ["Deny SendMessage"])
+        try bench.deploy(denying + policy("B", of: "'u'", []))
         #expect(try bench.engine().planDeletion(of: "app").risks == [])
-        try bench.deploy(Self.user + policy("A", ["Deny SendMessage"]) + policy("B", ["Deny PurgeQueue"]))
-        #expect(
-            try bench.engine().planDeletion(of: "app").risks.map {
-                $0.hasPrefix("Several policies of AWS::IAM::User u")
-            } == [true]
-        )
+        try bench.deploy(denying + policy("B", of: "'u'", ["Deny PurgeQueue"]))
+        let risks = try bench.engine().planDeletion(of: "app").risks
+        #expect(risks.map { $0.hasPrefix("Several policies of AWS::IAM::User u") } == [true])
+    }
+
+    @Test(arguments: ["Policy 'PolicyName':'d',", "ManagedPolicy "])
+    func aRoleLosesItsDenyOnlyWithConsentAndRegainsItIfItStays(type: String) throws {
+        func denyCount() throws -> Int {
+            try (bench.call(.iam, "ListRolePolicies", "'RoleName':'r'")["PolicyNames"]?.array?.count ?? 0)
+                + (bench.call(.iam, "ListAttachedRolePolicies", "'RoleName':'r'")["AttachedPolicies"]?.array?.count ?? 0)
+        }
+        let resources = Self.role + ",'RoleName':'r'\nD IAM::\(type)'Roles':[@R],\(document(["Deny SendMessage"]))"
+        let failing = "\nLast Logs::LogStream 'LogGroupName':'none'|'DependsOn':'D'"
+        let failure = bench.failure { try bench.deploy(resources + failing, consent: StackConsent()) }
+        #expect(failure.contains("its sessions would be without its Deny"), "\(failure)")
+        #expect(try denyCount() == 1)
+        try bench.deploy(resources, consent: StackConsent())
+        #expect(try bench.engine().planDeletion(of: "app").risks.map { $0.hasPrefix("The role R must lose") } == [true])
+        bench.scene.fault = { $0.operation == "DeleteRole" ? .refused : nil }
+        #expect(bench.failure { try bench.delete() }.hasPrefix("incomplete"))
+        #expect(try denyCount() == 1)
+        bench.scene.clearFaults()
+        try bench.delete()
+        #expect(try bench.inventory(isComplete: true) == [])
+    }
+
+    @Test func aFullRuleExchangesTargetsOnlyWithConsent() throws {
+        let ids = (1...5).map { "Q\($0)" }
+        func resources(_ prefix: String) -> String {
+            let targets = ids.map { "{'Id':'\(prefix)\($0)','Arn':@\($0).Arn}" }.joined(separator: ",")
+            return ids.map { "\n\($0) SQS::Queue" }.joined()
+                + "\nA Events::Rule 'EventPattern':{'source':['x']},'Targets':[\(targets)]"
+        }
+        try bench.deploy(resources("a"))
+        bench.scene.fault = { call in
+            #expect(call.operation != "RemoveTargets")
+            return nil
+        }
+        let failure = bench.failure { try bench.deploy(resources("b"), consent: StackConsent()) }
+        #expect(failure.hasPrefix("rolledBack") && failure.contains("--accept-risks"), "\(failure)")
+        bench.scene.clearFaults()
+        try bench.deploy(resources("b"))
+        #expect(try bench.changes(resources("b")) == nil)
     }
 
     /// The risks of an app whose stacks `first` and `second` change in this order.

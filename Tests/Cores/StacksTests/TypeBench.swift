@@ -99,8 +99,10 @@ struct TypeBench {
     @discardableResult
     func create(_ spec: ResourceSpec) throws -> ResourceIdentity { try type.create(spec, at: site()) }
 
-    func update(_ former: ResourceSpec, to spec: ResourceSpec) throws {
-        _ = try type.update(try live(former), from: former, to: spec, at: site())
+    func update(_ former: ResourceSpec, to spec: ResourceSpec, acceptsGaps: Bool = false) throws {
+        var site = site()
+        site.acceptsGaps = acceptsGaps
+        _ = try type.update(try live(former), from: former, to: spec, at: site)
     }
 
     func delete(_ spec: ResourceSpec) throws { try type.delete(try live(spec), spec, at: site()) }

@@ -40,12 +40,14 @@ struct RuleTargets {
 
     private let rule: JSONObject
     private let caller: any AWSCaller
+    private let acceptsGaps: Bool
 
     init(of spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
         var key: JSONObject = ["Rule": .string(try spec.text("Name"))]
         key["EventBusName"] = spec.properties["EventBusName"]
         rule = key
         caller = site.caller
+        acceptsGaps = site.acceptsGaps
     }
 
     static func id(_ target: JSONValue) -> String { target.object?["Id"]?.string ?? "" }
@@ -127,6 +129,14 @@ struct RuleTargets {
             return true
         } catch {
             guard hasObsolete, error.code == "LimitExceededException" else { throw error }
+            guard acceptsGaps else {
+                let remedy: String = "Give a new target the Id of one that it replaces, or add --accept-risks."
+                throw CallFailure(
+                    .refused,
+                    code: error.code,
+                    "The rule has no capacity for both its former and its new targets, so events would miss one. \(remedy)"
+                )
+            }
             return false
         }
     }

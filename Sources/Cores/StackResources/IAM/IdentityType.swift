@@ -127,9 +127,50 @@ struct IdentityType: CallSequenceType {
         let inline: [InlinePolicy] = policies(of: holder, in: live.properties)
         for policy in inline where !policy.denies { try policy.delete(at: site) }
         let links: JSONObject = live.properties.restricting(["ManagedPolicyArns"], to: spec.properties)
-        try link(holder, live: links, from: spec.properties, to: [:], at: site)
-        for policy in inline where policy.denies { try policy.delete(at: site) }
-        try site.caller.callIfPresent(.iam, "Delete\(noun)", holder.input())
+        do throws(CallFailure) {
+            try link(holder, live: links, from: spec.properties, to: [:], at: site)
+            for policy in inline where policy.denies { try policy.delete(at: site) }
+            try site.caller.callIfPresent(.iam, "Delete\(noun)", holder.input())
+        } catch {
+            throw restoringDenies(of: holder, live, after: error, at: site)
+        }
+    }
+
+    /// IAM deletes no identity that has a policy. A user without keys and a group without members cannot act, but a role's sessions can.
+    func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool {
+        guard kind == .role else { return false }
+        if live.properties["Policies"]?.denyStatements.isEmpty == false { return true }
+        for arn in live.properties.strings(in: "ManagedPolicyArns") where try mayDeny(arn, at: site) { return true }
+        return false
+    }
+
+    /// Returns the failure to report.
+    private func restoringDenies(
+        of holder: PolicyHolder,
+        _ live: LiveResource,
+        after failure: CallFailure,
+        at site: ResourceSite
+    ) -> CallFailure {
+        do throws(CallFailure) {
+            for policy in policies(of: holder, in: live.properties) where policy.denies {
+                if try holder.inlineDocument(named: policy.name, at: site) == nil { try policy.put(at: site) }
+            }
+            let attached: [String] = try holder.names(
+                "ListAttached\(noun)Policies",
+                items: "AttachedPolicies",
+                field: "PolicyArn",
+                at: site
+            )
+            for arn in live.properties.strings(in: "ManagedPolicyArns") where !attached.hasIAMName(arn) {
+                if try mayDeny(arn, at: site) { try holder.attach(arn, at: site) }
+            }
+            return failure
+        } catch {
+            guard error.kind != .missing else { return failure }
+            var result: CallFailure = failure
+            result.message += " The \(holder.title) may have lost a Deny: \(error)"
+            return result
+        }
     }
 
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String] {

@@ -102,6 +102,7 @@ struct InlinePolicy {
                 try policy.put(at: site)
             } catch {
                 guard error.code == "LimitExceeded", !obsolete.isEmpty else { throw error }
+                guard site.acceptsGaps || !obsolete.contains(where: \.denies) else { throw error }
                 while let other = obsolete.popLast() { try other.delete(at: site) }
                 try policy.put(at: site)
             }
