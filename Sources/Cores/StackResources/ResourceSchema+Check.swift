@@ -160,6 +160,12 @@ private struct PropertyCheck {
         do throws(JSONError) {
             let parsed: JSONValue = try JSONValue(parsing: text)
             guard parsed.object != nil else { return mistyped(given, shape, at: path) }
+            // The record would not show the Deny.
+            if given.isSecret, !parsed.denyStatements.isEmpty {
+                errors.append(
+                    given.error("\(path) has a secret and a Deny, so it must be written as an object, not as JSON text")
+                )
+            }
             // Any part of the text may be the secret, also a key, so the document stays in one piece.
             return given.isSecret
                 ? StackValue(line: given.line, .scalar(parsed), isSecret: true) : StackValue(parsed, line: given.line)

@@ -190,7 +190,10 @@ extension LiveResource {
             // A service may spell a whole policy in its own way, which only the type recognizes.
             let matches: Int = drifts.count { !$0.contains(property) }
             let isExplained: Bool = isMerged || property == "Policies" ? matches == drifts.count : matches > 0
-            var values: [JSONValue] = isExplained ? [] : [member.value]
+            // The policy of a key is no drift until a template has one.
+            let isTakenOver: Bool =
+                property == Entry.keyPolicy && wanted[property] != nil && recorded.allSatisfy { $0[property] == nil }
+            var values: [JSONValue] = isExplained && !isTakenOver ? [] : [member.value]
             let own: [JSONValue] = (recorded + [wanted]).compactMap { $0[property] }
             if property == "Policies" {
                 // The inline policies of others stay.

@@ -7,6 +7,9 @@ struct FilteredReader: Equatable {
     let queue: JSONValue
     let filters: [JSONValue]
 
+    /// Such filters may differ although they compare as equal.
+    var hasSecret: Bool { filters.contains(where: \.hasSecret) }
+
     /// Nil for other resources, and while the queue is unknown.
     init?(of type: String, _ properties: JSONObject) {
         guard let queue = FilterChange.source(of: type, in: properties), let brake = Activity.brake(of: type),
@@ -35,7 +38,7 @@ extension Planner {
             }
             let handlers: [TextKey] = forwarding.functions(behind: entry).map(\.key)
             let keepsRunning: Bool = steps.contains { $0.entry.key == entry.key && $0.isRunning }
-            guard !keepsRunning, !wanted.contains(reader), !leavingQueues.contains(reader.queue),
+            guard !keepsRunning, !wanted.contains(reader) || reader.hasSecret, !leavingQueues.contains(reader.queue),
                 steps.contains(where: { $0.maySupply(reader.queue) && !handlers.contains($0.entry.key) })
             else { continue }
             risks.append(

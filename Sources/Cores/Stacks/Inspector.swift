@@ -133,6 +133,11 @@ struct Inspector {
             if !site.acceptsGaps, try type.outlastsItsDeny(live, at: site) { return .exposing }
             result = .done
             var whole: ResourceSpec = spec(entry, settings.properties).adopting(policies, at: site)
+            if Activity.mergesStatements(entry.type), var document = whole.properties["PolicyDocument"]?.object {
+                // One write removes them all, so that no Allow of one version outlasts a Deny of another.
+                document["Statement"] = .array(entry.versions.flatMap { JSONValue.object($0.properties).statements })
+                whole.properties["PolicyDocument"] = .object(document)
+            }
             whole.keepsData = consent != .everything
             do throws(CallFailure) {
                 try type.delete(live, whole, at: site)

@@ -52,6 +52,7 @@ private struct SharedProperty {
 
 extension Entry {
     static let boundary: String = "PermissionsBoundary"
+    static let keyPolicy: String = "KeyPolicy"
 
     /// Before an attempt with `settings`, adds the parts that it names and that the resource has from others to `outsideParts`.
     mutating func noteOutsideParts(in live: LiveResource, namedBy settings: Settings, type: any ResourceType) {
@@ -60,6 +61,9 @@ extension Entry {
             named == outside || recorded.allSatisfy({ $0[Self.boundary]?.isBlank != false })
         {
             outsideParts[Self.boundary] = outside
+        }
+        if settings.properties[Self.keyPolicy] != nil, recorded.allSatisfy({ $0[Self.keyPolicy] == nil }) {
+            outsideParts[Self.keyPolicy] = live.properties[Self.keyPolicy]
         }
         if settings.properties["Tags"]?.hasSecret == false {
             func tags(_ properties: JSONObject) -> [Tag] { ResourceSpec(owner: "", properties: properties).tags }
@@ -90,6 +94,7 @@ extension Entry {
     func keepingOutsideParts(in restored: JSONObject) -> JSONObject {
         var result: JSONObject = restored
         if let boundary = outsideParts[Self.boundary] { result[Self.boundary] = boundary }
+        if let policy = outsideParts[Self.keyPolicy] { result[Self.keyPolicy] = policy }
         if let list = outsideParts["Tags"]?.array { result["Tags"] = .array((restored["Tags"]?.array ?? []) + list) }
         if let map = outsideParts["Tags"]?.object {
             result["Tags"] = .object(JSONObject((restored["Tags"]?.object?.members ?? []) + map.members))

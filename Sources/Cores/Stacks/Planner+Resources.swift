@@ -225,7 +225,7 @@ extension Planner {
             step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
                 steps.contains { $0.isNew && $0.resource.logicalID == id }
             }
-            step.noteChanges(becoming: wanted)
+            step.noteChanges(becoming: wanted, vault: blueprint.vault)
             step.hasOnlyNewHolders = hasOnlyNewHolders(step)
             if step.changesCode {
                 step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets

@@ -24,7 +24,7 @@ extension Planner {
             risks(of: writes) + ordered.risksOfAdoptions() + risksOfPairs() + risksOfConditions(beside: writes)
         warnings.risks += risksOfNarrowing(beside: senders) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfFilteredReaders()
-        warnings.risks += risksOfReplacedBuses() + risksOfKeys()
+        warnings.risks += risksOfReplacedBuses() + risksOfKeys() + risksOfSkips()
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(
@@ -77,7 +77,8 @@ extension Planner {
         let rivals: [Entry] = former.sortedEntries.filter { (entry: Entry) -> Bool in
             let properties: JSONObject = entry.latest.properties
             return entry.key != step.entry.key && FilterChange.source(of: entry.type, in: properties) == source
-                && FilterChange.filters(of: entry.type, in: properties) != filters
+                && (FilterChange.filters(of: entry.type, in: properties) != filters
+                    || filters.contains(where: \.hasSecret))
         }
         return rivals.map {
             "The new \(step.resource.logicalID) and the former \($0.logicalID) read one queue with different filters. "
@@ -102,6 +103,14 @@ extension Planner {
             return
                 "A Deny of \(carrier.logicalID) involves \(ids), which are replaced or removed together. It may not protect "
                 + "a resource that is left over, or not yet deleted. To keep it in force, change one at a time."
+        }
+    }
+
+    /// A skipped resource does not follow a replacement.
+    private func risksOfSkips() -> [String] {
+        let ids: [String] = replaced.keys.compactMap { former.entries[$0]?.logicalID }
+        return selection.kept.filter { $0.dependencies.contains(where: ids.contains) }.map {
+            "\($0.logicalID) is skipped, but refers to a resource that is replaced. The new one would be without it."
         }
     }
 

@@ -12,12 +12,23 @@ struct Rollback {
     /// The error that ends the command.
     func perform(after cause: String) throws(StackError) -> StackError {
         let problem: TemplateError = TemplateError(line: nil, cause)
+        let lost: [TemplateError] = lostSecrets
         do throws(StackError) {
-            try undo()
+            if lost.isEmpty {
+                try undo()
+            } else {
+                try stop()
+            }
         } catch {
             throw StackError(error.kind, error.message, problems: [problem] + error.problems)
         }
         let name: String = run.plan.name
+        guard lost.isEmpty else {
+            let advice: String =
+                "Remove the cause and repeat the command, or deploy the former template with its secrets:"
+            let message: String = "The deployment of \(name) has failed, and is not rolled back. \(advice)"
+            return StackError(.incomplete, message, problems: [problem] + lost)
+        }
         guard !run.leftovers.isEmpty else {
             return StackError(
                 .rolledBack,
@@ -31,6 +42,29 @@ struct Rollback {
             "\(message) The next deployment or deletion continues from there:",
             problems: [problem] + run.leftovers
         )
+    }
+
+    /// The values with a secret that the deployment has overwritten, and that this command does not have.
+    private var lostSecrets: [TemplateError] {
+        run.record.sortedEntries.filter { $0.role == .current }.compactMap { (entry: Entry) -> TemplateError? in
+            let lost: [JSONObject.Member] = entry.earliest.secrets.members.filter {
+                (secret: JSONObject.Member) -> Bool in
+                !vault.knows(digest: secret.value) && entry.attempts.contains { $0.secrets[secret.key] != secret.value }
+            }
+            guard !lost.isEmpty else { return nil }
+            let paths: String = lost.map(\.key).joined(separator: ", ")
+            return TemplateError(
+                line: nil,
+                "The former \(paths) of \(entry.logicalID) contains a secret, and so is not recorded"
+            )
+        }
+    }
+
+    /// Former values beside new ones would belong to neither template. So the stack stays as after an interruption.
+    private func stop() throws(StackError) {
+        try run.checkContinuation()
+        run.record.status = .incomplete
+        try run.finish()
     }
 
     private func undo() throws(StackError) {
@@ -122,6 +156,9 @@ struct Rollback {
     private func obstacle(toRestoring entry: Entry) throws(StackError) -> String? {
         if entry.undoing.removesDeny || entry.undoing.removesLink, let grant = run.leftGrant {
             return "it may have a Deny that limits an Allow of \(grant), which stays"
+        }
+        if entry.undoing.removesAllow || entry.undoing.removesLink, let user = run.unrestored {
+            return "\(user), which is not restored, may need its new Allows"
         }
         let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
         let rule: RuleChange? = entry.undoingOfRule
@@ -233,15 +270,7 @@ struct Rollback {
         } catch {
             return run.leave(entry, "is not restored: \(run.describe(error))")
         }
-        let lost: [String] = settled.secrets.members.filter { (secret: JSONObject.Member) -> Bool in
-            !vault.knows(digest: secret.value) && entry.attempts.contains { $0.secrets[secret.key] != secret.value }
-        }
-        .map(\.key)
         if let identity { run.record.entries[entry.key]?.identity = identity }
-        guard lost.isEmpty || identity == nil else {
-            let paths: String = lost.joined(separator: ", ")
-            return run.leave(entry, "is restored except for \(paths), since the former secret is not recorded")
-        }
         run.record.entries[entry.key]?.attempts = interim.map { [$0] } ?? []
         guard interim == nil else { return }
         run.record.entries[entry.key]?.outsideParts = [:]

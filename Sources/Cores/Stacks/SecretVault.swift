@@ -57,23 +57,34 @@ final class SecretVault {
     /// The properties with those of their secrets that this command was given too.
     func reveal(_ settings: Settings) -> JSONObject {
         guard !settings.secrets.members.isEmpty else { return settings.properties }
-        return reveal(settings.properties, at: "", digests: settings.secrets)
+        return reveal(settings.properties, at: "", digests: settings.secrets, otherwise: .null)
+    }
+
+    /// The same, with a value that equals no other for each remaining secret. Null would match any.
+    func comparable(_ settings: Settings) -> JSONObject {
+        reveal(settings.properties, at: "", digests: settings.secrets, otherwise: "\u{2}")
     }
 
     func knows(digest: JSONValue) -> Bool { secrets[TextKey(digest.string ?? "")] != nil }
 
-    private func reveal(_ object: JSONObject, at prefix: String, digests: JSONObject) -> JSONObject {
+    private func reveal(_ object: JSONObject, at prefix: String, digests: JSONObject, otherwise: JSONValue)
+        -> JSONObject
+    {
         JSONObject(
-            object.members.map { .init(key: $0.key, value: reveal($0.value, at: prefix + $0.key, digests: digests)) }
+            object.members.map {
+                .init(key: $0.key, value: reveal($0.value, at: prefix + $0.key, digests: digests, otherwise: otherwise))
+            }
         )
     }
 
-    private func reveal(_ value: JSONValue, at path: String, digests: JSONObject) -> JSONValue {
+    private func reveal(_ value: JSONValue, at path: String, digests: JSONObject, otherwise: JSONValue) -> JSONValue {
         switch value {
-        case .null: digests[path]?.string.flatMap { secrets[TextKey($0)] } ?? .null
+        case .null: digests[path]?.string.map { secrets[TextKey($0)] ?? otherwise } ?? .null
         case .array(let elements):
-            .array(elements.enumerated().map { reveal($1, at: "\(path)/\($0)", digests: digests) })
-        case .object(let object): .object(reveal(object, at: path + "/", digests: digests))
+            .array(
+                elements.enumerated().map { reveal($1, at: "\(path)/\($0)", digests: digests, otherwise: otherwise) }
+            )
+        case .object(let object): .object(reveal(object, at: path + "/", digests: digests, otherwise: otherwise))
         default: value
         }
     }

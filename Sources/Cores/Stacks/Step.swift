@@ -93,7 +93,7 @@ struct Step {
     var stops: Bool { !isRunning && Activity.brake(of: entry.type).map { changed.contains($0.key) } == true }
 
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
-    mutating func noteChanges(becoming wanted: Wanted) {
+    mutating func noteChanges(becoming wanted: Wanted, vault: SecretVault) {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
         let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
         denies = JSONValue.object(properties).denyStatements
@@ -103,8 +103,14 @@ struct Step {
             return
         }
         // After an interruption, the resource may have any of them.
-        let formers: [JSONObject] = [entry.settled?.properties ?? [:]] + entry.attempts.map(\.properties)
+        let formers: [JSONObject] = ([entry.settled ?? Settings()] + entry.attempts).map(vault.comparable)
         for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: properties)) }
+        if let live, let drift = change?.drift, !drift.isEmpty,
+            AccessChange(of: entry.type, from: live.properties, to: properties).addsDeny
+        {
+            access.addsDeny = true
+            access.documents.formUnion(drift.map { TextKey($0) })
+        }
         filters = FilterChange(of: entry, becoming: properties)
         changed = entry.versions.flatMap(wanted.changes)
         matching = RuleChange(of: entry.type, from: entry.versions.map(\.properties), to: properties)

@@ -174,7 +174,7 @@ import Testing
         if source == "version" { command = try TypeBench("Lambda::Function", scene: first.scene) }
         let failure = command.failure { try command.update(new, to: old) }
         #expect(source == "denied" ? failure.contains("lambda:RunFunction") : failure.isEmpty, "\(failure)")
-        #expect(try command.drift(old) == (source == "denied" ? ["Code"] : []))
+        #expect(try command.drift(source == "denied" ? new : old) == [])
     }
 
     private final class WithoutDownloads: AWSCaller {

@@ -66,6 +66,89 @@ import Testing
         #expect(try bench.call(.events, "DescribeRule", "'Name':'out'")["EventPattern"]?.string?.contains("b") == true)
     }
 
+    @Test func aFunctionThatIsNotRestoredKeepsItsNewGrants() throws {
+        let all = TypeBench.allowing("sqs:*").filter { $0 != "\n" }
+        try bench.deploy(function("'A':'1'"))
+        var writes = 0
+        bench.scene.fault = { call in
+            guard call.operation.hasPrefix("PUT"), call.operation.hasSuffix("/configuration") else { return nil }
+            writes += 1
+            return writes > 1 ? .refused : nil
+        }
+        let granted = function("'A':'2'") + "\nP IAM::Policy 'Roles':[@R],'PolicyName':'p','PolicyDocument':\(all)"
+        let failure = bench.failure { try bench.deploy(granted + failing(after: "'F','P'")) }
+        #expect(failure.contains("is not deleted: F, which is not restored, may need it"), "\(failure)")
+    }
+
+    /// The former text is unknown in both cases, because a text with a secret is secret as a whole.
+    @Test(arguments: [("one-${K}", "second"), ("two-${K}", "first")])
+    func nothingIsRolledBackBesideASecretThatCannotBe(text: String, secret: String) throws {
+        func request(_ text: String, _ secret: String, delay: Int, _ more: String = "") throws -> StackRequest {
+            try bench.request(
+                function("'A':{'Fn::Sub':'\(text)'}") + "\nDelayed SQS::Queue 'QueueName':'d','DelaySeconds':\(delay)"
+                    + more,
+                "'Parameters':{'K':{'Type':'String','NoEcho':true}}",
+                parameters: ["K": secret]
+            )
+        }
+        let former = try request("one-${K}", "first", delay: 1)
+        try bench.deploy(former)
+        let failure = bench.failure {
+            try bench.deploy(try request(text, secret, delay: 2, failing(after: "'F','Delayed'")))
+        }
+        #expect(
+            failure.contains("is not rolled back") && failure.contains("Environment/Variables/A of F"),
+            "\(failure)"
+        )
+        #expect(try bench.attribute("DelaySeconds", of: "d") == "2")
+        try bench.deploy(former, consent: StackConsent(deletes: true))
+        #expect(try bench.attribute("DelaySeconds", of: "d") == "1")
+        #expect(try bench.changes(former) == nil)
+    }
+
+    @Test func theStatementsOfAnInterruptedUpdateAreRemovedTogether() throws {
+        func resources(_ effects: String...) -> String {
+            let statements = effects.map {
+                "{'Effect':'\($0)','Principal':'*','Action':'sqs:PurgeQueue','Resource':'*'}"
+            }
+            return
+                "Q SQS::Queue 'QueueName':'q'\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{'Statement':[\(statements.joined(separator: ","))]}"
+        }
+        try bench.deploy(resources("Deny"))
+        bench.scene.fault = { $0.operation == "SetQueueAttributes" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(resources("Deny", "Allow")) } != "")
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        #expect(bench.failure { try bench.deploy("Q SQS::Queue 'QueueName':'q'") } != "")
+        bench.scene.clearFaults()
+        #expect(try bench.attribute("Policy", of: "q") == nil)
+    }
+
+    @Test func aRollbackRestoresThePolicyThatAKeyHadFromOthers() throws {
+        try bench.deploy("K KMS::Key")
+        let id = try #require(try bench.engine().show("app").resources.first?.reference)
+        let all = "{'Effect':'Allow','Principal':{'AWS':'*'},'Action':'kms:*','Resource':'*'}"
+        let deny = "{'Effect':'Deny','Principal':{'AWS':'*'},'Action':'kms:DisableKey','Resource':'*'}"
+        let outside = "{'Version':'2012-10-17','Statement':[\(all),\(deny)]}".replacing("'", with: "\\'")
+        try bench.call(.kms, "PutKeyPolicy", "'KeyId':'\(id)','PolicyName':'default','Policy':'\(outside)'")
+        let taken = "K KMS::Key 'KeyPolicy':{'Version':'2012-10-17','Statement':[\(all)]}"
+        #expect(try bench.engine().plan(try bench.request(taken)).changes.map(\.removesDeny) == [true])
+        #expect(bench.failure { try bench.deploy(taken + failing(after: "'K'")) }.hasPrefix("rolledBack"))
+        let policy = try bench.call(.kms, "GetKeyPolicy", "'KeyId':'\(id)','PolicyName':'default'")["Policy"]?.string
+        #expect(policy?.contains("kms:DisableKey") == true)
+    }
+
+    @Test func aStatementOfABusChangesItsEffectAndChangesBack() throws {
+        func resources(_ effect: String) -> String {
+            "B Events::EventBus 'Name':'b'\nP Events::EventBusPolicy 'EventBusName':@B,'StatementId':'s','Statement':"
+                + "{'Effect':'\(effect)','Principal':'*','Action':'events:PutEvents','Resource':@B.Arn}"
+        }
+        try bench.deploy(resources("Deny"))
+        #expect(bench.failure { try bench.deploy(resources("Allow") + failing(after: "'P'")) }.hasPrefix("rolledBack"))
+        #expect(try bench.changes(resources("Deny")) == [])
+        try bench.deploy(resources("Allow"))
+        #expect(try bench.changes(resources("Allow")) == nil)
+    }
+
     @Test func theEventsThatWaitForAFunctionKeepItsDeny() throws {
         let deny = "{'Effect':'Deny','Action':'lambda:ReceiveInvocation','Resource':@F.Arn}"
         let resources =

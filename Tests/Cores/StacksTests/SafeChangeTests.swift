@@ -235,6 +235,56 @@ import Testing
         #expect(try bench.changes(resources("b")) == nil)
     }
 
+    private func request(_ resources: String, secrets one: String, _ other: String) throws -> StackRequest {
+        let secret = "{'Type':'String','NoEcho':true}"
+        return try bench.request(
+            resources,
+            "'Parameters':{'S':\(secret),'T':\(secret)}",
+            parameters: ["S": one, "T": other]
+        )
+    }
+
+    @Test func aDenyWhoseSecretChangesIsRemovedAndAdded() throws {
+        let resources =
+            Self.user + policy("A", ["Deny ${S}"]).replacing("'sqs:${S}'", with: "@S")
+            + policy("B", ["Deny ${T}"]).replacing("'sqs:${T}'", with: "@T")
+        try bench.deploy(try request(resources, secrets: "sqs:PurgeQueue", "sqs:SendMessage"))
+        let swapped = try request(resources, secrets: "sqs:SendMessage", "sqs:PurgeQueue")
+        #expect(try bench.engine().plan(swapped).risks.contains { $0.hasPrefix("The changes of A, B both") })
+        let granting = try request(
+            resources.replacing("ListQueues", with: "ListQueueTags"),
+            secrets: "sqs:PurgeQueue",
+            "sqs:SendMessage"
+        )
+        #expect(try bench.engine().plan(granting).risks == [])
+    }
+
+    @Test func aDenyIsNotHiddenInASecretText() throws {
+        let text = #"{\'Statement\':[{\'Effect\':\'Deny\',\'Action\':\'${S}\',\'Resource\':\'${T}\'}]}"#
+        let resources =
+            Self.user + "\nD IAM::Policy 'Users':[@U],'PolicyName':'d','PolicyDocument':{'Fn::Sub':'\(text)'}"
+        let failure = bench.failure { try bench.deploy(try request(resources, secrets: "sqs:*", "*")) }
+        #expect(failure.contains("has a secret and a Deny"), "\(failure)")
+    }
+
+    @Test func theRepairOfADenyAddsIt() throws {
+        let denying = policy("A", ["Deny SendMessage"])
+        try bench.deploy(Self.user + denying + policy("B", []))
+        let edited =
+            #"{\'Version\':\'2012-10-17\',\'Statement\':[{\'Effect\':\'Allow\',\'Action\':\'sqs:ListQueues\',\'Resource\':\'*\'}]}"#
+        try bench.call(.iam, "PutUserPolicy", "'UserName':'u','PolicyName':'A','PolicyDocument':'\(edited)'")
+        #expect(try plan(Self.user + denying + policy("B", [])).risks == [])
+        #expect(try plan(Self.user + denying + policy("B", ["Allow SendMessage"])).risks.count == 1)
+    }
+
+    @Test func aSkippedPolicyDoesNotLetItsQueueBeReplaced() throws {
+        let denying =
+            "\nP SQS::QueuePolicy 'Queues':[@Q]," + document(["Deny PurgeQueue"], principal: "'Principal':'*',")
+        try bench.deploy(Self.queue + denying)
+        let renamed = try bench.request("Q SQS::Queue 'QueueName':'other'" + denying, skips: ["P"])
+        #expect(try bench.engine().plan(renamed).risks.contains { $0.hasPrefix("P is skipped") })
+    }
+
     /// The risks of an app whose stacks `first` and `second` change in this order.
     private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
         let names = ["first", "second"]

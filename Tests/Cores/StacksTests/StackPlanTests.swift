@@ -159,7 +159,7 @@ import Testing
         let failure = bench.failure { try bench.deploy(failing) }
         #expect(
             failure.hasPrefix("incomplete")
-                && failure.contains("except for AuthParameters/BasicAuthParameters/Password")
+                && failure.contains("The former AuthParameters/BasicAuthParameters/Password of C")
         )
         #expect(try bench.changes(try request(["Plain": "hush-1", "Hidden": "hush-2"])) == ["update C"])
         let writes = bench.scene.calls.filter { $0.service == .stacks }.map {

@@ -61,13 +61,13 @@ struct EventBusPolicyType: ResourceType {
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
-        try put(spec, over: nil, at: site)
+        try put(spec, over: nil, from: spec, at: site)
     }
 
     func update(_ live: LiveResource, from former: ResourceSpec, to spec: ResourceSpec, at site: ResourceSite)
         throws(CallFailure) -> ResourceIdentity
     {
-        try put(spec, over: live, at: site)
+        try put(spec, over: live, from: former, at: site)
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
@@ -90,7 +90,8 @@ struct EventBusPolicyType: ResourceType {
         BusPolicy(bus: spec.properties["EventBusName"]?.string ?? "default", site: site)
     }
 
-    private func put(_ spec: ResourceSpec, over live: LiveResource?, at site: ResourceSite) throws(CallFailure)
+    private func put(_ spec: ResourceSpec, over live: LiveResource?, from former: ResourceSpec, at site: ResourceSite)
+        throws(CallFailure)
         -> ResourceIdentity
     {
         let id: String = try spec.text("StatementId")
@@ -107,7 +108,13 @@ struct EventBusPolicyType: ResourceType {
         let own: PolicyStatements = PolicyStatements(
             .object(["Version": "2012-10-17", "Statement": .object(statement)])
         )
-        try policy(of: spec, at: site).replace(live == nil ? PolicyStatements() : own, with: own)
+        // The statement may have had the other effect.
+        let effect: JSONValue = former.properties["Statement"]?.object?["Effect"] ?? "Allow"
+        let earlier: JSONValue = .object(["Sid": .string(id), "Effect": effect])
+        let replaced: PolicyStatements = PolicyStatements(
+            .object(["Statement": .array([.object(statement), earlier])])
+        )
+        try policy(of: spec, at: site).replace(live == nil ? PolicyStatements() : replaced, with: own)
         return ResourceIdentity(reference: id)
     }
 

@@ -53,6 +53,8 @@ struct FunctionType: CallSequenceType {
         let digest: String = Self.digest(in: wanted) ?? present
         let needsUpload: Bool = digest != present || changed.contains("Architectures")
         let archive: CodeArchive? = needsUpload ? try CodeProperty.archive(digest, of: name, at: site) : nil
+        // Settings that are meant for other code could stop the function.
+        if needsUpload, archive == nil { throw Self.codeUnavailable }
         if archive != nil, digest != present { try CodeProperty.keep(present, of: name, at: site) }
         var identity: ResourceIdentity = live.identity
         // A variable with an empty value is no drift, so the specs are compared too.
@@ -87,7 +89,6 @@ struct FunctionType: CallSequenceType {
         }
         let arn: String = try identity.attributes.requiredText("Arn")
         try ResourceSite.lambdaTags.update(arn, live: live, from: former, to: spec, at: site)
-        if needsUpload, archive == nil { throw Self.codeUnavailable }
         return identity
     }
 
