@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -36,13 +37,23 @@ LAST_RELEASE: str = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
 OLDER_RELEASES: list[str] = (ROOT / "Tests/Runner/older-releases.txt").read_text().split()
 
 
+def backtrace_options() -> str:
+    """A release has a static runtime, which cannot find the toolchain's backtracer, and would say so at each start."""
+    options = "enable=yes,interactive=no,threads=all,symbolicate=fast"
+    if swift := shutil.which("swift"):
+        backtracer = Path(swift).resolve().parents[1] / "libexec/swift/linux/swift-backtrace"
+        if backtracer.is_file():
+            return f"{options},swift-backtrace={backtracer}"
+    return "enable=no" if os.environ.get("BUSBAR_BINARY") else options
+
+
 class Run:
     def __init__(self, options: Options) -> None:
         self.options: Options = options
         self.report: Report = Report()
         # The environment of the tests. Builds get the caller's, so that SwiftPM's caches stay valid.
         self.environment: dict[str, str] = {**os.environ, "BUSBAR_LONG": "1" if options.long else "0"}
-        self.environment.setdefault("SWIFT_BACKTRACE", "enable=yes,interactive=no,threads=all,symbolicate=fast")
+        self.environment.setdefault("SWIFT_BACKTRACE", backtrace_options())
         is_slow = options.long or options.filter or options.swift_arguments or options.sanitize
         self.timeout: int = options.timeout or (3600 if is_slow else 600)
         self.is_building: bool = False
