@@ -160,10 +160,10 @@ private struct PropertyCheck {
         do throws(JSONError) {
             let parsed: JSONValue = try JSONValue(parsing: text)
             guard parsed.object != nil else { return mistyped(given, shape, at: path) }
-            // The record would not show the Deny.
-            if given.isSecret, !parsed.denyStatements.isEmpty {
+            // The record would not show which statements are the stack's, or whether one is a Deny.
+            if given.isSecret, parsed.object?["Statement"] != nil || parsed.object?["Effect"] != nil {
                 errors.append(
-                    given.error("\(path) has a secret and a Deny, so it must be written as an object, not as JSON text")
+                    given.error("\(path) has a secret, so it must be written as an object, not as JSON text")
                 )
             }
             // Any part of the text may be the secret, also a key, so the document stays in one piece.

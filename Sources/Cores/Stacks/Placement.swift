@@ -158,6 +158,9 @@ enum Activity {
             .contains(type)
     }
 
+    /// Whether a read returns all its values, so that a secret can be compared. A connection hides its own.
+    static func showsSecrets(_ type: String) -> Bool { type != "AWS::Events::Connection" }
+
     static func hasStatements(_ type: String) -> Bool {
         sharesPolicies(type) || grantsAccess(type) || type == "AWS::KMS::Key"
     }

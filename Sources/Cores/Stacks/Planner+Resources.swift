@@ -72,11 +72,19 @@ extension Planner {
         foreseen.set(live.identity, of: resource.logicalID)
         existing.set(live.identity, of: resource.logicalID)
         let isSettled: Bool = entry.role == .current && entry.attempts.isEmpty
-        let spec: ResourceSpec = survey.inspector.spec(entry, settings.properties)
+        let spec: ResourceSpec = survey.inspector.spec(
+            entry,
+            Activity.showsSecrets(entry.type) ? blueprint.vault.reveal(settings) : settings.properties
+        )
         let drift: [String] = isSettled ? resource.type.drift(of: live, from: spec) : []
         var reasons: [String] = given + Self.reasons(for: wanted.changes(from: entry.earliest), in: wanted)
         if !isSettled, given.isEmpty { reasons.append("an earlier command has not finished with it") }
-        reasons += live.losses(of: entry, type: resource.type, wanted: wanted.known, unknown: wanted.unknown)
+        reasons += live.losses(
+            of: blueprint.vault.comparable(entry),
+            type: resource.type,
+            wanted: wanted.known,
+            unknown: wanted.unknown
+        )
         var step: Step = Step(resource: resource, entry: entry, kind: isSettled && drift.isEmpty ? .compare : .update)
         step.live = live
         if !reasons.isEmpty || !drift.isEmpty {

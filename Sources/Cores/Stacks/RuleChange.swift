@@ -79,6 +79,13 @@ struct RuleChange {
 }
 
 extension Entry {
-    /// What its restoration does; nil unless it is a rule or an archive.
-    var undoingOfRule: RuleChange? { RuleChange(of: type, from: attempts.map(\.properties), to: earliest.properties) }
+    /// What its restoration does; nil unless it is a rule or an archive. A secret pattern is known only to equal itself.
+    var undoingOfRule: RuleChange? {
+        func properties(_ settings: Settings) -> JSONObject {
+            var result: JSONObject = settings.properties
+            if let digest = settings.secrets["EventPattern"] { result["EventPattern"] = digest }
+            return result
+        }
+        return RuleChange(of: type, from: attempts.map(properties), to: properties(earliest))
+    }
 }

@@ -57,34 +57,49 @@ final class SecretVault {
     /// The properties with those of their secrets that this command was given too.
     func reveal(_ settings: Settings) -> JSONObject {
         guard !settings.secrets.members.isEmpty else { return settings.properties }
-        return reveal(settings.properties, at: "", digests: settings.secrets, otherwise: .null)
+        return reveal(settings.properties, at: "", digests: settings.secrets, marksUnknown: false)
     }
 
-    /// The same, with a value that equals no other for each remaining secret. Null would match any.
+    /// The same, with a value that equals only itself for each remaining secret. Null would match any.
     func comparable(_ settings: Settings) -> JSONObject {
-        reveal(settings.properties, at: "", digests: settings.secrets, otherwise: "\u{2}")
+        reveal(settings.properties, at: "", digests: settings.secrets, marksUnknown: true)
+    }
+
+    /// The entry with such properties, which must not be recorded.
+    func comparable(_ entry: Entry) -> Entry {
+        var result: Entry = entry
+        result.settled = entry.settled.map { Settings(properties: comparable($0)) }
+        result.attempts = entry.attempts.map { Settings(properties: comparable($0)) }
+        return result
     }
 
     func knows(digest: JSONValue) -> Bool { secrets[TextKey(digest.string ?? "")] != nil }
 
-    private func reveal(_ object: JSONObject, at prefix: String, digests: JSONObject, otherwise: JSONValue)
+    private func reveal(_ object: JSONObject, at prefix: String, digests: JSONObject, marksUnknown: Bool)
         -> JSONObject
     {
         JSONObject(
             object.members.map {
-                .init(key: $0.key, value: reveal($0.value, at: prefix + $0.key, digests: digests, otherwise: otherwise))
+                .init(
+                    key: $0.key,
+                    value: reveal($0.value, at: prefix + $0.key, digests: digests, marksUnknown: marksUnknown)
+                )
             }
         )
     }
 
-    private func reveal(_ value: JSONValue, at path: String, digests: JSONObject, otherwise: JSONValue) -> JSONValue {
+    private func reveal(_ value: JSONValue, at path: String, digests: JSONObject, marksUnknown: Bool) -> JSONValue {
         switch value {
-        case .null: digests[path]?.string.map { secrets[TextKey($0)] ?? otherwise } ?? .null
+        case .null:
+            digests[path]?.string.map { secrets[TextKey($0)] ?? (marksUnknown ? .string("\u{2}" + $0) : .null) }
+                ?? .null
         case .array(let elements):
             .array(
-                elements.enumerated().map { reveal($1, at: "\(path)/\($0)", digests: digests, otherwise: otherwise) }
+                elements.enumerated().map {
+                    reveal($1, at: "\(path)/\($0)", digests: digests, marksUnknown: marksUnknown)
+                }
             )
-        case .object(let object): .object(reveal(object, at: path + "/", digests: digests, otherwise: otherwise))
+        case .object(let object): .object(reveal(object, at: path + "/", digests: digests, marksUnknown: marksUnknown))
         default: value
         }
     }

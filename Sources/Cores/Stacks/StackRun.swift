@@ -235,7 +235,8 @@ final class StackRun {
             try inspector.sight(entry).live
         }
         guard let live else { return }
-        if hasDenies, !live.losses(of: entry, type: type, wanted: wanted, seen: seen).isEmpty {
+        let recorded: Entry = plan.deployment?.blueprint.vault.comparable(entry) ?? entry
+        if hasDenies, !live.losses(of: recorded, type: type, wanted: wanted, seen: seen).isEmpty {
             throw CallFailure(.refused, "It would lose a Deny or a boundary that the plan has not found. Deploy again.")
         }
         guard let retention, retention.isRaised(in: live, of: entry, since: seen, above: wanted) else { return }

@@ -113,7 +113,7 @@ struct Step {
         }
         filters = FilterChange(of: entry, becoming: properties)
         changed = entry.versions.flatMap(wanted.changes)
-        matching = RuleChange(of: entry.type, from: entry.versions.map(\.properties), to: properties)
+        matching = RuleChange(of: entry.type, from: entry.versions.map(vault.comparable), to: properties)
         let roles: [JSONValue] = JSONValue.object(properties).roles
         changesRole = formers.contains { !JSONValue.object($0).roles.allSatisfy(roles.contains) }
         changesARN = formers.contains { $0["Path"] != properties["Path"] }

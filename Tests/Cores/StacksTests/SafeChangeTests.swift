@@ -259,12 +259,45 @@ import Testing
         #expect(try bench.engine().plan(granting).risks == [])
     }
 
+    @Test func rulesWithASecretAreOrderedLikeOthers() throws {
+        func request(_ first: String, _ second: String) throws -> StackRequest {
+            let rules = rule("A", first, to: "Q") + rule("B", second, to: "Other")
+            let resources =
+                Self.queue + "\nOther SQS::Queue"
+                + rules.replacing("{'source'", with: "{'detail-type':[@S,@T],'source'")
+            return try self.request(resources, secrets: "hush", "quiet")
+        }
+        try bench.deploy(try request("'a','m'", "'b'"))
+        #expect(try bench.changes(try request("'a','m'", "'b'")) == nil)
+        // The former pattern is secret as a whole, so nothing tells which rule gives events up.
+        #expect(
+            try bench.engine().plan(try request("'a'", "'b','m'")).risks.contains { $0.hasPrefix("Events may move") }
+        )
+        #expect(try bench.engine().plan(try request("'a','m'", "'b','m'")).risks == [])
+    }
+
+    @Test(arguments: ["sqs:PurgeQueue", "sqs:DeleteQueue"]) func anEditAtASecretIsDriftAndItsDenyNeedsConsent(
+        secret: String
+    ) throws {
+        let resources = Self.user + policy("A", ["Deny ${S}"]).replacing("'sqs:${S}'", with: "@S")
+        try bench.deploy(try request(resources, secrets: "sqs:PurgeQueue", ""))
+        #expect(try bench.changes(try request(resources, secrets: "sqs:PurgeQueue", "")) == nil)
+        let edited = document(["Allow ListQueues", "Deny *"]).replacing("'PolicyDocument':", with: "").replacing(
+            "'",
+            with: "\\'"
+        )
+        try bench.call(.iam, "PutUserPolicy", "'UserName':'u','PolicyName':'A','PolicyDocument':'\(edited)'")
+        #expect(
+            try bench.engine().plan(try request(resources, secrets: secret, "")).changes.map(\.removesDeny) == [true]
+        )
+    }
+
     @Test func aDenyIsNotHiddenInASecretText() throws {
         let text = #"{\'Statement\':[{\'Effect\':\'Deny\',\'Action\':\'${S}\',\'Resource\':\'${T}\'}]}"#
         let resources =
             Self.user + "\nD IAM::Policy 'Users':[@U],'PolicyName':'d','PolicyDocument':{'Fn::Sub':'\(text)'}"
         let failure = bench.failure { try bench.deploy(try request(resources, secrets: "sqs:*", "*")) }
-        #expect(failure.contains("has a secret and a Deny"), "\(failure)")
+        #expect(failure.contains("must be written as an object"), "\(failure)")
     }
 
     @Test func theRepairOfADenyAddsIt() throws {
