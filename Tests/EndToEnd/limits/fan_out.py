@@ -51,7 +51,11 @@ def put(bus="default"):
 def shard_seconds():
     """The CPU time of the shard's thread."""
     for thread in Path(f"/proc/{node.process.pid}/task").iterdir():
-        if (thread / "comm").read_text() == "busbar-shard\n":
+        try:
+            name = (thread / "comm").read_text()
+        except (FileNotFoundError, ProcessLookupError):
+            continue  # Another thread has ended meanwhile.
+        if name == "busbar-shard\n":
             return int((thread / "schedstat").read_text().split()[0]) / 1e9
     raise AssertionError("the node has ended")
 
