@@ -13,7 +13,8 @@ package struct ResourceSite {
     package var account: String
     /// What the stack still needs. An update or a deletion does not remove these.
     package var keptParts: SharedParts = SharedParts()
-    /// Whether an update may remove a target or a policy before it adds the next one, if a quota has no capacity for both.
+    /// Whether an update may remove a target, a tag or a policy before it adds the next one, if a quota has no capacity for both,
+    /// and whether a role may lose its Deny before it is deleted.
     package var acceptsGaps: Bool = false
     /// Copies of a site share them.
     let archives: CodeArchives = CodeArchives()

@@ -49,6 +49,8 @@ package enum TagForm: Sendable {
 
 /// The operations of a service on tags, and their fields.
 package struct TagCalls: Sendable {
+    private static let maximumTags: Int = 50
+
     package var service: StackService
     package var resourceField: String
     package var form: TagForm
@@ -84,16 +86,25 @@ package struct TagCalls: Sendable {
     ) throws(CallFailure) {
         let present: [Tag] = live.tags
         let wanted: [Tag] = TagForm.tags(inTemplate: spec.properties["Tags"], secretsFrom: present)
-        let removed: [JSONValue] = former.tags.merging([], removing: wanted.map(\.key)).map { .string($0.key) }
-        // First, because the resource may have as many tags as it can.
-        if !removed.isEmpty {
-            try site.caller.perform(service, removing, [resourceField: .string(resource), keysField: .array(removed)])
+        // IAM ignores the case of keys, so removing the former spelling would remove the new one.
+        let respelled: [String] = service == .iam ? former.tags.map(\.key).filter(wanted.map(\.key).hasIAMName) : []
+        let removed: [JSONValue] = former.tags.merging([], removing: wanted.map(\.key) + respelled).map {
+            .string($0.key)
         }
         // A secret value can only be kept. The rollback that finds its tag gone reports that.
         let secret: [String] = TagForm.keysOfSecrets(inTemplate: spec.properties["Tags"])
         var added: [Tag] = wanted.filter { !present.contains($0) }.merging([], removing: secret)
         if live.mark != .impossible, live.mark != .owner(spec.owner) { added = OwnerTag.adding(spec.owner, to: added) }
-        guard !added.isEmpty else { return }
-        try site.caller.perform(service, adding, [resourceField: .string(resource), addedField: form.json(added)])
+        func remove() throws(CallFailure) {
+            guard !removed.isEmpty else { return }
+            try site.caller.perform(service, removing, [resourceField: .string(resource), keysField: .array(removed)])
+        }
+        // A Deny may test a former tag or a new one, so there is no moment with neither. The mark takes one place.
+        let removesFirst: Bool = site.acceptsGaps && present.merging(added, removing: []).count >= Self.maximumTags
+        if removesFirst { try remove() }
+        if !added.isEmpty {
+            try site.caller.perform(service, adding, [resourceField: .string(resource), addedField: form.json(added)])
+        }
+        if !removesFirst { try remove() }
     }
 }

@@ -52,7 +52,8 @@ extension [StackPlan] {
                 if plan.effects.mayLoseEvents(before: later.effects) {
                     result.risks.append(
                         "\(plan.name) changes senders or rules before \(later.name) does, so events may find no rule in between. "
-                            + "\(advice) what adds to rules and filters. Change senders next, and narrow or remove rules last."
+                            + "\(advice) what adds to rules and filters. Change senders next, and narrow or remove rules last. "
+                            + "A new export that the first step needs takes a deployment of its own."
                     )
                 }
                 if plan.effects.mayLiftDeny(before: later.effects) {

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import StackResources
+import StackTemplates
 
 /// The changes of routes that need no consent. A bus, a pipe and a mapping drop what they do not match, so an update that
 /// narrows one is a risk unless all that may send to it stays as it is, or only sends more.
@@ -37,6 +38,17 @@ extension Planner {
             $0.identity != nil && (Activity.sends($0.type) || $0.type == Activity.function)
         }
         return (updated + leaving.map { sender($0, reshapes: false) }).filter { $0.entry.type != Activity.archive }
+    }
+
+    /// The functions whose aliases or versions a rule sends to. Moving from a function to its alias loses nothing.
+    func functions(behind step: Step) -> [Entry] {
+        guard step.matching?.addsTargets == true else { return [] }
+        let needs: [String] = step.resource.source.dependencies
+        let qualifiers: [Step] = steps.filter {
+            Activity.publishesCode($0.entry.type) && needs.contains($0.resource.logicalID)
+        }
+        let ids: [String] = qualifiers.flatMap(\.resource.source.dependencies)
+        return steps.filter { $0.entry.type == Activity.function && ids.contains($0.resource.logicalID) }.map(\.entry)
     }
 
     func risksOfNarrowing(beside senders: [ChangedSender]) -> [String] {

@@ -136,13 +136,16 @@ extension Planner {
         let testsTags: Bool = denies.contains { $0.lowercased().contains("tag/") }
         let changesAccess: Bool = !writes.isEmpty
         let tested: [Step] = steps.filter { (step: Step) -> Bool in
-            if step.changed.contains("Tags"), testsTags, changesAccess { return true }
+            if step.changed.contains("Tags"), testsTags, changesAccess || step.exchangesTags { return true }
             return step.changed.contains("Path")
                 && denying.contains { $0.dependencies.contains(step.resource.logicalID) }
         }
         guard !tested.isEmpty else { return [] }
         let ids: String = tested.map(\.resource.logicalID).joined(separator: ", ")
-        return ["A Deny may test the tags or the path of \(ids). It may not apply while the deployment changes them."]
+        return [
+            "A Deny may test the tags or the path of \(ids). It may not apply while the deployment changes them. "
+                + "To avoid that, add a Deny for both forms first, and add and remove tags in separate deployments."
+        ]
     }
 }
 

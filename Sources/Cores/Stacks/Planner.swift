@@ -96,7 +96,8 @@ struct Planner {
         record.pendingImports = exports.imports
         let leaving: [Entry] = leavingEntries
         for index in steps.indices {
-            steps[index].losesTarget = steps[index].matching?.losesTarget(besides: leaving) == true
+            steps[index].losesTarget =
+                steps[index].matching?.losesTarget(besides: leaving + functions(behind: steps[index])) == true
         }
         let ordered: [Step] = steps.inExecutionOrder()
         let deployment: Deployment = Deployment(

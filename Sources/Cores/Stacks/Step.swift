@@ -41,6 +41,8 @@ struct Step {
     var hasOnlyNewHolders: Bool = false
     /// Whether it, or one of its targets, stops acting with a role.
     var changesRole: Bool = false
+    /// Whether it loses a tag and gets another, which takes two calls.
+    var exchangesTags: Bool = false
     /// Whether it is a rule that loses a target which does not leave the stack.
     var losesTarget: Bool = false
     var filters: FilterChange?
@@ -114,6 +116,11 @@ struct Step {
         filters = FilterChange(of: entry, becoming: properties)
         changed = entry.versions.flatMap(wanted.changes)
         matching = RuleChange(of: entry.type, from: entry.versions.map(vault.comparable), to: properties)
+        let tags: [Tag] = ResourceSpec(owner: "", properties: properties).tags
+        exchangesTags = formers.map { ResourceSpec(owner: "", properties: $0).tags }.contains {
+            (former: [Tag]) -> Bool in
+            !former.merging([], removing: tags.map(\.key)).isEmpty && !tags.allSatisfy(former.contains)
+        }
         let roles: [JSONValue] = JSONValue.object(properties).roles
         changesRole = formers.contains { !JSONValue.object($0).roles.allSatisfy(roles.contains) }
         changesARN = formers.contains { $0["Path"] != properties["Path"] }

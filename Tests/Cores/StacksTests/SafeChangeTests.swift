@@ -318,6 +318,40 @@ import Testing
         #expect(try bench.engine().plan(renamed).risks.contains { $0.hasPrefix("P is skipped") })
     }
 
+    @Test func aRuleMovesFromAFunctionToItsAliasBesideAMapping() throws {
+        let common =
+            Self.queue + Self.function + "\nP IAM::Policy 'Roles':[@R],'PolicyName':'p',\(document(["Allow *"]))"
+        let mapping = "\nM Lambda::EventSourceMapping 'EventSourceArn':@Q.Arn,'FunctionName':"
+        try bench.deploy(common + rule("A", "'x'", to: "F") + mapping + "@F")
+        let alias =
+            "\nV Lambda::Version 'FunctionName':@F\nL Lambda::Alias 'FunctionName':@F,'FunctionVersion':@V.Version,'Name':'l'"
+        let moved = common + alias + rule("A", "'x'", to: "F").replacing("@F.Arn", with: "@L") + mapping + "@L"
+        #expect(try plan(moved).risks == [])
+    }
+
+    @Test func aNewTagPrecedesTheRemovalOfTheFormerOne() throws {
+        func tagged(_ keys: String...) -> String {
+            let tags = ",'Tags':[\(keys.map { "{'Key':'\($0)','Value':'1'}" }.joined(separator: ","))]"
+            return Self.queue + tags + "\n" + Self.user + tags
+        }
+        try bench.deploy(tagged("lock"))
+        var calls: [String] = []
+        bench.scene.fault = { call in
+            if call.operation.hasPrefix("Tag") || call.operation.hasPrefix("Untag") { calls.append(call.operation) }
+            return nil
+        }
+        try bench.deploy(tagged("Lock"), consent: StackConsent())
+        bench.scene.clearFaults()
+        #expect(calls == ["TagQueue", "UntagQueue", "TagUser"])
+        #expect(try bench.changes(tagged("Lock")) == nil)
+
+        let condition = "'Action':'sqs:SendMessage','Condition':{'StringEquals':{'aws:ResourceTag/Lock':'1'}}"
+        let deny = policy("D", ["Deny SendMessage"]).replacing("'Action':'sqs:SendMessage'", with: condition)
+        try bench.deploy(tagged("Lock") + deny)
+        #expect(try plan(tagged("other") + deny).risks.contains { $0.hasPrefix("A Deny may test the tags") })
+        #expect(try plan(tagged("Lock", "other") + deny).risks == [])
+    }
+
     /// The risks of an app whose stacks `first` and `second` change in this order.
     private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
         let names = ["first", "second"]
