@@ -119,9 +119,6 @@ enum Activity {
     /// Whether it moves events, or names the destinations of a function.
     static func sends(_ type: String) -> Bool { brake(of: type) != nil || type == invokeConfig }
 
-    /// Whether it calls other resources, and so needs their grants.
-    static func runs(_ type: String) -> Bool { sends(type) || type == function || publishesCode(type) }
-
     /// The property and value with which a resource that moves events does not start; nil for other types.
     static func brake(of type: String) -> JSONObject.Member? {
         switch type {

@@ -63,7 +63,7 @@ extension Planner {
         var risks: [String] = []
         let total: AccessChange = AccessChange(uniting: writes.map(\.access))
         if total.mixesDirections, writes.count > 1 || writes.contains(where: { !$0.isAtomic }) {
-            let ids: String = writes.map(\.logicalID).joined(separator: ", ")
+            let ids: String = Set(writes.map { TextKey($0.logicalID) }).sorted().map(\.text).joined(separator: ", ")
             risks.append(
                 "The changes of \(ids) both restrict and widen access, and involve a Deny. In between, it may be missing. To avoid that, "
                     + "add Denies and remove Allows in one deployment, and add Allows and remove Denies in the next. "

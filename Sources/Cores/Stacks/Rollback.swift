@@ -98,18 +98,22 @@ struct Rollback {
                 try run.delete([entry])
                 continue
             }
+            let leftoverCount: Int = run.leftovers.count
             if let reason = try obstacle(toRestoring: entry) {
                 run.leave(entry, "is not restored: \(reason)")
-                continue
+            } else if try restoreKeepingDenies(entry) {
+                lingering.append(entry.key)
             }
-            if try restoreKeepingDenies(entry) { lingering.append(entry.key) }
+            // What follows may take its place, protect it or grant it access.
+            guard run.leftovers.count == leftoverCount else {
+                run.report(.note("The rollback stops at \(entry.logicalID). What it has not reached stays as it is."))
+                return try conclude()
+            }
             run.noteChange(of: entry, reshaping: entry.undoingOfRule?.changesTargets ?? true)
         }
-        // An entry that is not restored may still refer to a new resource, and so may an active one that is not deleted.
+        // An active entry that is not deleted may still refer to a new resource.
         let stuck: [Entry] = run.record.sortedEntries.filter {
-            $0.role == .current
-                ? !$0.attempts.isEmpty && !lingering.contains($0.key)
-                : $0.role == .new && isActive($0) && !keys.contains($0.key)
+            $0.role == .new && isActive($0) && !keys.contains($0.key)
         }
         let passive: [Entry] = doomed.filter { !isActive($0) && !grants.contains($0) }
         try run.delete(passive, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
@@ -133,9 +137,11 @@ struct Rollback {
         let hasNewRule: Bool = senders.contains { $0.type == "AWS::Events::Rule" }
         let code: [String] = changed.filter { $0.type == Activity.function || Activity.publishesCode($0.type) }
             .map(\.logicalID)
-        // A pattern returns before the new rule that has taken over its events is deleted, and before its target's former code runs.
+        // A rule returns before the new one that has taken over its events is deleted, and a pattern before its target's former code runs.
         let patterns: [Entry] = changed.filter { (entry: Entry) -> Bool in
-            entry.type == "AWS::Events::Rule" && (hasNewRule || entry.dependencies.contains(where: code.contains))
+            guard entry.type == "AWS::Events::Rule", let rule = entry.undoingOfRule else { return false }
+            if hasNewRule, rule.widens || rule.addsTargets { return true }
+            return (hasNewRule || entry.dependencies.contains(where: code.contains))
                 && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
         }
         let grants: [Entry] = changed.filter { $0.undoing.addsAllow && !$0.undoing.removesAllow }
@@ -156,9 +162,6 @@ struct Rollback {
     private func obstacle(toRestoring entry: Entry) throws(StackError) -> String? {
         if entry.undoing.removesDeny || entry.undoing.removesLink, let grant = run.leftGrant {
             return "it may have a Deny that limits an Allow of \(grant), which stays"
-        }
-        if entry.undoing.removesAllow || entry.undoing.removesLink, let user = run.unrestored {
-            return "\(user), which is not restored, may need its new Allows"
         }
         let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
         let rule: RuleChange? = entry.undoingOfRule

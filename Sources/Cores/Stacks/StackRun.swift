@@ -32,8 +32,6 @@ final class StackRun {
     private var fedReaders: Set<TextKey> = []
     /// The logical id of one of them that may allow what a Deny is meant to limit.
     private(set) var leftGrant: String?
-    /// The logical id of a function or a sender that keeps its new form in a rollback.
-    private(set) var unrestored: String?
 
     init(
         _ plan: StackPlan,
@@ -136,8 +134,6 @@ final class StackRun {
                 reason = "events may be waiting for it, which would outlast its Deny"
             } else if entry.denies, let leftGrant {
                 reason = "its Deny may limit an Allow of \(leftGrant), which stays"
-            } else if Activity.grantsAccess(entry.type), entry.undoing.removesAllow, let unrestored {
-                reason = "\(unrestored), which is not restored, may need it"
             } else if needed.contains(TextKey(entry.logicalID)) {
                 reason = "a resource that stays needs it"
             } else if let bus = route(of: entry).bus, fedBuses.contains(bus) {
@@ -259,9 +255,6 @@ final class StackRun {
         fedBuses.formUnion(route(of: entry).targets.union(reach.buses.keys))
         fedReaders.formUnion(reach.readers)
         if entry.mayKeepAllow(inRollback: isRollingBack) { leftGrant = leftGrant ?? entry.logicalID }
-        if isRollingBack, entry.role == .current, Activity.runs(entry.type) {
-            unrestored = unrestored ?? entry.logicalID
-        }
         let subject: String = entry.name.map { "\(entry.logicalID) (\($0))" } ?? entry.logicalID
         leftovers.append(TemplateError(line: nil, "\(subject) \(reason)"))
     }

@@ -62,7 +62,7 @@ import Testing
         }
         let failure = bench.failure { try bench.deploy(resources("'a','b'") + failing(after: "'F','Out'")) }
         bench.scene.clearFaults()
-        #expect(failure.contains("a resource that stays may send"), "\(failure)")
+        #expect(failure.contains("F (f) is not restored"), "\(failure)")
         #expect(try bench.call(.events, "DescribeRule", "'Name':'out'")["EventPattern"]?.string?.contains("b") == true)
     }
 
@@ -77,7 +77,27 @@ import Testing
         }
         let granted = function("'A':'2'") + "\nP IAM::Policy 'Roles':[@R],'PolicyName':'p','PolicyDocument':\(all)"
         let failure = bench.failure { try bench.deploy(granted + failing(after: "'F','P'")) }
-        #expect(failure.contains("is not deleted: F, which is not restored, may need it"), "\(failure)")
+        #expect(failure.contains("F (f) is not restored"), "\(failure)")
+        #expect(try bench.engine().show("app").resources.first { $0.logicalID == "P" }?.state == "created")
+    }
+
+    /// The new rule takes over the events by a pattern, or because the former one is disabled.
+    @Test(arguments: ["'EventPattern':{'source':['x']}", "'EventPattern':{'source':['x','y']},'State':'DISABLED'"])
+    func aNewRuleStaysUntilTheFormerOneIsRestored(narrowed: String) throws {
+        let former = "A Events::Rule 'Name':'a','EventPattern':{'source':['x','y']}"
+        try bench.deploy(former)
+        var writes = 0
+        bench.scene.fault = { call in
+            if call.operation == "PutRule" { writes += 1 }
+            return call.operation == "PutRule" && writes > 2 ? .refused : nil
+        }
+        let split = "A Events::Rule 'Name':'a',\(narrowed)\nB Events::Rule 'Name':'b','EventPattern':{'source':['y']}"
+        let failure = bench.failure { try bench.deploy(split + failing(after: "'A','B'")) }
+        bench.scene.clearFaults()
+        #expect(failure.contains("A (a) is not restored"), "\(failure)")
+        #expect(try bench.inventory() == ["a", "app", "b"])
+        try bench.deploy(former)
+        #expect(try bench.inventory() == ["a", "app"])
     }
 
     /// The former text is unknown in both cases, because a text with a secret is secret as a whole.

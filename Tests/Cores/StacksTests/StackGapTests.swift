@@ -109,7 +109,7 @@ import Testing
             Self.user + policy("A", "Allow SendMessage") + policy("D", "Allow ListQueues", "Deny SendMessage")
         )
         let found = try risks(Self.user + policy("D", "Allow ListQueues"))
-        #expect(found.contains { $0.contains("The changes of D, A both restrict and widen") })
+        #expect(found.contains { $0.contains("The changes of A, D both restrict and widen") })
     }
 
     @Test func aReplacementIsUsedOnlyWithItsDenies() throws {
@@ -293,7 +293,7 @@ import Testing
             "\(Self.user),'Path':'/team/','Policies':[{'PolicyName':'a',\(Self.document(["Allow SendMessage"]))}]\n"
             + Self.queue
             + queuePolicy("D", "Deny SendMessage").replacing("'Principal':'*'", with: "'Principal':{'AWS':@U.Arn}")
-        #expect(try risks(moved).contains { $0.contains("The changes of U, D both restrict and widen") })
+        #expect(try risks(moved).contains { $0.contains("The changes of D, U both restrict and widen") })
         try bench.deploy(moved)
         #expect(try bench.attribute("Policy", of: "q")?.contains("user/team/u") == true)
     }
