@@ -75,7 +75,7 @@ final class Deployer {
 
     private func add(_ step: Step) throws(StackRun.Halt) {
         let id: String = step.resource.logicalID
-        if untouched[step.entry.key] != nil || !step.obstacles.isEmpty { try runWave() }
+        if untouched[step.entry.key] != nil || !step.obstacles.isEmpty || step.needsOwnIntent { try runWave() }
         var wanted: Wanted = try evaluate(step)
         if !wanted.unknown.isEmpty, !wave.isEmpty {
             try runWave()

@@ -33,8 +33,10 @@ extension Planner {
     /// A policy that comes or goes with all its holders is not among them.
     func accessWrites(deleting deleted: [Entry]) -> [AccessWrite] {
         let holders: Set<TextKey> = Set(deleted.compactMap(\.holderKey))
+        // An interrupted command may have given a policy its new holders already.
+        let newHolders: Set<TextKey> = Set(steps.filter(\.isNew).compactMap(\.entry.holderKey))
         func losesAllHolders(_ policy: Entry) -> Bool {
-            !policy.holderKeys.isEmpty && holders.isSuperset(of: policy.holderKeys)
+            !holders.isDisjoint(with: policy.holderKeys) && holders.union(newHolders).isSuperset(of: policy.holderKeys)
         }
         var writes: [AccessWrite] = []
         for step in steps where step.change != nil {

@@ -67,6 +67,12 @@ struct Step {
     /// Also if an earlier command has created it.
     var isNew: Bool { kind == .create || entry.role != .current }
 
+    /// Whether only its intent will tell that it is the stack's. After a kill, that must not name a place which no call has reached.
+    var needsOwnIntent: Bool {
+        guard kind == .create, !isPlaceReserved, resource.type.schema["Tags"] == nil else { return false }
+        return !(Activity.grantsAccess(entry.type) && hasOnlyNewHolders) && !Activity.publishesCode(entry.type)
+    }
+
     /// Whether a function or an alias that is in use may send or return something else afterwards.
     var changesCode: Bool {
         kind != .create && entry.type.hasBytePrefix("AWS::Lambda::")

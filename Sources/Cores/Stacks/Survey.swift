@@ -26,6 +26,9 @@ struct Survey {
     private var deleted: [TextKey: [Entry]] = [:]
     /// The logical ids of those that lose a Deny before they are deleted.
     private var exposed: [String] = []
+    /// The logical ids of those that only resemble what an interrupted command was about to create.
+    private var unproven: [String] = []
+    private let names: StackNames
     /// Whether the resources of the template are done.
     private var isRemoving: Bool = false
     private var entriesByID: [TextKey: [Entry]] = [:]
@@ -33,6 +36,7 @@ struct Survey {
 
     init(_ record: StackRecord, inspector: Inspector) {
         self.inspector = inspector
+        names = StackNames(stack: "", token: record.token)
         let entries: [Entry] = record.sortedEntries
         for role in Entry.Role.allCases {
             for entry in entries where entry.role == role {
@@ -83,6 +87,7 @@ struct Survey {
             let isExposed: Bool = try read(entry) { () throws(CallFailure) -> Bool in
                 try inspector.type(of: entry).outlastsItsDeny(live, at: inspector.site)
             }
+            if isUnproven(entry, live: live) { unproven.append(entry.logicalID) }
             if isExposed { exposed.append(entry.logicalID) }
             deleted[TextKey(entry.logicalID), default: []].append(entry)
             return Removal(action: .delete, contents: contents)
@@ -101,6 +106,10 @@ struct Survey {
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
         result.risks += removed.risksOfMixedPolicies()
+        result.risks += unproven.map {
+            "A command ended while it was creating \($0), which has no mark, so somebody else may have made it. "
+                + "To avoid deleting it, keep it with --abandon \($0)."
+        }
         result.risks += exposed.map {
             "The role \($0) must lose its policies before it can be deleted, so its sessions are without its Deny for a moment. "
                 + "To avoid that, remove all that allows them access, and then the Deny, in earlier deployments."
@@ -145,6 +154,15 @@ struct Survey {
             let hint: String = entry.versions.isEmpty ? "" : " (\(remedy))"
             throw StackError(.unavailable, "Nothing has changed, because \(id) cannot be read\(hint): \(error)")
         }
+    }
+
+    /// A generated name, or a resource of the stack that it is a part of, proves as much as a mark.
+    private func isUnproven(_ entry: Entry, live: LiveResource) -> Bool {
+        guard entry.identity == nil, live.mark == .impossible, let schema = ResourceTypes.named(entry.type)?.schema,
+            entry.name?.uppercased().contains(names.suffix(of: entry)) != true
+        else { return false }
+        let references: [String] = entry.dependencies.flatMap(entries).compactMap(\.identity?.reference)
+        return !references.contains { Placement(schema).isAttached(entry.earliest, to: $0) }
     }
 
     private mutating func directSight(_ entry: Entry) throws(StackError) -> Sighting {

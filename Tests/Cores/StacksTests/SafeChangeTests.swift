@@ -352,6 +352,59 @@ import Testing
         #expect(try plan(tagged("Lock", "other") + deny).risks == [])
     }
 
+    @Test(arguments: ["CreateQueue", "PutUserPolicy"]) func aKilledCommandDoesNotClaimWhatOthersCreateLater(
+        operation: String
+    ) throws {
+        try bench.call(.iam, "CreateUser", "'UserName':'u'")
+        let denying = policy("A", of: "'u'", ["Deny SendMessage"])
+        let isReached = operation == "PutUserPolicy"
+        bench.scene.fault = { $0.operation == operation ? (isReached ? .diesBefore : .diesAfter) : nil }
+        #expect(bench.failure { try bench.deploy(Self.queue + denying + "|'DependsOn':'Q'") } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        try bench.deploy(try bench.request(denying, name: "other"))
+        let deletion = try bench.engine().planDeletion(of: "app")
+        #expect(
+            deletion.risks.map { $0.hasPrefix("A command ended while it was creating A") } == (isReached ? [true] : [])
+        )
+        try bench.delete(abandoning: isReached ? ["A"] : [], consent: StackConsent(deletes: true))
+        #expect(try bench.changes(try bench.request(denying, name: "other")) == nil)
+    }
+
+    @Test(arguments: 0..<5) func anAcceptedPlanIsAcceptedAgainWhereverItIsKilled(change: Int) throws {
+        let mixed = document(["Allow SendMessage", "Deny PurgeQueue"], principal: "'Principal':'*',")
+        func resources(isAfter: Bool) -> String {
+            let name = isAfter ? "b" : "a"
+            switch change {
+            case 0: return "Q SQS::Queue 'QueueName':'\(name)'\nP SQS::QueuePolicy 'Queues':[@Q],\(mixed)"
+            case 1: return "Q\(name) SQS::Queue\nP\(name) SQS::QueuePolicy 'Queues':[@Q\(name)],\(mixed)"
+            case 2: return Self.user + policy("A", isAfter ? ["Allow *", "Deny PurgeQueue"] : ["Deny SendMessage"])
+            case 3: return Self.queue + Self.function + rule("R" + name, isAfter ? "'y'" : "'x'", to: "Q", "F")
+            default:
+                return Self.user + "\n" + Self.queue + policy("A", isAfter ? ["Deny PurgeQueue"] : ["Allow *"])
+                    + rule("R", "'\(name)'", to: "Q")
+                    + (isAfter ? policy("B", []).replacing("Allow", with: "Deny") : "")
+            }
+        }
+        var number = 0
+        var writes = 0
+        while writes >= number {
+            try bench.deploy(resources(isAfter: false))
+            number += 1
+            writes = 0
+            bench.scene.fault = { call in
+                if !call.isRead { writes += 1 }
+                return !call.isRead && writes == number ? .diesAfter : nil
+            }
+            _ = bench.failure { try bench.deploy(resources(isAfter: true)) }
+            bench.scene.clearFaults()
+            bench.scene.advance(by: EngineBench.lease + .seconds(1))
+            #expect(try plan(resources(isAfter: true)).risks == [], "write \(number)")
+            try bench.delete()
+        }
+        #expect(number > 3)
+    }
+
     /// The risks of an app whose stacks `first` and `second` change in this order.
     private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
         let names = ["first", "second"]
