@@ -33,10 +33,17 @@ used = sum(counted(shop, "busbar_peer_link_bytes_total")) - before
 check(40 * 90 < used < 40 * 200, used)
 until("the counts agree", lambda: counted(shop, "busbar_uplink_bytes_total") == counted(hub, "busbar_uplink_bytes_total")[::-1])
 
+
+def requests_while_idle():
+    before, queues = shop.metrics()["busbar_peer_requests_total"], hub.service("sqs")
+    check("Messages" not in queues.receive_message(QueueUrl=queues.get_queue_url(QueueName="inbox")["QueueUrl"], WaitTimeSeconds=3))
+    return shop.metrics()["busbar_peer_requests_total"] - before
+
+
 part("nothing is reported while nothing changes")
-requests, queues = shop.metrics()["busbar_peer_requests_total"], hub.service("sqs")
-check("Messages" not in queues.receive_message(QueueUrl=queues.get_queue_url(QueueName="inbox")["QueueUrl"], WaitTimeSeconds=3))
-equal(shop.metrics()["busbar_peer_requests_total"], requests)
+# A fast program gets here before the edge's first tick, which may still send a report of its start.
+check(requests_while_idle() <= 1)
+equal(requests_while_idle(), 0)
 
 part("the cell asks for a report when it has news")
 Edge("plant").join(invite(hub, "plant", C))
