@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 import StackCalls
 import StackTemplates
 import TemplateTree
@@ -16,6 +17,8 @@ package struct ResourceSite {
     /// Whether an update may remove a target, a tag or a policy before it adds the next one, if a quota has no capacity for both,
     /// and whether a role may lose its Deny before it is deleted.
     package var acceptsGaps: Bool = false
+    /// The marks of the new queues that stay closed until a policy with a Deny is written.
+    package var closedQueues: Set<TextKey> = []
     /// Copies of a site share them.
     let archives: CodeArchives = CodeArchives()
 

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import StackResources
+import StackTemplates
 
 extension Entry {
     private struct HolderKind {
@@ -129,6 +130,21 @@ extension [Entry] {
             denies[entry] && !denies[other] && Activity.grantsAccess(first[other].type)
         }
         return ordered + filter(isLast)
+    }
+}
+
+extension [Step] {
+    /// For steps in the order of their execution: the new queues that can stay closed until their Deny is written.
+    /// A service may check the access to a queue that a resource names, such as a dead-letter queue, so no such resource may come first.
+    var closedQueues: [Entry] {
+        var used: Set<TextKey> = []
+        var closed: Set<TextKey> = []
+        for step in self {
+            closed.formUnion(step.guardedQueues.map { TextKey($0) }.filter { !used.contains($0) })
+            guard !Activity.hasStatements(step.entry.type), step.entry.type != "AWS::Events::Rule" else { continue }
+            used.formUnion(step.resource.source.dependencies.map { TextKey($0) })
+        }
+        return filter { closed.contains(TextKey($0.resource.logicalID)) }.map(\.entry)
     }
 }
 

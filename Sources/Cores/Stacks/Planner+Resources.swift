@@ -235,6 +235,12 @@ extension Planner {
             }
             step.noteChanges(becoming: wanted, vault: blueprint.vault)
             step.hasOnlyNewHolders = hasOnlyNewHolders(step)
+            let queues: [TemplateNode] = ["Queues", "Queue"].compactMap { step.resource.properties[$0] }
+            if Activity.mergesStatements(step.entry.type), !step.denies.isEmpty {
+                step.guardedQueues = queues.flatMap(blueprint.references).map(\.logicalID).filter(
+                    step.newNeeds.contains
+                )
+            }
             if step.changesCode {
                 step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets
             }

@@ -45,6 +45,8 @@ final class StackRun {
         var leased: ResourceSite = site
         leased.caller = lease
         leased.acceptsGaps = consent.acceptsRisks
+        let names: StackNames = StackNames(stack: plan.name, token: plan.record.token)
+        leased.closedQueues = Set((plan.deployment?.steps ?? []).closedQueues.map { TextKey(names.owner(of: $0)) })
         self.plan = plan
         self.consent = consent
         self.lease = lease

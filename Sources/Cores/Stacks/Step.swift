@@ -39,6 +39,8 @@ struct Step {
     var denies: [JSONValue] = []
     /// See ``Planner/hasOnlyNewHolders(_:)``.
     var hasOnlyNewHolders: Bool = false
+    /// The logical ids of the new queues to which it gives a Deny.
+    var guardedQueues: [String] = []
     /// Whether it, or one of its targets, stops acting with a role.
     var changesRole: Bool = false
     /// Whether it loses a tag and gets another, which takes two calls.

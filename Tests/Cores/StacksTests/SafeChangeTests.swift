@@ -405,6 +405,31 @@ import Testing
         #expect(number > 3)
     }
 
+    @Test(arguments: [false, true]) func aNewQueueIsClosedUntilItHasItsDeny(keepsDeny: Bool) throws {
+        let denying =
+            Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],"
+            + document(["Deny PurgeQueue"], principal: "'Principal':'*',")
+        func send() throws { try bench.call(.sqs, "SendMessage", "\(EngineBench.url("q")),'MessageBody':'m'") }
+        interrupt(after: "CreateQueue") { try bench.deploy(denying) }
+        #expect(bench.failure(send).contains("AccessDenied"))
+        try bench.deploy(keepsDeny ? denying : Self.queue, consent: StackConsent())
+        try send()
+        #expect(try bench.attribute("Policy", of: "q")?.ranges(of: "Deny").count == (keepsDeny ? 1 : nil))
+    }
+
+    @Test func aClosedQueueCanBeTheTargetAndTheDeadLetterQueueOfARule() throws {
+        let statements = document(
+            ["Deny PurgeQueue"],
+            principal: "'Principal':'*','Condition':{'ArnEquals':{'aws:SourceArn':@A.Arn}},"
+        )
+        let target = rule("A", "'x'", to: "Q").replacing("@Q.Arn", with: "@Q.Arn,'DeadLetterConfig':{'Arn':@Q.Arn}")
+        try bench.deploy(
+            Self.queue + target + "\nP SQS::QueuePolicy 'Queues':[@Q]," + statements,
+            consent: StackConsent()
+        )
+        #expect(try bench.attribute("Policy", of: "q")?.ranges(of: "Deny").count == 1)
+    }
+
     /// The risks of an app whose stacks `first` and `second` change in this order.
     private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
         let names = ["first", "second"]

@@ -110,7 +110,9 @@ struct QueuePolicyType: ResourceType {
             guard let policy = try Self.policy(of: url, at: site) else {
                 throw CallFailure(.missing, "The queue \(url) does not exist.")
             }
-            let changed: PolicyStatements = try policy.replacing(
+            let denies: Bool = wanted.document?.denyStatements.isEmpty == false
+            let others: PolicyStatements = denies ? try PendingDeny.removed(from: policy) : policy
+            let changed: PolicyStatements = try others.replacing(
                 had.contains(url) ? before : PolicyStatements(),
                 with: wanted,
                 keeping: site.keptParts.statements(of: url)
@@ -119,6 +121,11 @@ struct QueuePolicyType: ResourceType {
         }
         for url in had where !kept.contains(url) { try Self.remove(before, from: url, at: site) }
         return identity(of: spec)
+    }
+
+    static func open(_ url: String, at site: ResourceSite) throws(CallFailure) {
+        guard let policy = try policy(of: url, at: site) else { return }
+        try set(try PendingDeny.removed(from: policy), over: policy, of: url, at: site)
     }
 
     private static func remove(_ own: PolicyStatements, from url: String, at site: ResourceSite) throws(CallFailure) {

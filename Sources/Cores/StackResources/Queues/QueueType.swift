@@ -101,7 +101,8 @@ struct QueueType: ResourceType {
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
         let name: String = try spec.text("QueueName")
-        let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:]).withoutBlanks
+        var wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:]).withoutBlanks
+        if site.closedQueues.contains(TextKey(spec.owner)) { wanted["Policy"] = PendingDeny.policy.document }
         var input: JSONObject = ["QueueName": .string(name), "tags": TagForm.map.json(spec.markedTags)]
         input["Attributes"] = Self.attributes(wanted.members.map(\.key), of: wanted)
         let url: String = try site.caller.call(.sqs, "CreateQueue", input)["QueueUrl"]?.string ?? ""
@@ -125,6 +126,8 @@ struct QueueType: ResourceType {
         if let attributes = Self.attributes(names, of: wanted) {
             try site.caller.perform(.sqs, "SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": attributes])
         }
+        // An interrupted command may have closed it for a Deny that the template no longer has.
+        if !site.closedQueues.contains(TextKey(spec.owner)) { try QueuePolicyType.open(url, at: site) }
         try Self.tags.update(url, live: live, from: former, to: spec, at: site)
         return live.identity
     }
