@@ -66,6 +66,12 @@ final class RecoveryRun {
         stop = nil
         for line in recovery.leftToOperator(since: try backupTime()) { StandardStreams.say("note: \(line)") }
         for line in recovery.warnings + steps.lostPeers { StandardStreams.say("warning: \(line)") }
+        if let until = steps.progress.request.until {
+            StandardStreams.say(
+                "warning: resource policies, connections, webhook secrets and the records of stacks are back at \(until), but IAM is not. "
+                    + "A Deny that a queue or a bus got later is missing: repeat such changes and deployments before clients connect"
+            )
+        }
         for line in foreignAddress { StandardStreams.say("warning: \(line). `busbar cell set-address` corrects it") }
         if recovery.next == .serve { try steps.progress.recovery.finish(.done) }
         try steps.progress.write(in: layout.data)

@@ -148,7 +148,8 @@ files = sorted(path.name for path in (second.root / "lib/busbar/hub").iterdir())
 refused(second, f"busbar recover {bucket.url} --kit {WORK}/hub-2.kit --address {second.place.host} {bucket_options(bucket)} "
         "--until 2001-01-01T00:00:00Z --set-aside --yes", "before the oldest checkpoint")
 equal(sorted(path.name for path in (second.root / "lib/busbar/hub").iterdir()), files, "a mistyped time has set the store aside")
-follow("Go back in time", second, kit="hub-2.kit", until=moment)
+printed = follow("Go back in time", second, kit="hub-2.kit", until=moment)
+check(f"the records of stacks are back at {moment}, but IAM is not" in printed, printed)
 equal(bodies(second, "kept"), {"before the mistake"})
 
 await_upload(second)
