@@ -137,14 +137,19 @@ extension [Step] {
     /// For steps in the order of their execution: the new queues that can stay closed until their Deny is written.
     /// A service may check the access to a queue that a resource names, such as a dead-letter queue, so no such resource may come first.
     var closedQueues: [Entry] {
-        var used: Set<TextKey> = []
-        var closed: Set<TextKey> = []
+        var usedIDs: Set<TextKey> = []
+        var usedNames: Set<TextKey> = []
+        var closed: [Entry] = []
         for step in self {
-            closed.formUnion(step.guardedQueues.map { TextKey($0) }.filter { !used.contains($0) })
+            for queue in step.guardedQueues.flatMap({ id in filter { $0.resource.logicalID == id } }) {
+                let isNamed: Bool = queue.change?.name.map { usedNames.contains(TextKey($0)) } ?? false
+                if !isNamed, !usedIDs.contains(TextKey(queue.resource.logicalID)) { closed.append(queue.entry) }
+            }
             guard !Activity.hasStatements(step.entry.type), step.entry.type != "AWS::Events::Rule" else { continue }
-            used.formUnion(step.resource.source.dependencies.map { TextKey($0) })
+            usedIDs.formUnion(step.resource.source.dependencies.map { TextKey($0) })
+            usedNames.formUnion(step.namedQueues.map { TextKey($0) })
         }
-        return filter { closed.contains(TextKey($0.resource.logicalID)) }.map(\.entry)
+        return closed
     }
 }
 

@@ -41,6 +41,8 @@ struct Step {
     var hasOnlyNewHolders: Bool = false
     /// The logical ids of the new queues to which it gives a Deny.
     var guardedQueues: [String] = []
+    /// The names of the queues whose ARNs it has, with or without a reference.
+    var namedQueues: [String] = []
     /// Whether it, or one of its targets, stops acting with a role.
     var changesRole: Bool = false
     /// Whether it loses a tag and gets another, which takes two calls.
@@ -107,6 +109,8 @@ struct Step {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
         let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
         denies = JSONValue.object(properties).denyStatements
+        let arns: [Substring] = JSONValue.object(properties).text.split(separator: "\"").filter { $0.contains(":sqs:") }
+        namedQueues = arns.compactMap { $0.split(separator: ":").last }.map(String.init)
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
         guard kind != .create else {
             access = AccessChange(of: entry.type, from: [:], to: properties)

@@ -430,6 +430,16 @@ import Testing
         #expect(try bench.attribute("Policy", of: "q")?.ranges(of: "Deny").count == 1)
     }
 
+    @Test(arguments: ["@Dead.Arn", "'arn:aws:sqs:us-east-1:111122223333:dead'"])
+    func aNewQueueWithADenyCanBeTheDeadLetterQueueOfAnother(arn: String) throws {
+        let resources =
+            "Dead SQS::Queue 'QueueName':'dead'\n" + Self.queue
+            + ",'RedrivePolicy':{'deadLetterTargetArn':\(arn),'maxReceiveCount':3}"
+            + "\nP SQS::QueuePolicy 'Queues':[@Dead]," + document(["Deny PurgeQueue"], principal: "'Principal':'*',")
+        try bench.deploy(resources, consent: StackConsent())
+        #expect(try bench.changes(resources) == nil)
+    }
+
     /// The risks of an app whose stacks `first` and `second` change in this order.
     private func risksOfApp(from former: [String], to wanted: [String]) throws -> [String] {
         let names = ["first", "second"]
