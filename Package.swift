@@ -244,7 +244,7 @@ let modules: [Target] = [
         ]
     ),
     library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
-    library(.node, "Offsite", ["NodeCluster"]),
+    library(.node, "Offsite", ["NodeCluster", "Stacks"]),
     library(.node, "RootKeys", ["ClientCredentials"]),
     library(.node, "StackClient", ["ClientCredentials", "StackExport", "Stacks", "ZipFiles"]),
     program(["CAllocator", "CellMember", "FunctionHost", "StackClient", "TrustSimulation", argumentParser]),

@@ -144,10 +144,15 @@ package protocol ResourceType: Sendable {
     /// Whether a deletion must take a Deny from it while it can still be used.
     func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool
 
+    /// For a resource that counts as deleted, how its owner can still get it back with its data; nil if that is impossible.
+    func revival(of identity: ResourceIdentity, at site: ResourceSite) throws(CallFailure) -> String?
+
     /// The properties in which `live` differs from `spec`, apart from defaults, spelling, secrets and what others may add.
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String]
 }
 
 extension ResourceType {
     package func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool { false }
+
+    package func revival(of identity: ResourceIdentity, at site: ResourceSite) throws(CallFailure) -> String? { nil }
 }

@@ -48,6 +48,12 @@ extension Planner {
             try update(entry, live: live, seenAs: settings, for: resource, wanted, reasons: [])
         case .gone:
             let wasDeleted: Bool = entry.role == .current && entry.identity != nil
+            if wasDeleted, let command = try survey.revival(of: entry) {
+                risksOfSteps.append(
+                    "\(entry.logicalID) is scheduled for deletion, which erases what it encrypts, and would be replaced. "
+                        + "To avoid that, first run `\(command)`."
+                )
+            }
             var step: Step = Step(resource: resource, entry: entry, kind: .create)
             step.change = change(.create, step, wanted, reasons: wasDeleted ? ["it was deleted outside the stack"] : [])
             if let identity = entry.identity, resource.type.schema.naming != nil, let name = entry.name {

@@ -23,6 +23,8 @@ struct Survey {
     let inspector: Inspector
     private var retained: [Entry] = []
     private var abandoned: [Entry] = []
+    /// Those that would be deleted, if they still existed.
+    private var vanished: [Entry] = []
     private var deleted: [TextKey: [Entry]] = [:]
     /// The logical ids of those that lose a Deny before they are deleted.
     private var exposed: [String] = []
@@ -76,6 +78,7 @@ struct Survey {
         }
         switch try sight(entry) {
         case .gone:
+            if entry.role == .current { vanished.append(entry) }
             return Removal(action: .forget, reason: "it does not exist")
         case .foreign:
             return Removal(action: .forget, reason: "the resource in its place was not made by the stack, and stays")
@@ -105,7 +108,7 @@ struct Survey {
             else { continue }
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
-        result.risks += removed.risksOfMixedPolicies()
+        result.risks += removed.risksOfMixedPolicies() + (try risksOfVanishedKeys())
         result.risks += unproven.map {
             "A command ended while it was creating \($0), which has no mark, so somebody else may have made it. "
                 + "To avoid deleting it, keep it with --abandon \($0)."
@@ -143,6 +146,34 @@ struct Survey {
             }
         }
         return result
+    }
+
+    /// After a restore, a resource can still be under a key that a later deployment has deleted.
+    private mutating func risksOfVanishedKeys() throws(StackError) -> [String] {
+        var risks: [String] = []
+        let going: Set<TextKey> = Set(deleted.values.joined().map(\.key))
+        for key in vanished {
+            guard let command = try revival(of: key) else { continue }
+            for user in entriesByID.values.joined().sorted(by: { $0.key < $1.key })
+            where user.dependencies.contains(key.logicalID) && Activity.holdsData(user.type)
+                && !going.contains(user.key)
+            {
+                guard try sight(user).live != nil else { continue }
+                risks.append(
+                    "\(key.logicalID) is scheduled for deletion, which erases what \(user.logicalID) has under it. "
+                        + "To avoid that, first run `\(command)`."
+                )
+            }
+        }
+        return risks
+    }
+
+    /// See ``ResourceType/revival(of:at:)``.
+    func revival(of entry: Entry) throws(StackError) -> String? {
+        guard let identity = entry.identity else { return nil }
+        return try read(entry) { () throws(CallFailure) -> String? in
+            try inspector.type(of: entry).revival(of: identity, at: inspector.site)
+        }
     }
 
     func read<Value>(_ entry: Entry, _ work: () throws(CallFailure) -> Value) throws(StackError) -> Value {

@@ -14,6 +14,13 @@ package struct OfflineReader {
         value.withUnsafeBytes(StoredPayload.isEncrypted) ? try? values.decrypt(value, at: location).bytes : value
     }
 
+    /// Encrypts a configuration row as a running node would. Nil if the cipher fails.
+    package func seal(_ value: [UInt8], asRow key: String) -> [UInt8]? {
+        do { return try values.encrypt(value, at: .configuration(key), under: DataKeyID(row: key)) } catch {
+            return nil
+        }
+    }
+
     /// Encrypts a new value under the key of the stored one that it replaces. Nil if that one cannot be opened.
     package func seal(_ value: [UInt8], replacing stored: [UInt8], at location: ValueLocation) -> [UInt8]? {
         guard stored.withUnsafeBytes(StoredPayload.isEncrypted) else { return value }

@@ -114,8 +114,10 @@ extension EventRouter {
             address,
             change: { (bus) throws(CatalogError) in
                 var bus = bus
+                // A restore or a lower quota can leave a policy above the limit. It may then shrink step by step.
+                let allowed: Int = max(limit, (bus.policy?.utf16.count ?? 0) - 1)
                 bus.policy = try change(bus.policy)
-                guard (bus.policy?.utf16.count ?? 0) <= limit else { throw .policyTooLong }
+                guard (bus.policy?.utf16.count ?? 0) <= allowed else { throw .policyTooLong }
                 bus.modified = now
                 return bus
             },

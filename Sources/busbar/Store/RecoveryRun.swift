@@ -68,8 +68,8 @@ final class RecoveryRun {
         for line in recovery.warnings + steps.lostPeers { StandardStreams.say("warning: \(line)") }
         if let until = steps.progress.request.until {
             StandardStreams.say(
-                "warning: resource policies, connections, webhook secrets and the records of stacks are back at \(until), but IAM is not. "
-                    + "A Deny that a queue or a bus got later is missing: repeat such changes and deployments before clients connect"
+                "warning: resources with their Allows and secrets are back at \(until), but IAM is not, and the Denies of both times apply. "
+                    + "Repeat later changes and deployments before clients connect"
             )
         }
         for line in foreignAddress { StandardStreams.say("warning: \(line). `busbar cell set-address` corrects it") }

@@ -11,6 +11,11 @@ def test_a_rehearsal_changes_nothing_and_the_recovery_then_works(workspace):
 
 
 @pytest.mark.long
+def test_going_back_in_time_loses_no_deny(workspace):
+    workspace.script("restored_denies.py")
+
+
+@pytest.mark.long
 def test_a_replaced_kit_and_a_forgotten_node_are_shut_out(workspace):
     workspace.script("replaced_kit.py")
 

@@ -104,6 +104,12 @@ struct KeyType: CallSequenceType {
         "a key, without which nothing that it encrypts can be read"
     }
 
+    func revival(of identity: ResourceIdentity, at site: ResourceSite) throws(CallFailure) -> String? {
+        let id: String = identity.reference
+        guard try site.caller.callIfPresent(.kms, "DescribeKey", ["KeyId": .string(id)]) != nil else { return nil }
+        return "aws kms cancel-key-deletion --key-id \(id)"
+    }
+
     /// A policy that the template never had is another's, and stays.
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String] {
         schema.differences(of: live.properties, from: spec.properties).filter {

@@ -19,14 +19,24 @@ package struct RestoreRules {
 
     let tables: [StoredTable]
     let reader: OfflineReader?
+    private let amendments: [any RestoreAmendment]
     private let hosted: Hosting
 
     /// Without a `reader`, the rules fail if they need the content of an encrypted row.
-    package init(services: [StoredTable], reader: OfflineReader?, hosted: @escaping Hosting) {
+    package init(
+        services: [StoredTable],
+        amendments: [any RestoreAmendment] = [],
+        reader: OfflineReader?,
+        hosted: @escaping Hosting
+    ) {
         tables = (services + StoredTable.ofNode).sorted { TextKey($0.prefix) < TextKey($1.prefix) }
         for (table, next) in zip(tables, tables.dropFirst()) {
             precondition(!table.contains(next.prefix), "the tables \(table.prefix) and \(next.prefix) overlap")
         }
+        for prefix in amendments.flatMap(\.prefixes) {
+            precondition(tables.map(\.prefix).contains(prefix), "\(prefix) is no table")
+        }
+        self.amendments = amendments
         self.reader = reader
         self.hosted = hosted
     }
@@ -65,7 +75,8 @@ package struct RestoreRules {
     /// Reads what ``carry(_:into:)`` needs of the newest store, which can be removed afterwards.
     package func latestState(of store: any OfflineStore) throws -> State {
         var state: State = State()
-        for table in tables where table.restoration != .goesBack {
+        let amended: [String] = amendments.flatMap(\.prefixes)
+        for table in tables where table.restoration != .goesBack || amended.contains(table.prefix) {
             for row in try store.configuration(prefix: table.prefix) { state.rows[TextKey(row.key)] = row.value }
         }
         for key in try undeclaredRows(in: store) { state.rows[TextKey(key)] = try store.value(at: key) }
@@ -82,8 +93,10 @@ package struct RestoreRules {
             changes.allSatisfy { restoration(of: $0.key) != .goesBack || $0.key == PurgeRequest.key },
             "data must go back in time"
         )
-        let notes: [String] = try merge.notes(on: changes)
-        try store.overwrite(changes)
+        var notes: [String] = try merge.notes(on: changes)
+        var rows: RestoredRows = RestoredRows(merge, changes: changes)
+        for amendment in amendments { notes += try amendment.amend(&rows) }
+        try store.overwrite(rows.changes)
         return notes
     }
 }

@@ -9,10 +9,10 @@ struct StateMerger {
     private typealias Rows = [TextKey: [UInt8]]
 
     private let rules: RestoreRules
-    private let latest: RestoreRules.State
-    private let earlier: RestoreRules.State
+    let latest: RestoreRules.State
+    let earlier: RestoreRules.State
     /// Those of both states, in order.
-    private let keys: [String]
+    let keys: [String]
 
     private static let accessKeys: String = "iam-key/"
     private static let customerKeys: String = "kms-key/"
@@ -97,13 +97,25 @@ struct StateMerger {
         return sealed
     }
 
-    private func plaintext(at key: String, in state: RestoreRules.State) throws(StoreError) -> [UInt8]? {
+    /// The form that a new row has in the earlier state.
+    func stored(_ bytes: [UInt8], at key: String) throws(StoreError) -> [UInt8] {
+        guard earlier.isEncrypted else { return bytes }
+        guard let reader = rules.reader else { throw Self.lackOfKey(for: key) }
+        guard let sealed = reader.seal(bytes, asRow: key) else {
+            throw StoreError(.failed, "the row \(key) cannot be encrypted")
+        }
+        return sealed
+    }
+
+    private static func lackOfKey(for key: String) -> StoreError {
+        let text: String = "the row \(key) must not simply go back in time, and is encrypted"
+        return StoreError(.failed, text + ": use --config with a file that names the root key")
+    }
+
+    func plaintext(at key: String, in state: RestoreRules.State) throws(StoreError) -> [UInt8]? {
         guard let stored = state.rows[TextKey(key)] else { return nil }
         guard stored.withUnsafeBytes(StoredPayload.isEncrypted) else { return stored }
-        guard let reader = rules.reader else {
-            let text: String = "the row \(key) must not simply go back in time, and is encrypted"
-            throw StoreError(.failed, text + ": use --config with a file that names the root key")
-        }
+        guard let reader = rules.reader else { throw Self.lackOfKey(for: key) }
         guard let bytes = reader.open(stored, at: .configuration(key)) else {
             throw StoreError(.corrupt, "the row \(key) cannot be read")
         }
@@ -156,7 +168,7 @@ struct StateMerger {
 
     private static func name(_ key: String) -> String { key.split(separator: "/").dropFirst(2).joined(separator: "/") }
 
-    private static func note(_ title: String, _ names: [String]) -> String? {
+    static func note(_ title: String, _ names: [String]) -> String? {
         names.isEmpty ? nil : "\(title): \(names.joined(separator: ", "))"
     }
 }

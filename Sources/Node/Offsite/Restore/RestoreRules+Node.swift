@@ -10,7 +10,10 @@ import StorePorts
 extension RestoreRules {
     /// The rules for the store of a member of a cell, or of a single node.
     package init(isMember: Bool, reader: OfflineReader?) {
-        self.init(services: StoredTable.ofServices, reader: reader) { store in
+        let amendments: [any RestoreAmendment] = [
+            LaterResourceDenies(), LaterLogDenies(), EarlierIdentityDenies(), RestoredKeys(), LaterStackAccess(),
+        ]
+        self.init(services: StoredTable.ofServices, amendments: amendments, reader: reader) { store in
             Set(try Self.accounts(in: store, isMember: isMember).compactMap { AccountID($0) })
         }
     }

@@ -28,6 +28,9 @@ package struct IAMIdentity: Sendable {
         package let region: String
     }
 
+    /// The inline policy in which a restore to an earlier time returns Denies. It may exceed the quota.
+    package static let restoredPolicyName: String = "BusbarRestored"
+
     package let kind: Kind
     package let id: String
     package var name: String

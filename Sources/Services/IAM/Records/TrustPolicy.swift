@@ -3,12 +3,17 @@ import EventModel
 
 /// A trust policy whose users and roles are bound to their ids, so that a new entity of the same name does not match.
 package struct TrustPolicy: Sendable {
-    let text: String
+    package let text: String
     /// By the ARN in the text.
     let principalIDs: [String: String]
 
     /// What it takes to show the text with the current names of its principals.
     package var showingSteps: Int { principalIDs.isEmpty ? 0 : PolicyWeight(text).steps }
+
+    /// For a text that has statements of both policies.
+    package func replacingText(_ text: String, alsoBoundAs other: TrustPolicy) -> TrustPolicy {
+        TrustPolicy(text: text, principalIDs: principalIDs.merging(other.principalIDs) { own, _ in own })
+    }
 
     /// The text with each bound principal replaced.
     func text(replacing principal: (_ arn: String, _ id: String) -> String) -> String {

@@ -52,7 +52,7 @@ package final class IAMTransaction {
         }
         try IAMError.check(identity.attachedPolicies.count, atMost: limits.attachedPolicies, "PoliciesPer\(kind.title)")
         try IAMError.check(identity.groups.count, atMost: 10, "GroupsPerUser")
-        guard identity.inlinePolicies.values.map(PolicyText.size).reduce(0, +) <= limits.inlineCharacters else {
+        guard countedInlineSize(of: identity) <= limits.inlineCharacters else {
             throw IAMError(
                 .limitExceeded,
                 "Maximum policy size of \(limits.inlineCharacters) bytes exceeded for \(kind.rawValue) \(identity.name)"
@@ -65,6 +65,16 @@ package final class IAMTransaction {
             for: identity,
             replacesPlaceholder: !identity.inlinePolicies.isEmpty || !identity.attachedPolicies.isEmpty
         )
+    }
+
+    /// What a restore has added must not block other changes, so that policy counts only when it is written.
+    private func countedInlineSize(of identity: IAMIdentity) -> Int {
+        let name: String = IAMIdentity.restoredPolicyName
+        let total: Int = identity.inlinePolicies.values.map(PolicyText.size).reduce(0, +)
+        guard let text = identity.inlinePolicies[name],
+            store.identity(id: identity.id, in: account)?.inlinePolicies[name]?.utf8.elementsEqual(text.utf8) == true
+        else { return total }
+        return total - PolicyText.size(text)
     }
 
     package func delete(_ identity: IAMIdentity) throws(IAMError) {
