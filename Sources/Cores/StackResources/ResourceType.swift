@@ -102,7 +102,7 @@ package struct LiveResource: Equatable, Sendable {
     package var mark: Mark
     /// In the template's form, without the mark, and without the secrets that the service does not return.
     package var properties: JSONObject
-    /// For a policy of several holders, the differing documents that `properties` cannot show.
+    /// The documents that `properties` cannot show: the policy of a queue, or the differing ones of a policy with several holders.
     package var otherDocuments: [JSONValue]
 
     package init(identity: ResourceIdentity, mark: Mark, properties: JSONObject, otherDocuments: [JSONValue] = []) {

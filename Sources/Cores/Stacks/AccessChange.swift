@@ -4,7 +4,7 @@ import StackResources
 
 /// How a write changes who may do what. Between two writes, nobody may gain access that neither template grants.
 struct AccessChange {
-    private static let links: [String] = ["ManagedPolicyArns", "Groups"]
+    static let links: [String] = ["ManagedPolicyArns", "Groups"]
 
     var addsAllow: Bool = false
     var removesAllow: Bool = false

@@ -145,7 +145,8 @@ extension [Step] {
                 let isNamed: Bool = queue.change?.name.map { usedNames.contains(TextKey($0)) } ?? false
                 if !isNamed, !usedIDs.contains(TextKey(queue.resource.logicalID)) { closed.append(queue.entry) }
             }
-            guard !Activity.hasStatements(step.entry.type), step.entry.type != "AWS::Events::Rule" else { continue }
+            guard step.mayCheckQueues, !Activity.hasStatements(step.entry.type), step.entry.type != "AWS::Events::Rule"
+            else { continue }
             usedIDs.formUnion(step.resource.source.dependencies.map { TextKey($0) })
             usedNames.formUnion(step.namedQueues.map { TextKey($0) })
         }

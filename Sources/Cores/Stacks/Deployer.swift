@@ -144,7 +144,8 @@ final class Deployer {
 
     private func evaluate(_ step: Step) throws(StackRun.Halt) -> Wanted {
         do throws(TemplateErrors) {
-            return try deployment.blueprint.wanted(step.resource, as: step.entry, given: values, at: site)
+            let known: KnownValues = step.isEarly ? deployment.values.adding(deployment.predictions) : values
+            return try deployment.blueprint.wanted(step.resource, as: step.entry, given: known, at: site)
         } catch {
             throw Self.failure(step.resource.logicalID, error.description)
         }

@@ -241,6 +241,8 @@ extension Planner {
             }
             step.noteChanges(becoming: wanted, vault: blueprint.vault)
             step.hasOnlyNewHolders = hasOnlyNewHolders(step)
+            step.isEarly = canPrecedeAll(step)
+            predictARN(of: step, wanted)
             let queues: [TemplateNode] = ["Queues", "Queue"].compactMap { step.resource.properties[$0] }
             if Activity.mergesStatements(step.entry.type), !step.denies.isEmpty {
                 step.guardedQueues = queues.flatMap(blueprint.references).map(\.logicalID).filter(

@@ -24,7 +24,8 @@ extension Planner {
             risks(of: writes) + ordered.risksOfAdoptions() + risksOfPairs() + risksOfConditions(beside: writes)
         warnings.risks += risksOfNarrowing(beside: senders) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfFilteredReaders()
-        warnings.risks += risksOfReplacedBuses() + risksOfKeys() + risksOfSkips()
+        warnings.risks += risksOfReplacedBuses() + risksOfKeys() + risksOfSkips(deleting: deleted)
+        warnings.risks += risksOfLateDenies(in: ordered) + risksOfReplacedFunctions() + risksOfSecrets()
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(
@@ -69,6 +70,43 @@ extension Planner {
         }
     }
 
+    /// No call tells whether events wait for a function.
+    private func risksOfReplacedFunctions() -> [String] {
+        guard steps.contains(where: { $0.entry.type == Activity.function && $0.isNew }) else { return [] }
+        let senders: [Entry] = former.sortedEntries.filter {
+            $0.role == .current && Activity.sends($0.type)
+                && FilterChange.source(of: $0.type, in: $0.latest.properties) == nil
+        }
+        let moving: Set<TextKey> = Set(steps.filter { !$0.isNew && !$0.newNeeds.isEmpty }.map(\.entry.key))
+        let invoked: Set<TextKey> = Set(
+            senders.flatMap { (sender: Entry) -> [TextKey] in
+                forwarding.functions(behind: sender).map(\.key).filter {
+                    replaced[$0] != nil || moving.contains(sender.key)
+                }
+            }
+        )
+        return leavingSubjects.filter { $0.role == .current && invoked.contains($0.key) }.map {
+            "The function \($0.logicalID) is replaced, and the events that wait for it do not reach the new one. "
+                + "To avoid that, add another function, move the senders, and remove this one when nothing waits."
+        }
+    }
+
+    /// A destination and its connection do not change at the same moment.
+    private func risksOfSecrets() -> [String] {
+        let connections: [String] = steps.filter { $0.changed.contains("AuthParameters") }.map(\.resource.logicalID)
+        let moving: [Step] = steps.filter { (step: Step) -> Bool in
+            step.entry.type == "AWS::Events::ApiDestination" && step.changed.contains("InvocationEndpoint")
+                && step.resource.source.dependencies.contains(where: connections.contains)
+        }
+        let leaving: [Entry] = leavingSubjects.filter {
+            $0.type == "AWS::Events::ApiDestination" && $0.dependencies.contains(where: connections.contains)
+        }
+        return (moving.map(\.entry) + leaving).map {
+            "The former URL of \($0.logicalID) would get the new secret of its connection. "
+                + "To avoid that, add another connection and destination, and move the senders."
+        }
+    }
+
     /// A new pipe or mapping starts before the one that it replaces is deleted.
     func risksOfRivals(of step: Step, _ wanted: Wanted) -> [String] {
         let type: String = step.entry.type
@@ -106,12 +144,15 @@ extension Planner {
         }
     }
 
-    /// A skipped resource does not follow a replacement.
-    private func risksOfSkips() -> [String] {
+    /// A skipped resource does not follow a replacement, and still needs what it refers to.
+    private func risksOfSkips(deleting deleted: [Entry]) -> [String] {
         let ids: [String] = replaced.keys.compactMap { former.entries[$0]?.logicalID }
-        return selection.kept.filter { $0.dependencies.contains(where: ids.contains) }.map {
+        let risks: [String] = selection.kept.filter { $0.dependencies.contains(where: ids.contains) }.map {
             "\($0.logicalID) is skipped, but refers to a resource that is replaced. The new one would be without it."
         }
+        let removed: [Entry] = deleted.filter { !ids.contains($0.logicalID) }
+        return risks
+            + selection.kept.filter { !$0.type.hasSuffix("Policy") }.risksOfOutlasting(removed, through: forwarding)
     }
 
     /// A resource cannot leave a disabled key, and a key changes before its users, also in a rollback.

@@ -42,6 +42,7 @@ struct Planner {
     var handover: Handover = Handover()
     var keyAliases: KeyAliases = KeyAliases()
     var risksOfSteps: [String] = []
+    var predictions: [Prediction] = []
     /// By logical id.
     var busNames: [TextKey: TextKey] = [:]
 
@@ -86,6 +87,7 @@ struct Planner {
         var retained: Set<TextKey> = []
         let removals: [StackChange] = try planRemovals(retained: &retained)
         let losses: Survey.Losses = try survey.losses()
+        risksOfSteps += try risksOfOutsideRestrictions()
         problems += losses.problems + keyAliases.problems
         let outputs: [StackOutput] = plannedOutputs()
         let exports: ExportUse = ExportUse(from: former.outputs, to: outputs, importing: binding.imported)
@@ -104,6 +106,7 @@ struct Planner {
             blueprint: blueprint,
             steps: ordered,
             values: existing,
+            predictions: predictions,
             skipped: Set(selection.kept.map(\.key)),
             retained: retained,
             parameters: parameters,

@@ -75,8 +75,8 @@ struct Rollback {
         try writeRecord()
         let entries: [Entry] = run.record.sortedEntries
         let kept: [Entry] = retained(among: entries.filter { $0.role == .new })
-        let keys: Set<TextKey> = Set(kept.map(\.key))
-        let doomed: [Entry] = entries.filter { $0.role == .new && !keys.contains($0.key) }
+        run.retained = Set(kept.map(\.key))
+        let doomed: [Entry] = entries.filter { $0.role == .new }
         let isActive: (Entry) -> Bool = { Activity.sends($0.type) }
         let site: ResourceSite = run.inspector.site
         let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder(at: site)
@@ -112,9 +112,7 @@ struct Rollback {
             run.noteChange(of: entry, reshaping: entry.undoingOfRule?.changesTargets ?? true)
         }
         // An active entry that is not deleted may still refer to a new resource.
-        let stuck: [Entry] = run.record.sortedEntries.filter {
-            $0.role == .new && isActive($0) && !keys.contains($0.key)
-        }
+        let stuck: [Entry] = run.record.sortedEntries.filter { $0.role == .new && isActive($0) }
         let passive: [Entry] = doomed.filter { !isActive($0) && !grants.contains($0) }
         try run.delete(passive, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
         for entry in lingering.compactMap({ run.record.entries[$0] }) where keepingDenies(of: entry) == nil {
@@ -125,7 +123,6 @@ struct Rollback {
             try restore(entry)
         }
         reportWaitingEvents(of: passive, from: changed + active)
-        for entry in kept { run.report(.note("\(entry.logicalID) stays in the stack, because of its DeletionPolicy.")) }
         for entry in entries where entry.role == .unused && !entry.attempts.isEmpty && entry.settled == nil {
             run.report(.note("\(entry.logicalID) was not made by this deployment, and stays as it is now."))
         }
@@ -163,6 +160,9 @@ struct Rollback {
         if entry.undoing.removesDeny || entry.undoing.removesLink, let grant = run.leftGrant {
             return "it may have a Deny that limits an Allow of \(grant), which stays"
         }
+        if entry.undoing.removesDeny, let subject = stayingSubject(of: entry) {
+            return "it may have a Deny for \(subject.logicalID), which stays"
+        }
         let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
         let rule: RuleChange? = entry.undoingOfRule
         let new: [Entry] = run.record.entries.values.filter { $0.role == .new }
@@ -172,6 +172,26 @@ struct Rollback {
         }
         if narrows || entry.type == Activity.invokeConfig { try run.requireEndOfInvocations(needing: entry) }
         return narrowsFilters ? reasonToKeepFilters(of: entry) : nil
+    }
+
+    /// A new resource that will not be deleted, and that a Deny of an identity may name by a wildcard.
+    private func stayingSubject(of policy: Entry) -> Entry? {
+        let former: [JSONValue] = JSONValue.object(policy.earliest.properties).denyStatements
+        let added: [JSONValue] = policy.attempts.flatMap { JSONValue.object($0.properties).denyStatements }
+            .filter { !former.contains($0) }
+        guard policy.type.hasBytePrefix("AWS::IAM::"), added.contains(where: \.mayDenyByPattern) else { return nil }
+        let inspector: Inspector = run.inspector
+        return run.record.sortedEntries.first { (entry: Entry) -> Bool in
+            guard entry.role == .new, entry.mayNeedDeny else { return false }
+            if run.retained.contains(entry.key) { return true }
+            guard Activity.holdsData(entry.type) else { return false }
+            do throws(CallFailure) {
+                guard let live = try inspector.sight(entry).live else { return false }
+                return try inspector.type(of: entry).contents(of: live, at: inspector.site) != nil
+            } catch {
+                return true
+            }
+        }
     }
 
     /// The former filters would delete what a sender has sent in its new form.

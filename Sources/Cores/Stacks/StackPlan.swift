@@ -106,6 +106,7 @@ struct Deployment {
     var steps: [Step]
     /// The references to the resources that exist already.
     var values: KnownValues
+    var predictions: [Prediction]
     /// The entries of skipped resources, which stay in the stack untouched.
     var skipped: Set<TextKey>
     /// The entries that leave the stack at the commit, and are not deleted.

@@ -24,6 +24,8 @@ final class StackRun {
     var record: StackRecord
     /// The plan has not named what a rollback deletes, so the consent does not cover its data.
     var isRollingBack: Bool = false
+    /// The keys of the new resources that a rollback leaves, because of their `DeletionPolicy`.
+    var retained: Set<TextKey> = []
     /// What could not be deleted or restored.
     var leftovers: [TemplateError] = []
     var invocations: RunningInvocations
@@ -128,15 +130,21 @@ final class StackRun {
         for entry in entries.inDeletionOrder(at: inspector.site).withDeniesLast() {
             try checkContinuation()
             let reason: String?
-            if entry.denies, let holder = staying.first(where: entry.hasDeny) {
+            if retained.contains(entry.key) {
+                reason = "it stays in the stack, because of its DeletionPolicy"
+            } else if entry.denies, let holder = staying.first(where: entry.hasDeny) {
                 reason = "it has a Deny for \(holder.logicalID), which stays"
+            } else if entry.deniesBeyond(entries), let subject = staying.first(where: entry.mayLimit) {
+                reason = "it may have a Deny for \(subject.logicalID), which stays"
             } else if isRollingBack, entry.type == Activity.function,
                 record.entries.values.contains(where: { $0.protectsRemains(of: entry) })
             {
                 reason = "events may be waiting for it, which would outlast its Deny"
             } else if entry.denies, let leftGrant {
                 reason = "its Deny may limit an Allow of \(leftGrant), which stays"
-            } else if needed.contains(TextKey(entry.logicalID)) {
+            } else if needed.contains(TextKey(entry.logicalID))
+                || retained.contains(where: { record.entries[$0]?.relies(on: entry) == true })
+            {
                 reason = "a resource that stays needs it"
             } else if let bus = route(of: entry).bus, fedBuses.contains(bus) {
                 reason = "a resource that stays sends to its bus"
@@ -154,9 +162,17 @@ final class StackRun {
             }
             guard let reason else { continue }
             try checkContinuation()
+            // A version goes with its function.
+            let isVersion: Bool = retained.contains(entry.key) && entry.type == "AWS::Lambda::Version"
             staying.append(entry)
-            needed.formUnion(entry.dependencies.map { TextKey($0) })
-            leave(entry, "is not deleted: \(reason)")
+            if !isVersion { needed.formUnion(entry.dependencies.map { TextKey($0) }) }
+            // What only keeps data is no fault of the rollback.
+            let isPassive: Bool = isVersion || (Activity.holdsData(entry.type) && entry.type != Activity.function)
+            guard retained.contains(entry.key), isPassive else {
+                leave(entry, "is not deleted: \(reason)")
+                continue
+            }
+            report(.note("\(entry.logicalID) stays in the stack, because of its DeletionPolicy."))
         }
     }
 

@@ -28,6 +28,10 @@ struct Step {
     var obstacles: [TextKey] = []
     /// Whether the plan has found the place empty, and nobody else would choose it.
     var isPlaceReserved: Bool = false
+    /// Whether it comes before all others, and is evaluated with the deployment's predictions.
+    var isEarly: Bool = false
+    /// See ``isUsable(with:)``.
+    var isUsableAtOnce: Bool = false
     /// Whether it is created without being started.
     var isBraked: Bool = false
     /// Empty if the plan expects no change.
@@ -43,6 +47,8 @@ struct Step {
     var guardedQueues: [String] = []
     /// The names of the queues whose ARNs it has, with or without a reference.
     var namedQueues: [String] = []
+    /// Whether its service may check the access to the queues that it names.
+    var mayCheckQueues: Bool = true
     /// Whether it, or one of its targets, stops acting with a role.
     var changesRole: Bool = false
     /// Whether it loses a tag and gets another, which takes two calls.
@@ -109,6 +115,9 @@ struct Step {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
         let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
         denies = JSONValue.object(properties).denyStatements
+        isUsableAtOnce = isUsable(with: properties)
+        // The variables of a function are not checked.
+        mayCheckQueues = entry.type != Activity.function || properties["DeadLetterConfig"]?.isBlank == false
         let arns: [Substring] = JSONValue.object(properties).text.split(separator: "\"").filter { $0.contains(":sqs:") }
         namedQueues = arns.compactMap { $0.split(separator: ":").last }.map(String.init)
         guard kind != .create || Activity.grantsAccess(entry.type) else { return }
@@ -251,7 +260,7 @@ extension [Step] {
             return ordered + starts
         }
         let all: [Step] = steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
-        return all.withCodeAfterFilters().withSafeDelays()
+        return all.withCodeAfterFilters().withSafeDelays().withEarlyDenies()
     }
 
     /// The logical ids of functions and their parts.

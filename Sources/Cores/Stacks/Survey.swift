@@ -31,6 +31,7 @@ struct Survey {
     /// The logical ids of those that only resemble what an interrupted command was about to create.
     private var unproven: [String] = []
     private let names: StackNames
+    private let forwarding: Forwarding
     /// Whether the resources of the template are done.
     private var isRemoving: Bool = false
     private var entriesByID: [TextKey: [Entry]] = [:]
@@ -40,6 +41,7 @@ struct Survey {
         self.inspector = inspector
         names = StackNames(stack: "", token: record.token)
         let entries: [Entry] = record.sortedEntries
+        forwarding = Forwarding(entries, at: inspector.site)
         for role in Entry.Role.allCases {
             for entry in entries where entry.role == role {
                 entriesByID[TextKey(entry.logicalID), default: []].append(entry)
@@ -109,6 +111,7 @@ struct Survey {
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
         result.risks += removed.risksOfMixedPolicies() + (try risksOfVanishedKeys())
+        result.risks += (retained + abandoned).risksOfOutlasting(removed, through: forwarding)
         result.risks += unproven.map {
             "A command ended while it was creating \($0), which has no mark, so somebody else may have made it. "
                 + "To avoid deleting it, keep it with --abandon \($0)."

@@ -95,7 +95,8 @@ struct QueueType: ResourceType {
         return LiveResource(
             identity: Self.identity(name: name, url: url, at: site),
             mark: OwnerTag.mark(in: tags),
-            properties: schema.showing(tags, in: schema.templateForm(of: attributes))
+            properties: schema.showing(tags, in: schema.templateForm(of: attributes)),
+            otherDocuments: [try PolicyStatements(text: attributes["Policy"]?.string).document].compactMap { $0 }
         )
     }
 
