@@ -10,6 +10,8 @@ struct Declared {
     let type: any ResourceType
     /// Without the skipped ones.
     let properties: TemplateNode
+    /// Such as `Targets.0.DeadLetterConfig`.
+    let skippedPaths: [String]
 
     var logicalID: String { source.logicalID }
 

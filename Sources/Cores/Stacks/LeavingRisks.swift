@@ -69,8 +69,13 @@ extension Planner {
     mutating func risksOfOutsideRestrictions() throws(StackError) -> [String] {
         let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
         let predecessors: [Entry] = leavingEntries.filter { $0.role == .current && newTypes.contains($0.type) }
+        // One that is not deleted is still taken from the identities that list it.
+        let detached: [Entry] = leavingEntries.filter { (entry: Entry) -> Bool in
+            entry.type == Activity.managedPolicy && !survey.deletes(entry)
+                && former.entries.values.contains { $0.dependencies.contains(entry.logicalID) }
+        }
         var risks: [String] = []
-        for entry in predecessors where entry.holderKey != nil || entry.type == "AWS::KMS::Key" {
+        for entry in predecessors.filter({ $0.holderKey != nil || Activity.holdsData($0.type) }) + detached {
             let live: LiveResource?
             do throws(StackError) {
                 live = try survey.sight(entry).live
@@ -79,9 +84,14 @@ extension Planner {
                 risks.append("\(entry.logicalID) cannot be read, and may have a Deny that its successor would lack.")
                 continue
             }
-            guard let live, hasOutsideRestriction(live, of: entry) else { continue }
+            guard let live, let type = ResourceTypes.named(entry.type) else { continue }
+            guard entry.type != Activity.managedPolicy else {
+                if live.hasEditedDeny(of: entry, type: type) { risks.append(entry.riskOfEditedDeny) }
+                continue
+            }
+            guard hasOutsideRestriction(live, of: entry) else { continue }
             risks.append(
-                "\(entry.logicalID) has a Deny, a boundary, an attachment or a group from outside the stack, which its successor would lack. "
+                "\(entry.logicalID) has a Deny, a boundary, a key, an attachment or a group from outside the stack, which its successor would lack. "
                     + "To avoid that, add the new one beside it, restrict that too, and then move its users."
             )
         }
@@ -92,6 +102,9 @@ extension Planner {
         func links(in properties: JSONObject) -> [TextKey] {
             let values: [JSONValue] = (AccessChange.links + [Entry.boundary]).flatMap { properties[$0]?.elements ?? [] }
             return values.compactMap(\.string).filter { !$0.isEmpty }.map { TextKey($0.lowercased()) }
+        }
+        for name in ["KmsMasterKeyId", "KmsKeyIdentifier", "KmsKeyId"] where live.properties[name]?.isBlank == false {
+            if entry.versions.allSatisfy({ $0.properties[name] == nil }) { return true }
         }
         let policies: [Entry] = former.sortedEntries.filter { $0.isPolicy(of: entry) }
         let recorded: [JSONObject] = ([entry] + policies).flatMap(\.versions).map(blueprint.vault.comparable)

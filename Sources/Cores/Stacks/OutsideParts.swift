@@ -90,6 +90,37 @@ extension Entry {
         }
     }
 
+    /// Takes the changes by hand that the template keeps for the committed state, so that a rollback keeps them too.
+    mutating func adopt(_ drift: [String], from live: LiveResource, becoming wanted: Wanted, type: any ResourceType) {
+        guard let former = settled?.properties else { return }
+        let differing: [String] = type.drift(of: live, from: ResourceSpec(owner: "", properties: wanted.known))
+        let places: [String] = Placement(type.schema).properties + ["Code", "Tags"]
+        for name in drift where !places.contains(name) && !wanted.unknown.contains(name) && !type.schema.replaces(name)
+        {
+            let value: JSONValue? = wanted.settings.properties[name]
+            guard value?.hasSecret != true, former[name]?.hasSecret != true else { continue }
+            if let shared = SharedProperty.all(of: self.type).first(where: { $0.name == name }) {
+                // The record must still name what the template removes.
+                let parts: [JSONValue] = shared.parts(in: wanted.settings.properties)
+                let own: [JSONValue] = shared.parts(in: former)
+                let isSame: Bool =
+                    own.count == parts.count
+                    && own.allSatisfy { part in parts.contains { SharedProperty.isSame(part, as: $0) } }
+                if isSame, !differing.contains(name) { settled?.properties[name] = value }
+            } else if !differing.contains(name) {
+                settled?.properties[name] = value
+            } else if let document = live.properties[name], !document.denyStatements.isEmpty,
+                !Activity.mergesStatements(self.type)
+            {
+                let known: [JSONValue] = former[name]?.denyStatements ?? []
+                let isEdited: Bool = document.denyStatements.contains { (deny: JSONValue) -> Bool in
+                    !known.contains { PropertyShape.document.matches(deny, $0) }
+                }
+                if isEdited, live.otherDocuments.isEmpty { settled?.properties[name] = document }
+            }
+        }
+    }
+
     /// The properties to which a rollback returns, with `outsideParts`.
     func keepingOutsideParts(in restored: JSONObject) -> JSONObject {
         var result: JSONObject = restored

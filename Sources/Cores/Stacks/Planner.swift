@@ -42,6 +42,7 @@ struct Planner {
     var handover: Handover = Handover()
     var keyAliases: KeyAliases = KeyAliases()
     var risksOfSteps: [String] = []
+    var notesOfSteps: [String] = []
     var predictions: [Prediction] = []
     /// By logical id.
     var busNames: [TextKey: TextKey] = [:]
@@ -87,7 +88,9 @@ struct Planner {
         var retained: Set<TextKey> = []
         let removals: [StackChange] = try planRemovals(retained: &retained)
         let losses: Survey.Losses = try survey.losses()
-        risksOfSteps += try risksOfOutsideRestrictions()
+        let risksOfRestrictions: [String] = try risksOfOutsideRestrictions()
+        let risksOfUsers: [String] = try risksOfOutsideUsers()
+        risksOfSteps += risksOfRestrictions + risksOfUsers + (try risksOfTakeovers())
         problems += losses.problems + keyAliases.problems
         let outputs: [StackOutput] = plannedOutputs()
         let exports: ExportUse = ExportUse(from: former.outputs, to: outputs, importing: binding.imported)
@@ -124,7 +127,7 @@ struct Planner {
             isNew: stored == nil,
             changes: changes,
             unchangedCount: steps.count { $0.change == nil },
-            notes: notes(for: stored) + warnings.notes + losses.notes,
+            notes: notes(for: stored) + notesOfSteps + warnings.notes + losses.notes,
             risks: warnings.risks + losses.risks,
             effects: warnings.effects,
             outputs: outputs,

@@ -4,14 +4,15 @@ import StackResources
 
 /// How long the resources of a type keep their data. An update that shortens it destroys data, as a deletion does.
 struct Retention {
+    static let properties: [String] = ["MessageRetentionPeriod", "RetentionDays", "RetentionInDays"]
+
     private let property: String
     /// What applies without the property; nil for no limit.
     private let standard: Int?
 
     /// Nil for a type whose data never expires.
     init?(_ schema: ResourceSchema) {
-        let properties: [String] = ["MessageRetentionPeriod", "RetentionDays", "RetentionInDays"]
-        guard let rule = schema.properties.first(where: { properties.contains($0.name) }) else { return nil }
+        guard let rule = schema.properties.first(where: { Self.properties.contains($0.name) }) else { return nil }
         property = rule.name
         standard = rule.defaultValue?.integer
     }

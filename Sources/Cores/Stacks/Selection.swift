@@ -67,8 +67,9 @@ struct Selection {
             }
         } else if let type {
             var properties: TemplateNode = copy?.pruned(by: &skips) ?? resource.properties
-            notes += skips.prune(&properties, of: id, type: resource.type).map { "\(id).\($0) is skipped." }
-            resources.append(Declared(source: resource, type: type, properties: properties))
+            let paths: [String] = skips.prune(&properties, of: id, type: resource.type)
+            notes += paths.map { "\(id).\($0) is skipped." }
+            resources.append(Declared(source: resource, type: type, properties: properties, skippedPaths: paths))
         } else {
             absent[TextKey(id)] = "is not supported"
             let message: String = "\(id): the type \(resource.type) is not supported (--skip \(id))"

@@ -39,6 +39,8 @@ struct Step {
     /// For a function whose code changes: the buses to which that may send new kinds of events.
     var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
+    /// The properties that the template gives it if it changes, with ``unknownValue`` for what is not known yet.
+    var goal: JSONObject = [:]
     /// The Denies that the template gives it.
     var denies: [JSONValue] = []
     /// See ``Planner/hasOnlyNewHolders(_:)``.
@@ -115,6 +117,7 @@ struct Step {
         reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
         let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
         denies = JSONValue.object(properties).denyStatements
+        goal = properties
         isUsableAtOnce = isUsable(with: properties)
         // The variables of a function are not checked.
         mayCheckQueues = entry.type != Activity.function || properties["DeadLetterConfig"]?.isBlank == false

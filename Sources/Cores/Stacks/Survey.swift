@@ -26,6 +26,8 @@ struct Survey {
     /// Those that would be deleted, if they still existed.
     private var vanished: [Entry] = []
     private var deleted: [TextKey: [Entry]] = [:]
+    /// The deleted ones with a Deny of somebody else.
+    private var edited: [Entry] = []
     /// The logical ids of those that lose a Deny before they are deleted.
     private var exposed: [String] = []
     /// The logical ids of those that only resemble what an interrupted command was about to create.
@@ -48,6 +50,9 @@ struct Survey {
             }
         }
     }
+
+    /// After its removal.
+    func deletes(_ entry: Entry) -> Bool { deleted[TextKey(entry.logicalID)]?.contains { $0.key == entry.key } == true }
 
     /// The current one first.
     func entries(of logicalID: String) -> [Entry] { entriesByID[TextKey(logicalID)] ?? [] }
@@ -93,6 +98,9 @@ struct Survey {
                 try inspector.type(of: entry).outlastsItsDeny(live, at: inspector.site)
             }
             if isUnproven(entry, live: live) { unproven.append(entry.logicalID) }
+            if let type = ResourceTypes.named(entry.type), live.hasEditedDeny(of: entry, type: type) {
+                edited.append(entry)
+            }
             if isExposed { exposed.append(entry.logicalID) }
             deleted[TextKey(entry.logicalID), default: []].append(entry)
             return Removal(action: .delete, contents: contents)
@@ -112,6 +120,7 @@ struct Survey {
         }
         result.risks += removed.risksOfMixedPolicies() + (try risksOfVanishedKeys())
         result.risks += (retained + abandoned).risksOfOutlasting(removed, through: forwarding)
+        result.risks += edited.map(\.riskOfEditedDeny)
         result.risks += unproven.map {
             "A command ended while it was creating \($0), which has no mark, so somebody else may have made it. "
                 + "To avoid deleting it, keep it with --abandon \($0)."

@@ -62,7 +62,8 @@ import Testing
                 "create A []", "create PolicyA []", #"update Rule ["State"]"#,
             ]
         )
-        try bench.deploy(request, consent: StackConsent())
+        #expect(bench.failure { try bench.deploy(request, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(request, consent: StackConsent(acceptsRisks: true))
         #expect(try bench.call(.sqs, "ListQueueTags", EngineBench.url("A"))["Tags"]?.object?["team"] == "x")
         let start = bench.scene.callCount
         try bench.deploy(request)

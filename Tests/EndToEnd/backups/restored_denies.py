@@ -155,6 +155,7 @@ with harness.variables(AWS_CA_BUNDLE=str(CONFIG.with_name("hub.ca.pem"))):
     deploy("moved", moved)
     key_id = re.search(r"cancel-key-deletion --key-id ([\w-]+)", deploy("deleted", deleted, status=1).stderr)[1]
     owner.client("kms").cancel_key_deletion(KeyId=key_id)
+    owner.client("kms").enable_key(KeyId=key_id)
     deploy("deleted", deleted)
     equal(harness.receive(owner.client("sqs"), "deleted")["Body"], "before the mistake")
     equal(len(owner.client("kms").list_keys()["Keys"]), 1)

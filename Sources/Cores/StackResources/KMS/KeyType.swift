@@ -107,7 +107,7 @@ struct KeyType: CallSequenceType {
     func revival(of identity: ResourceIdentity, at site: ResourceSite) throws(CallFailure) -> String? {
         let id: String = identity.reference
         guard try site.caller.callIfPresent(.kms, "DescribeKey", ["KeyId": .string(id)]) != nil else { return nil }
-        return "aws kms cancel-key-deletion --key-id \(id)"
+        return "aws kms cancel-key-deletion --key-id \(id) && aws kms enable-key --key-id \(id)"
     }
 
     /// A policy that the template never had is another's, and stays.

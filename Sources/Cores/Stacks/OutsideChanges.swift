@@ -1,0 +1,142 @@
+import EventModel
+import SansIO
+import StackCalls
+import StackResources
+
+/// What others have changed in the stack's resources, or have connected to them. The other risks follow from the record alone.
+extension Planner {
+    /// Their repair changes no behavior, or only puts back what is missing. A shorter retention has its own consent.
+    private static let harmlessDrift: [String] =
+        ["Description", "Policy"] + Retention.properties + AccessChange.links + Placement.holderLists
+
+    /// Notes a risk if the step undoes a change that may be a fix, or takes a deployed property away because it is skipped.
+    mutating func noteRisksOfOverwriting(by step: Step, _ wanted: Wanted, live: LiveResource) {
+        guard let change = step.change else { return }
+        let id: String = step.resource.logicalID
+        let differing: [String] = step.resource.type.drift(
+            of: live,
+            from: survey.inspector.spec(step.entry, wanted.known)
+        )
+        let drift: [String] = Activity.mergesStatements(step.entry.type) ? [] : change.drift
+        var undone: [String] = drift.filter {
+            !Self.harmlessDrift.contains($0) && (differing.contains($0) || wanted.unknown.contains($0))
+                && !Self.keepsEdits(
+                    of: step.entry.earliest.properties[$0],
+                    in: live.properties[$0],
+                    wanted: wanted.known[$0]
+                )
+        }
+        if change.removesDeny { undone.append("a Deny or a boundary") }
+        if !undone.isEmpty {
+            risksOfSteps.append(
+                "The update of \(id) undoes what was changed outside the stack: \(undone.joined(separator: ", ")). "
+                    + "To avoid that, copy the change into the template, or undo it yourself."
+            )
+        }
+        let properties: [JSONValue] = step.entry.versions.map { .object($0.properties) }
+        for path in step.resource.skippedPaths
+        where properties.contains(where: { $0.has(path.split(separator: ".")[...]) }) {
+            risksOfSteps.append(
+                "\(id).\(path) is deployed, and skipping it removes it. To avoid that, skip all of \(id), or nothing of it."
+            )
+        }
+    }
+
+    /// For policies: whether the wanted one has the statements that were added by hand, and lacks the Allows that were removed.
+    private static func keepsEdits(of recorded: JSONValue?, in live: JSONValue?, wanted: JSONValue?) -> Bool {
+        guard let before = recorded?.statements, !before.isEmpty, let goal = wanted?.statements else { return false }
+        func has(_ statements: [JSONValue], _ statement: JSONValue) -> Bool {
+            statements.contains { PropertyShape.document.matches(statement, $0) }
+        }
+        let present: [JSONValue] = live?.statements ?? []
+        return present.allSatisfy { has(before, $0) || has(goal, $0) }
+            && before.allSatisfy { has(present, $0) || !has(goal, $0) || !$0.denyStatements.isEmpty }
+    }
+
+    /// A successor does not inherit the readers, targets, keys and members that others have given a resource.
+    mutating func risksOfOutsideUsers() throws(StackError) -> [String] {
+        let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
+        let site: ResourceSite = survey.inspector.site
+        var risks: [String] = []
+        for entry in leavingSubjects where entry.role == .current && newTypes.contains(entry.type) {
+            guard !request.abandons.contains(entry.logicalID), let identity = entry.identity else { continue }
+            var others: [String] = try outsiders(of: entry) { () throws(CallFailure) -> [Dependent] in
+                try site.dependents(of: entry.type, identity)
+            }
+            if entry.type == "AWS::Events::Rule", !entry.isRetained, let live = try survey.sight(entry).live {
+                let own: [String] = entry.versions.flatMap { Self.targetIDs(in: $0.properties) }
+                others += Self.targetIDs(in: live.properties).filter { !own.contains($0) }.map { "the target \($0)" }
+            }
+            guard !others.isEmpty else { continue }
+            risks.append(
+                "\(entry.logicalID) has what the stack did not add, and what its successor would lack: \(others.joined(separator: ", ")). "
+                    + "To avoid that, add the new one beside it, and move that first."
+            )
+        }
+        for step in steps where step.kind == .create {
+            guard let queue = step.reader?.queue, queue.string?.hasBytePrefix("arn:") == true else { continue }
+            let others: [String] = try outsiders(of: step.entry) { () throws(CallFailure) -> [Dependent] in
+                try site.readers(of: queue)
+            }
+            guard !others.isEmpty else { continue }
+            risks.append(
+                "\(step.resource.logicalID) deletes what its filters do not match, but its queue has other readers: "
+                    + "\(others.joined(separator: ", ")). To avoid that, give it a queue of its own."
+            )
+        }
+        return risks
+    }
+
+    /// A deployment does not otherwise need the permission for these lists.
+    private mutating func outsiders(of entry: Entry, _ list: () throws(CallFailure) -> [Dependent]) throws(StackError)
+        -> [String]
+    {
+        let found: [Dependent]? = try survey.read(entry) { () throws(CallFailure) -> [Dependent]? in
+            do throws(CallFailure) {
+                return try list()
+            } catch {
+                guard error.kind == .denied || error.kind == .missing else { throw error }
+                return error.kind == .denied ? nil : []
+            }
+        }
+        guard let found else {
+            notesOfSteps.append(
+                "You may not list what else uses \(entry.logicalID) or its queue, so that is not checked."
+            )
+            return []
+        }
+        let own: Set<TextKey> = Set(former.entries.values.compactMap(\.identity?.reference).map { TextKey($0) })
+        return found.filter { !own.contains(TextKey($0.reference)) }.map { "\($0.kind) \($0.reference)" }
+    }
+
+    private static func targetIDs(in properties: JSONObject) -> [String] {
+        (properties["Targets"]?.array ?? []).compactMap { $0.object?["Id"]?.string }
+    }
+}
+
+extension LiveResource {
+    /// For a policy or a group: whether somebody has written a Deny into what goes with it.
+    func hasEditedDeny(of entry: Entry, type: any ResourceType) -> Bool {
+        // The edited statements of a queue stay.
+        guard entry.type.hasSuffix("Policy") || entry.type == "AWS::IAM::Group", !entry.type.hasBytePrefix("AWS::SQS::")
+        else { return false }
+        return losses(of: entry, type: type, wanted: [:]).contains(StackChange.lossOfDeny)
+    }
+}
+
+extension Entry {
+    var riskOfEditedDeny: String {
+        "\(logicalID) has a Deny that was written outside the stack, and that would stop applying. "
+            + "To avoid that, copy it into the template first, or remove it yourself."
+    }
+}
+
+extension JSONValue {
+    /// A path without an index concerns every element of a list.
+    fileprivate func has(_ path: ArraySlice<Substring>) -> Bool {
+        guard let name = path.first else { return !isBlank }
+        guard let elements = array else { return object?[String(name)]?.has(path.dropFirst()) ?? false }
+        guard let index = Int(name) else { return elements.contains { $0.has(path) } }
+        return elements.indices.contains(index) && elements[index].has(path.dropFirst())
+    }
+}
