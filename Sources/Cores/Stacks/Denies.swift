@@ -4,13 +4,13 @@ import StackResources
 import StackTemplates
 
 extension Entry {
-    private struct HolderKind {
+    struct HolderKind {
         let type: String
         /// The properties by which a policy names holders of this type.
         let properties: [String]
     }
 
-    private static let holderKinds: [HolderKind] = [
+    static let holderKinds: [HolderKind] = [
         HolderKind(type: "AWS::SQS::Queue", properties: ["Queues", "Queue"]),
         HolderKind(type: "AWS::Events::EventBus", properties: ["EventBusName"]),
         HolderKind(type: "AWS::IAM::Role", properties: ["Roles", "RoleName"]),
@@ -84,7 +84,7 @@ extension Entry {
     }
 
     /// A queue is recorded as the path of its URL, and IAM ignores case.
-    private static func holderKey(of name: String, type: String) -> TextKey {
+    static func holderKey(of name: String, type: String) -> TextKey {
         let last: String = String(name.split(separator: "/").last ?? "")
         return TextKey("\(type)\n\(type.hasBytePrefix("AWS::IAM::") ? last.lowercased() : last)")
     }

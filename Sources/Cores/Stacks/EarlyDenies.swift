@@ -74,16 +74,18 @@ extension Planner {
         let closed: Set<TextKey> = Set(ordered.closedQueues.map(\.key))
         var guarded: Set<TextKey> = []
         var risks: [String] = []
-        for step in ordered where step.change != nil && !step.isEarly {
+        for (index, step) in ordered.enumerated() where step.change != nil && !step.isEarly {
             let isOfIAM: Bool = step.entry.type.hasBytePrefix("AWS::IAM::")
             guard step.access.addsDeny || (isOfIAM && step.kind == .create && !step.denies.isEmpty) else { continue }
-            let named: [String] = blueprint.referencesInDenies(of: step.resource.properties).map(\.logicalID)
+            let text: String = JSONValue.array(step.denies).text
+            let spelled: [String] = predictions.filter { text.contains($0.arn + "\"") }.map(\.logicalID)
+            let named: [String] = blueprint.referencesInDenies(of: step.resource.properties).map(\.logicalID) + spelled
             let holders: [String] = holderIDs(of: step)
             let bindsExisting: Bool =
                 isOfIAM && (!step.hasOnlyNewHolders || isLinked([step.resource.logicalID] + holders))
             // A new bus has no rules yet, and a new queue is closed or flagged below.
             let guardsOnlyNew: Bool = step.hasOnlyNewHolders && Activity.mergesStatements(step.entry.type)
-            let late: [Step] = ordered.filter { (new: Step) -> Bool in
+            let late: [Step] = ordered[..<index].filter { (new: Step) -> Bool in
                 let id: String = new.resource.logicalID
                 guard new.kind == .create, named.contains(id) || holders.contains(id) else { return false }
                 if new.isUsableAtOnce { return step.access.addsDeny && !guardsOnlyNew }
@@ -137,7 +139,11 @@ extension Step {
 extension [Step] {
     /// Moves the early steps to the front, and the Denies of a new queue before the resources that would use it.
     func withEarlyDenies() -> [Step] {
-        let hasLateDeny: Bool = contains { !$0.isEarly && $0.access.addsDeny }
+        let hasLateDeny: Bool = contains { (step: Step) -> Bool in
+            // An identity, a bus or a key that an interrupted command has created got its Denies with it.
+            let isResumed: Bool = step.isNew && step.changed.isEmpty && !Activity.grantsAccess(step.entry.type)
+            return !step.isEarly && step.access.addsDeny && !isResumed
+        }
         var steps: [Step] = self
         // An Allow still follows all Denies.
         for index in indices where hasLateDeny && self[index].access.addsAllow { steps[index].isEarly = false }

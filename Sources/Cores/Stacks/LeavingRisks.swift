@@ -89,7 +89,7 @@ extension Planner {
                 if live.hasEditedDeny(of: entry, type: type) { risks.append(entry.riskOfEditedDeny) }
                 continue
             }
-            guard hasOutsideRestriction(live, of: entry) else { continue }
+            guard hasOutsideRestriction(live, of: entry, type: type) else { continue }
             risks.append(
                 "\(entry.logicalID) has a Deny, a boundary, a key, an attachment or a group from outside the stack, which its successor would lack. "
                     + "To avoid that, add the new one beside it, restrict that too, and then move its users."
@@ -98,7 +98,7 @@ extension Planner {
         return risks
     }
 
-    private func hasOutsideRestriction(_ live: LiveResource, of entry: Entry) -> Bool {
+    private func hasOutsideRestriction(_ live: LiveResource, of entry: Entry, type: any ResourceType) -> Bool {
         func links(in properties: JSONObject) -> [TextKey] {
             let values: [JSONValue] = (AccessChange.links + [Entry.boundary]).flatMap { properties[$0]?.elements ?? [] }
             return values.compactMap(\.string).filter { !$0.isEmpty }.map { TextKey($0.lowercased()) }
@@ -111,7 +111,15 @@ extension Planner {
         let attached: [TextKey] = policies.compactMap(\.identity?.reference).map { TextKey($0.lowercased()) }
         guard Set(recorded.flatMap(links) + attached).isSuperset(of: links(in: live.properties)) else { return true }
         let known: [JSONValue] = recorded.flatMap { JSONValue.object($0).denyStatements }.map(\.withoutSid)
-        return (live.otherDocuments + [.object(live.properties)]).flatMap(\.denyStatements).contains {
+        // IAM spells a trust policy in its own way, which only the type recognizes.
+        let trust: String = "AssumeRolePolicyDocument"
+        var properties: JSONObject = live.properties
+        if entry.versions.contains(where: {
+            !type.drift(of: live, from: ResourceSpec(owner: "", properties: $0.properties)).contains(trust)
+        }) {
+            properties[trust] = nil
+        }
+        return (live.otherDocuments + [.object(properties)]).flatMap(\.denyStatements).contains {
             (deny: JSONValue) -> Bool in
             !deny.isPendingDeny && !known.contains { PropertyShape.document.matches(deny.withoutSid, $0) }
         }

@@ -33,9 +33,11 @@ extension Planner {
                     + "To avoid that, copy the change into the template, or undo it yourself."
             )
         }
-        let properties: [JSONValue] = step.entry.versions.map { .object($0.properties) }
-        for path in step.resource.skippedPaths
-        where properties.contains(where: { $0.has(path.split(separator: ".")[...]) }) {
+        let goal: JSONValue = wanted.value.json(replacingUnknown: .string(Step.unknownValue))
+        for path in step.resource.skippedPaths {
+            let fields: ArraySlice<Substring> = path.split(separator: ".").filter { Int($0) == nil }[...]
+            let count: Int = step.entry.versions.map { JSONValue.object($0.properties).count(at: fields) }.max() ?? 0
+            guard count > goal.count(at: fields) else { continue }
             risksOfSteps.append(
                 "\(id).\(path) is deployed, and skipping it removes it. To avoid that, skip all of \(id), or nothing of it."
             )
@@ -51,6 +53,34 @@ extension Planner {
         let present: [JSONValue] = live?.statements ?? []
         return present.allSatisfy { has(before, $0) || has(goal, $0) }
             && before.allSatisfy { has(present, $0) || !has(goal, $0) || !$0.denyStatements.isEmpty }
+    }
+
+    /// What is new follows the template, so it lacks the changes by hand of the resource whose place it may take.
+    mutating func risksOfDroppedChanges() throws(StackError) -> [String] {
+        let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
+        var risks: [String] = []
+        for entry in leavingEntries where entry.role == .current && !newTypes.isEmpty {
+            // What stays is not read unless a resource of its type is new.
+            guard survey.deletes(entry) || newTypes.contains(entry.type), !request.abandons.contains(entry.logicalID),
+                !Activity.mergesStatements(entry.type), entry.type != "AWS::Lambda::Version",
+                let type = ResourceTypes.named(entry.type), let live = try survey.sight(entry).live
+            else { continue }
+            let specs: [ResourceSpec] = entry.versions.map { survey.inspector.spec(entry, $0.properties) }
+            let drifts: [[String]] = specs.map { type.drift(of: live, from: $0) }
+            var changed: [String] = (drifts.first ?? []).filter { (name: String) -> Bool in
+                name != "Description" && drifts.allSatisfy { $0.contains(name) }
+            }
+            let keys: Set<TextKey> = Set(specs.flatMap(\.tags).map { TextKey($0.key) })
+            if !changed.contains("Tags"), live.tags.contains(where: { !keys.contains(TextKey($0.key)) }) {
+                changed.append("Tags")
+            }
+            guard !changed.isEmpty else { continue }
+            risks.append(
+                "\(entry.logicalID) was changed outside the stack (\(changed.joined(separator: ", "))), and a successor would lack that. "
+                    + "To avoid that, first deploy the change in the template, or undo it yourself."
+            )
+        }
+        return risks
     }
 
     /// A successor does not inherit the readers, targets, keys and members that others have given a resource.
@@ -105,7 +135,12 @@ extension Planner {
             )
             return []
         }
-        let own: Set<TextKey> = Set(former.entries.values.compactMap(\.identity?.reference).map { TextKey($0) })
+        var own: Set<TextKey> = Set(former.entries.values.compactMap(\.identity?.reference).map { TextKey($0) })
+        // An interrupted command has not recorded the identities of its last resources.
+        for entry in former.sortedEntries where entry.identity == nil && !found.isEmpty {
+            guard !request.abandons.contains(entry.logicalID), let live = try survey.sight(entry).live else { continue }
+            own.insert(TextKey(live.identity.reference))
+        }
         return found.filter { !own.contains(TextKey($0.reference)) }.map { "\($0.kind) \($0.reference)" }
     }
 
@@ -132,11 +167,10 @@ extension Entry {
 }
 
 extension JSONValue {
-    /// A path without an index concerns every element of a list.
-    fileprivate func has(_ path: ArraySlice<Substring>) -> Bool {
-        guard let name = path.first else { return !isBlank }
-        guard let elements = array else { return object?[String(name)]?.has(path.dropFirst()) ?? false }
-        guard let index = Int(name) else { return elements.contains { $0.has(path) } }
-        return elements.indices.contains(index) && elements[index].has(path.dropFirst())
+    /// How many values are behind these fields, in all elements of all lists.
+    fileprivate func count(at fields: ArraySlice<Substring>) -> Int {
+        if let elements = array { return elements.reduce(0) { $0 + $1.count(at: fields) } }
+        guard let name = fields.first else { return isBlank ? 0 : 1 }
+        return object?[String(name)]?.count(at: fields.dropFirst()) ?? 0
     }
 }

@@ -98,25 +98,28 @@ extension Entry {
         for name in drift where !places.contains(name) && !wanted.unknown.contains(name) && !type.schema.replaces(name)
         {
             let value: JSONValue? = wanted.settings.properties[name]
-            guard value?.hasSecret != true, former[name]?.hasSecret != true else { continue }
-            if let shared = SharedProperty.all(of: self.type).first(where: { $0.name == name }) {
-                // The record must still name what the template removes.
-                let parts: [JSONValue] = shared.parts(in: wanted.settings.properties)
-                let own: [JSONValue] = shared.parts(in: former)
-                let isSame: Bool =
-                    own.count == parts.count
-                    && own.allSatisfy { part in parts.contains { SharedProperty.isSame(part, as: $0) } }
-                if isSame, !differing.contains(name) { settled?.properties[name] = value }
-            } else if !differing.contains(name) {
+            let shared: SharedProperty? = SharedProperty.all(of: self.type).first { $0.name == name }
+            let parts: [JSONValue] = shared?.parts(in: wanted.settings.properties) ?? []
+            let own: [JSONValue] = shared?.parts(in: former) ?? []
+            // The record must still name what the template removes.
+            let hasSameParts: Bool =
+                own.count == parts.count
+                && own.allSatisfy { part in parts.contains { SharedProperty.isSame(part, as: $0) } }
+            if hasSameParts, !differing.contains(name), value?.hasSecret != true, former[name]?.hasSecret != true {
                 settled?.properties[name] = value
-            } else if let document = live.properties[name], !document.denyStatements.isEmpty,
-                !Activity.mergesStatements(self.type)
-            {
-                let known: [JSONValue] = former[name]?.denyStatements ?? []
-                let isEdited: Bool = document.denyStatements.contains { (deny: JSONValue) -> Bool in
-                    !known.contains { PropertyShape.document.matches(deny, $0) }
+            } else if name == "Policies" {
+                let policies: [JSONValue] = own.map { (policy: JSONValue) -> JSONValue in
+                    let isSame: (JSONValue) -> Bool = { SharedProperty.isSame(policy, as: $0) }
+                    guard var result = policy.object else { return policy }
+                    result["PolicyDocument"] = result["PolicyDocument"]?.addingDenies(
+                        in: live.properties[name]?.array?.first(where: isSame),
+                        and: parts.first(where: isSame)
+                    )
+                    return .object(result)
                 }
-                if isEdited, live.otherDocuments.isEmpty { settled?.properties[name] = document }
+                if !policies.isEmpty { settled?.properties[name] = .array(policies) }
+            } else if shared == nil, !Activity.mergesStatements(self.type) {
+                settled?.properties[name] = former[name]?.addingDenies(in: live.properties[name], and: value)
             }
         }
     }
@@ -142,6 +145,29 @@ extension Entry {
 }
 
 extension JSONValue {
+    /// For a recorded policy: with the Denies that both of the others have. They are taken from `wanted`, which has no secrets.
+    fileprivate func addingDenies(in live: JSONValue?, and wanted: JSONValue?) -> JSONValue {
+        // The paths of secrets must not change.
+        guard var document = object, let present = document["Statement"], present.array != nil || !present.hasSecret
+        else {
+            return self
+        }
+        let added: [JSONValue] = (wanted?.denyStatements ?? []).filter { (deny: JSONValue) -> Bool in
+            !deny.hasSecret && (live?.denyStatements ?? []).contains { PropertyShape.document.matches($0, deny) }
+                && !present.elements.contains { PropertyShape.document.matches(deny, $0) }
+        }
+        guard !added.isEmpty else { return self }
+        let sids: [JSONValue] = added.compactMap { $0.object?["Sid"] }
+        // A policy may have each Sid only once.
+        let kept: [JSONValue] = present.elements.map { (statement: JSONValue) -> JSONValue in
+            guard var fields = statement.object, let sid = fields["Sid"], sids.contains(sid) else { return statement }
+            fields["Sid"] = nil
+            return .object(fields)
+        }
+        document["Statement"] = .array(kept + added)
+        return .object(document)
+    }
+
     /// In the properties of a record, secrets are null.
     var hasSecret: Bool {
         if let object { return object.members.contains { $0.value.hasSecret } }

@@ -146,7 +146,7 @@ enum Activity {
 
     /// Whether the deliveries that wait for a worker or for a retry fail without it.
     static func isNeededByRetries(_ type: String) -> Bool {
-        [function, "AWS::Lambda::Alias", "AWS::Lambda::Permission", "AWS::Events::ApiDestination"].contains(type)
+        publishesCode(type) || [function, "AWS::Lambda::Permission", "AWS::Events::ApiDestination"].contains(type)
     }
 
     /// Whether it has data, or gives access to data, until it is deleted.

@@ -91,7 +91,8 @@ extension Planner {
         let arn: JSONValue? = step.entry.identity.map { .string($0.reference) }
         let isBoundary: Bool =
             step.entry.type == Activity.managedPolicy && arn != nil
-            && former.entries.values.contains { $0.versions.contains { $0.properties[Entry.boundary] == arn } }
+            && (step.isBoundary
+                || former.entries.values.contains { $0.versions.contains { $0.properties[Entry.boundary] == arn } })
         var result: AccessChange = access
         result.addsAllow = access.addsAllow || access.addsLink || step.changesRole
         result.removesAllow = access.removesAllow || access.removesLink || step.changesRole

@@ -96,6 +96,7 @@ extension Planner {
         if !reasons.isEmpty || !drift.isEmpty {
             step.change = change(entry.role == .new ? .create : .update, step, wanted, reasons: reasons, drift: drift)
             step.change?.contents = try survey.loss(of: entry, live: live, type: resource.type, becoming: wanted)
+            step.isBoundary = try survey.isBoundary(entry)
             noteRisksOfOverwriting(by: step, wanted, live: live)
             if step.change?.removesDeny == false {
                 step.entry.adopt(drift, from: live, becoming: wanted, type: resource.type)

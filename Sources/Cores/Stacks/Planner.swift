@@ -90,7 +90,8 @@ struct Planner {
         let losses: Survey.Losses = try survey.losses()
         let risksOfRestrictions: [String] = try risksOfOutsideRestrictions()
         let risksOfUsers: [String] = try risksOfOutsideUsers()
-        risksOfSteps += risksOfRestrictions + risksOfUsers + (try risksOfTakeovers())
+        let risksOfChanges: [String] = try risksOfDroppedChanges()
+        risksOfSteps += risksOfChanges + risksOfRestrictions + risksOfUsers + (try risksOfTakeovers())
         problems += losses.problems + keyAliases.problems
         let outputs: [StackOutput] = plannedOutputs()
         let exports: ExportUse = ExportUse(from: former.outputs, to: outputs, importing: binding.imported)

@@ -37,6 +37,7 @@ struct Selection {
             }
         }
         for resource in blueprint.template.resources { select(resource, survey: survey) }
+        resources = LiteralHolders.resolve(in: resources, of: blueprint, account: survey.inspector.site.account)
         for resource in resources {
             checkReferences(of: resource)
             checkProperties(of: resource, secrets: secrets)

@@ -165,7 +165,13 @@ final class StackRun {
             // A version goes with its function.
             let isVersion: Bool = retained.contains(entry.key) && entry.type == "AWS::Lambda::Version"
             staying.append(entry)
-            if !isVersion { needed.formUnion(entry.dependencies.map { TextKey($0) }) }
+            var needs: [String] = isVersion ? [] : entry.dependencies
+            if retained.contains(entry.key), entry.type == "AWS::Logs::LogGroup" {
+                // Its name may be made of that of a function.
+                needs.removeAll { id in entries.contains { $0.logicalID == id && !$0.type.hasBytePrefix("AWS::KMS::") }
+                }
+            }
+            needed.formUnion(needs.map { TextKey($0) })
             // What only keeps data is no fault of the rollback.
             let isPassive: Bool = isVersion || (Activity.holdsData(entry.type) && entry.type != Activity.function)
             guard retained.contains(entry.key), isPassive else {

@@ -53,6 +53,8 @@ struct Step {
     var mayCheckQueues: Bool = true
     /// Whether it, or one of its targets, stops acting with a role.
     var changesRole: Bool = false
+    /// For a managed policy that is updated: whether anybody uses it as a permissions boundary.
+    var isBoundary: Bool = false
     /// Whether it loses a tag and gets another, which takes two calls.
     var exchangesTags: Bool = false
     /// Whether it is a rule that loses a target which does not leave the stack.
@@ -147,7 +149,7 @@ struct Step {
         }
         let roles: [JSONValue] = JSONValue.object(properties).roles
         changesRole = formers.contains { !JSONValue.object($0).roles.allSatisfy(roles.contains) }
-        changesARN = formers.contains { $0["Path"] != properties["Path"] }
+        changesARN = entry.versions.contains { $0.properties["Path"] != properties["Path"] }
     }
 
     /// Whether the other step may change what its queue receives.

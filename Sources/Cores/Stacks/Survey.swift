@@ -180,6 +180,15 @@ struct Survey {
         return risks
     }
 
+    /// A read with the entry's identity would repeat the recorded count.
+    func isBoundary(_ entry: Entry) throws(StackError) -> Bool {
+        guard entry.type == Activity.managedPolicy else { return false }
+        let live: LiveResource? = try read(entry) { () throws(CallFailure) -> LiveResource? in
+            try inspector.occupant(of: entry, entry.latest.properties)
+        }
+        return live?.identity.attributes["PermissionsBoundaryUsageCount"]?.spelling.map { $0 != "0" } ?? false
+    }
+
     /// See ``ResourceType/revival(of:at:)``.
     func revival(of entry: Entry) throws(StackError) -> String? {
         guard let identity = entry.identity else { return nil }

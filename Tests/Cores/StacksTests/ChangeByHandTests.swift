@@ -77,6 +77,19 @@ import Testing
         #expect(try bench.changes(managed("M", "m", document(Self.allow, Self.deny))) == [])
     }
 
+    @Test func aRollbackKeepsSuchADenyInOneOfSeveralInlinePolicies() throws {
+        func user(_ policies: String...) -> String {
+            "U IAM::User 'UserName':'u','Policies':["
+                + policies.enumerated().map { "{'PolicyName':'p\($0)','PolicyDocument':\($1)}" }.joined(separator: ",")
+                + "]"
+        }
+        let edited = document(Self.allow, Self.deny)
+        try bench.deploy(user(document(Self.allow)))
+        try bench.call(.iam, "PutUserPolicy", "'UserName':'u','PolicyName':'p0','PolicyDocument':\(quoted(edited))")
+        rollBack(user(edited, document(Self.deny.replacing("Purge", with: "Delete"))), after: "U")
+        #expect(try bench.changes(user(edited)) == [])
+    }
+
     @Test func aWiderPatternIsNeitherRepairedNorRolledBack() throws {
         try bench.deploy(rule("'a'"))
         try bench.call(.events, "PutRule", "'Name':'r','EventPattern':\(quoted("{'source':['a','b']}"))")
@@ -137,9 +150,37 @@ import Testing
         #expect(try risks(listed) == "")
     }
 
+    @Test func aSuccessorDoesNotDropAPatternOrATag() throws {
+        let former = rule("'a'") + "\nU IAM::User 'UserName':'u'"
+        let next = rule("'a'").replacing("'r'", with: "'next'") + "\nU IAM::User 'UserName':'next'"
+        try bench.deploy(former)
+        #expect(try risks(next) == "")
+        try bench.call(.events, "PutRule", "'Name':'r','EventPattern':\(quoted("{'source':['a','b']}"))")
+        try bench.call(.iam, "TagUser", "'UserName':'u','Tags':[{'Key':'blocked','Value':'yes'}]")
+        let found = try risks(next)
+        #expect(found.contains("R was changed outside the stack (EventPattern)"), "\(found)")
+        #expect(found.contains("U was changed outside the stack (Tags)"), "\(found)")
+    }
+
+    @Test func aPolicyThatSomebodyHasMadeABoundaryCountsAsADeny() throws {
+        func resources(boundary: String, own: String) -> String {
+            "M IAM::ManagedPolicy 'ManagedPolicyName':'m','PolicyDocument':\(boundary)"
+                + "\nU IAM::User 'UserName':'u','Policies':[{'PolicyName':'p','PolicyDocument':\(own)}]"
+        }
+        let logs = Self.allow.replacing("sqs", with: "logs")
+        let exchanged = resources(boundary: document(logs, Self.allow), own: document(logs))
+        try bench.deploy(resources(boundary: document(logs), own: document(logs, Self.allow)))
+        #expect(try risks(exchanged) == "")
+        let arn = "arn:aws:iam::\(StackScene.first):policy/m"
+        try bench.call(.iam, "PutUserPermissionsBoundary", "'UserName':'u','PermissionsBoundary':'\(arn)'")
+        #expect(try risks(exchanged).contains("both restrict and widen access"))
+    }
+
     @Test func aDeployedPropertyIsNotSkipped() throws {
         try bench.deploy(try bench.request(rule("'a'", ",'Description':'d'"), skips: ["R.Description"]))
         #expect(try risks(rule("'a','b'", ",'Description':'d'"), skips: ["R.Description"]) == "")
+        let two = rule("'a','b'").replacing("'Targets':[", with: "'Targets':[{'Id':'skipped','Arn':@Q.Arn},")
+        #expect(try risks(two, skips: ["R.Targets.0"]) == "")
         #expect(try risks(rule("'a'"), skips: ["R.Targets"]).contains("R.Targets is deployed"))
     }
 

@@ -78,6 +78,14 @@ import Testing
         #expect(failure.contains("it may have a Deny for Q, which stays"), "\(failure)")
     }
 
+    @Test func aRetainedLogGroupDoesNotKeepTheFunctionOfItsName() throws {
+        let resources =
+            "Role IAM::Role \(Self.trust)\nF Lambda::Function 'Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@Role.Arn"
+            + "\nG Logs::LogGroup 'LogGroupName':{'Fn::Sub':'/aws/lambda/${F}'}" + Self.retain
+        #expect(rollBack(resources).hasPrefix("rolledBack"))
+        #expect(try bench.engine().show("app").resources.map(\.logicalID) == ["G"])
+    }
+
     @Test func aDeletionDoesNotLeaveASenderWithoutItsRule() throws {
         try bench.deploy(schedule)
         #expect(try risksOfDeletion().contains("S stays and keeps sending, but these are deleted: R, Role"))
@@ -119,6 +127,24 @@ import Testing
         #expect(try bench.changes(resources) == nil)
     }
 
+    @Test(arguments: [
+        "['q']", "['https://elsewhere/\(account)/q']", "{'Fn::Split':[',','q']}", "[{'Fn::Sub':'${AWS::AccountId}/q'}]",
+    ])
+    func aQueueIsClosedForAPolicyThatSpellsOutItsName(queues: String) throws {
+        let resources = ofQueue("P").replacing("[@Q]", with: queues) + "\nQ SQS::Queue 'QueueName':'q'"
+        var policies: [String?] = []
+        bench.scene.fault = { [bench] call in
+            if call.operation == "SetQueueAttributes" {
+                #expect(throws: Never.self) { policies.append(try bench.attribute("Policy", of: "q")) }
+            }
+            return nil
+        }
+        try bench.deploy(resources, consent: Self.cautious)
+        bench.scene.clearFaults()
+        #expect(policies.count == 1 && policies[0]?.contains("BusbarStackPending") == true)
+        #expect(try bench.changes(resources) == nil)
+    }
+
     @Test func aNewDeadLetterQueueHasItsDenyBeforeItIsUsed() throws {
         let resources =
             "Dead SQS::Queue\nQ SQS::Queue 'RedrivePolicy':{'deadLetterTargetArn':@Dead.Arn,'maxReceiveCount':1}"
@@ -134,6 +160,8 @@ import Testing
         let role = "Role IAM::Role 'RoleName':'r',\(Self.trust)"
         #expect(try risks(role + ",'Policies':[{'PolicyName':'a',\(document("Allow"))}]" + deny).contains(usable))
         #expect(try risks(role + "\nA IAM::Policy 'PolicyName':'a','Roles':[@Role],\(document("Allow"))" + deny) == "")
+        let allowing = role + ",'Policies':[{'PolicyName':'a',\(document("Allow"))}]"
+        #expect(try risks(allowing + deny.replacing("@Role", with: "'R'")).contains(usable))
         #expect(try risks("Q SQS::Queue" + ofQueue("One") + ofQueue("Two")).contains(usable))
         #expect(try risks("Q SQS::Queue\nK KMS::Key" + ofUser("D", "Deny", "[@Q.Arn,@K.Arn]")).contains(usable))
     }
