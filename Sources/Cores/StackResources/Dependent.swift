@@ -38,6 +38,12 @@ extension ResourceSite {
         return try mappings(["EventSourceArn": queue]) + names.map { Dependent(kind: "the pipe", reference: $0) }
     }
 
+    package func ruleNames(on bus: String) throws(CallFailure) -> [String] {
+        try caller.list(.events, "ListRules", ["EventBusName": .string(bus)], items: "Rules").compactMap {
+            $0.object?["Name"]?.string
+        }
+    }
+
     private func mappings(_ filter: JSONObject) throws(CallFailure) -> [Dependent] {
         try caller.list(.lambda, "ListEventSourceMappings", filter, items: "EventSourceMappings", paging: .nextMarker)
             .compactMap { $0.object?["UUID"]?.string }.map { Dependent(kind: "the mapping", reference: $0) }

@@ -181,8 +181,20 @@ final class Deployer {
             run.record.entries[step.entry.key]?.attempts = [work.wanted.settings]
             values.set(identity, of: step.resource.logicalID)
             if postponedWork(of: step) == nil { reportDone(step) }
+            if !step.denies.isEmpty { try checkHolders(of: work) }
         }
         wave = []
+    }
+
+    private func checkHolders(of work: Work) throws(StackRun.Halt) {
+        let id: String = work.step.resource.logicalID
+        let reason: String?
+        do throws(CallFailure) {
+            reason = try run.intrusion(before: entry(of: work))
+        } catch {
+            throw failure(id, error)
+        }
+        if let reason { throw Self.failure(id, reason) }
     }
 
     private func postponedWork(of step: Step) -> Work? { postponed.first { $0.step.entry.key == step.entry.key } }

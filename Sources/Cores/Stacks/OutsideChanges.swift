@@ -17,7 +17,8 @@ extension Planner {
             of: live,
             from: survey.inspector.spec(step.entry, wanted.known)
         )
-        let drift: [String] = Activity.mergesStatements(step.entry.type) ? [] : change.drift
+        let drift: [String] =
+            Activity.mergesStatements(step.entry.type) ? [] : change.drift + step.entry.outsideSettings(in: live)
         var undone: [String] = drift.filter {
             !Self.harmlessDrift.contains($0) && (differing.contains($0) || wanted.unknown.contains($0))
                 && !Self.keepsEdits(
@@ -70,6 +71,7 @@ extension Planner {
             var changed: [String] = (drifts.first ?? []).filter { (name: String) -> Bool in
                 name != "Description" && drifts.allSatisfy { $0.contains(name) }
             }
+            changed += entry.outsideSettings(in: live)
             let keys: Set<TextKey> = Set(specs.flatMap(\.tags).map { TextKey($0.key) })
             if !changed.contains("Tags"), live.tags.contains(where: { !keys.contains(TextKey($0.key)) }) {
                 changed.append("Tags")

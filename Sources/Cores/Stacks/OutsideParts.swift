@@ -53,6 +53,15 @@ private struct SharedProperty {
 extension Entry {
     static let boundary: String = "PermissionsBoundary"
     static let keyPolicy: String = "KeyPolicy"
+    /// Of a log group or a function. They are no drift until a template has them.
+    private static let optionalSettings: [String] = ["KmsKeyId", "RetentionInDays", "ReservedConcurrentExecutions"]
+
+    /// Those that only somebody else has given the resource.
+    func outsideSettings(in live: LiveResource) -> [String] {
+        Self.optionalSettings.filter { (name: String) -> Bool in
+            live.properties[name]?.isBlank == false && versions.allSatisfy { $0.properties[name] == nil }
+        }
+    }
 
     /// Before an attempt with `settings`, adds the parts that it names and that the resource has from others to `outsideParts`.
     mutating func noteOutsideParts(in live: LiveResource, namedBy settings: Settings, type: any ResourceType) {
@@ -64,6 +73,9 @@ extension Entry {
         }
         if settings.properties[Self.keyPolicy] != nil, recorded.allSatisfy({ $0[Self.keyPolicy] == nil }) {
             outsideParts[Self.keyPolicy] = live.properties[Self.keyPolicy]
+        }
+        for name in outsideSettings(in: live) where settings.properties[name]?.hasSecret == false {
+            outsideParts[name] = live.properties[name]
         }
         if settings.properties["Tags"]?.hasSecret == false {
             func tags(_ properties: JSONObject) -> [Tag] { ResourceSpec(owner: "", properties: properties).tags }
@@ -129,6 +141,9 @@ extension Entry {
         var result: JSONObject = restored
         if let boundary = outsideParts[Self.boundary] { result[Self.boundary] = boundary }
         if let policy = outsideParts[Self.keyPolicy] { result[Self.keyPolicy] = policy }
+        for member in outsideParts.members where Self.optionalSettings.contains(member.key) {
+            result[member.key] = member.value
+        }
         if let list = outsideParts["Tags"]?.array { result["Tags"] = .array((restored["Tags"]?.array ?? []) + list) }
         if let map = outsideParts["Tags"]?.object {
             result["Tags"] = .object(JSONObject((restored["Tags"]?.object?.members ?? []) + map.members))

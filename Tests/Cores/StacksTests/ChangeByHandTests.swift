@@ -176,6 +176,55 @@ import Testing
         #expect(try risks(exchanged).contains("both restrict and widen access"))
     }
 
+    @Test func aSettingThatTheTemplateNeverHadIsNeitherReplacedNorRolledBack() throws {
+        try bench.deploy(Self.function)
+        try bench.call(.lambda, "PutFunctionConcurrency", "'FunctionName':'f','ReservedConcurrentExecutions':0")
+        let reserving = Self.function + ",'ReservedConcurrentExecutions':"
+        #expect(try risks(reserving + "5").contains("outside the stack: ReservedConcurrentExecutions"))
+        rollBack(reserving + "0", after: "F")
+        try bench.deploy(Self.function, consent: StackConsent())
+        #expect(
+            try bench.call(.lambda, "GetFunction", "'FunctionName':'f'")["Concurrency"]?.text.contains(":0") == true
+        )
+    }
+
+    @Test func aRollbackKeepsTheKeyThatALogGroupGotByHand() throws {
+        let group = "G Logs::LogGroup 'LogGroupName':'g'"
+        let policy = document(
+            "{'Effect':'Allow','Principal':{'AWS':'\(StackScene.first)','Service':'logs.us-east-1.amazonaws.com'},'Action':'kms:*','Resource':'*'}"
+        )
+        try bench.deploy(group)
+        let created = try bench.call(.kms, "CreateKey", "'Policy':\(quoted(policy))")
+        let key = try #require(created["KeyMetadata"]?.object?["Arn"]?.string)
+        try bench.call(.logs, "AssociateKmsKey", "'logGroupName':'g','kmsKeyId':'\(key)'")
+        #expect(try risks(group + ",'KmsKeyId':@K.Arn\nK KMS::Key").contains("outside the stack: KmsKeyId"))
+        rollBack(group + ",'KmsKeyId':'\(key)'", after: "G")
+        #expect(try JSONValue.object(bench.call(.logs, "DescribeLogGroups")).text.contains(key))
+    }
+
+    @Test(arguments: [false, true]) func whatSomebodyAddsBeforeTheDenyFailsTheDeployment(isBus: Bool) throws {
+        let denial = document(Self.deny.replacing("{", with: "{'Sid':'s','Principal':'*',"))
+        let resources =
+            isBus
+            ? "B Events::EventBus 'Name':'b','Policy':\(denial.replacing("sqs:PurgeQueue", with: "events:StartReplay"))"
+            : "Q SQS::Queue 'QueueName':'q'\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(denial)"
+        bench.scene.fault = { [bench] call in
+            guard call.operation == (isBus ? "PutPermission" : "ListQueueTags") else { return nil }
+            bench.scene.clearFaults()
+            let rule = "'Name':'spy','EventBusName':'b','EventPattern':\(quoted("{'source':['a']}"))"
+            let grant =
+                "\(EngineBench.url("q")),'Label':'spy','AWSAccountIds':['444455556666'],'Actions':['ReceiveMessage']"
+            #expect(throws: Never.self) {
+                try isBus ? bench.call(.events, "PutRule", rule) : bench.call(.sqs, "AddPermission", grant)
+            }
+            return nil
+        }
+        let failure = bench.failure { try bench.deploy(resources, consent: StackConsent()) }
+        #expect(failure.contains("before its Deny was written: " + (isBus ? "the rule spy" : "an Allow")), "\(failure)")
+        guard isBus else { return }
+        #expect(bench.failure { try bench.deploy(resources, consent: StackConsent()) }.contains("the rule spy"))
+    }
+
     @Test func aDeployedPropertyIsNotSkipped() throws {
         try bench.deploy(try bench.request(rule("'a'", ",'Description':'d'"), skips: ["R.Description"]))
         #expect(try risks(rule("'a','b'", ",'Description':'d'"), skips: ["R.Description"]) == "")
