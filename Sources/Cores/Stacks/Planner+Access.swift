@@ -81,6 +81,13 @@ extension Planner {
                     + "keep the Deny with their ARNs spelled out, and change it in a later deployment."
             )
         }
+        let yielding: [String] = steps.filter { $0.narrowsRoute || $0.stops }.map(\.resource.logicalID)
+        if !lifting.isEmpty, !yielding.isEmpty {
+            risks.append(
+                "A Deny of \(lifting.joined(separator: ", ")) changes or goes while these still send what it may refuse: "
+                    + "\(yielding.joined(separator: ", ")). To avoid that, narrow or stop them in an earlier deployment."
+            )
+        }
         return risks
     }
 

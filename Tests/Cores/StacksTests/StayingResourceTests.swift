@@ -186,6 +186,16 @@ import Testing
         #expect(skipping.risks.joined().contains("R stays and keeps sending, but these are deleted: Q"))
     }
 
+    @Test func aDenyDoesNotGoTogetherWithTheSenderThatItRefuses() throws {
+        let route =
+            "Q SQS::Queue\nR Events::Rule 'EventPattern':{'source':['s','t']},'Targets':[{'Id':'t','Arn':@Q.Arn}]"
+        try bench.deploy(route + ofQueue("D"))
+        #expect(try risks(route) == "")
+        for next in [route + ",'State':'DISABLED'", route.replacing(",'t']", with: "]")] {
+            #expect(try risks(next).contains("still send what it may refuse: R"))
+        }
+    }
+
     @Test func aFunctionWithSendersIsNotReplacedAtOnce() throws {
         func resources(_ name: String) -> String {
             "Role IAM::Role \(Self.trust)\nF Lambda::Function 'FunctionName':'\(name)','Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@Role.Arn"
