@@ -34,7 +34,10 @@ extension StackRun {
     }
 
     private func additions(to holder: Entry) throws(CallFailure) -> [String] {
-        guard let live = try inspector.sight(holder).live else { return [] }
+        let sighting: Sighting = try inspector.sight(holder)
+        // Whoever can add a rule or a statement can also remove the mark.
+        if case .foreign = sighting { return ["the stack's tag"] }
+        guard let live = sighting.live else { return [] }
         let policies: [JSONObject] = record.entries.values.filter { $0.key == holder.key || $0.isPolicy(of: holder) }
             .flatMap(\.versions).map(\.properties)
         let own: [JSONValue] = policies.flatMap { JSONValue.object($0).statements }

@@ -225,6 +225,24 @@ import Testing
         #expect(bench.failure { try bench.deploy(resources, consent: StackConsent()) }.contains("the rule spy"))
     }
 
+    @Test func removingTheMarkOfANewBusDoesNotHideThat() throws {
+        let deny = "{'Sid':'s','Effect':'Deny','Principal':'*','Action':'events:StartReplay','Resource':'*'}"
+        let arn = "'ResourceARN':'arn:aws:events:us-east-1:\(StackScene.first):event-bus/b'"
+        bench.scene.fault = { [bench] call in
+            guard call.operation == "PutPermission" else { return nil }
+            bench.scene.clearFaults()
+            #expect(throws: Never.self) {
+                let tags = try bench.call(.events, "ListTagsForResource", arn)["Tags"]?.array ?? []
+                let key = try #require(tags.first?.object?["Key"]?.string)
+                try bench.call(.events, "UntagResource", "\(arn),'TagKeys':['\(key)']")
+            }
+            return nil
+        }
+        let resources = "B Events::EventBus 'Name':'b','Policy':\(document(deny))"
+        let failure = bench.failure { try bench.deploy(resources, consent: StackConsent()) }
+        #expect(failure.contains("before its Deny was written: the stack's tag"), "\(failure)")
+    }
+
     @Test func aDeployedPropertyIsNotSkipped() throws {
         try bench.deploy(try bench.request(rule("'a'", ",'Description':'d'"), skips: ["R.Description"]))
         #expect(try risks(rule("'a','b'", ",'Description':'d'"), skips: ["R.Description"]) == "")
