@@ -77,6 +77,20 @@ def put_bus_policy(*statements):
     owner.client("events").put_permission(Policy=json.dumps({"Version": "2012-10-17", "Statement": statements}))
 
 
+def put_trust_and_key_policies(effect):
+    """The account may use both, and the intern has this effect."""
+    root = {"AWS": f"arn:aws:iam::{A}:root"}
+    trust = [{"Effect": "Allow", "Principal": root, "Action": "sts:AssumeRole"}, {"Effect": effect, "Principal": INTERN, "Action": "sts:AssumeRole"}]
+    iam.update_assume_role_policy(RoleName="reader", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": trust}))
+    policy = document("Allow", "kms:*", "*", Principal=root)
+    policy["Statement"] += document(effect, "kms:DescribeKey", "*", Principal=INTERN)["Statement"]
+    owner.client("kms").put_key_policy(KeyId=own_key, PolicyName="default", Policy=json.dumps(policy))
+
+
+def assume_reader():
+    intern.client("sts").assume_role(RoleArn=f"arn:aws:iam::{A}:role/reader", RoleSessionName="intern")
+
+
 def inline_policies():
     return sorted(owner.client("iam").list_user_policies(UserName="intern")["PolicyNames"])
 
@@ -114,6 +128,10 @@ with harness.variables(AWS_CA_BUNDLE=str(CONFIG.with_name("hub.ca.pem"))):
     managed = iam.create_policy(PolicyName="large", PolicyDocument=json.dumps(large))["Policy"]["Arn"]
     iam.attach_user_policy(UserName="intern", PolicyArn=managed)
     put_bus_policy(padded("Allow", 9_000))
+    trust = {"Statement": [{"Effect": "Allow", "Principal": INTERN, "Action": "sts:AssumeRole"}]}
+    iam.create_role(RoleName="reader", AssumeRolePolicyDocument=json.dumps(trust))
+    own_key = owner.client("kms").create_key()["KeyMetadata"]["KeyId"]
+    put_trust_and_key_policies("Deny")
     busbar("backup", "enable", bucket.url)
     moment = math.ceil(time.time())
     until("the recovery point is over", lambda: time.time() > moment + 1.1)
@@ -129,6 +147,10 @@ with harness.variables(AWS_CA_BUNDLE=str(CONFIG.with_name("hub.ca.pem"))):
     })}
     deploy("created", created)
     iam.detach_user_policy(UserName="intern", PolicyArn=managed)
+    put_trust_and_key_policies("Allow")
+    assume_reader()
+    of_logs = document("Deny", "logs:PutLogEvents", "*", Principal={"Service": "events.amazonaws.com"})
+    owner.client("logs").put_resource_policy(policyName="later", policyDocument=json.dumps(of_logs))
     put_bus_policy(padded("Deny", 3_000), padded("Deny", 3_001))
     busbar("backup", "enable", bucket.url)
     node.kill()
@@ -145,6 +167,9 @@ with harness.variables(AWS_CA_BUNDLE=str(CONFIG.with_name("hub.ca.pem"))):
     for name in ("moved", "deleted", "outside"):
         expect_denied(name)
     fails("AccessDeniedException", "explicit deny", intern.client("events").put_events, Entries=[harness.entry(1)])
+    fails("AccessDenied", "", assume_reader)
+    fails("AccessDeniedException", "explicit deny", intern.client("kms").describe_key, KeyId=own_key)
+    equal([policy["policyName"] for policy in owner.client("logs").describe_resource_policies()["resourcePolicies"]], ["BusbarRestored"])
     intern.client("sqs").send_message(QueueUrl="open", MessageBody="x")
 
     part("the stacks know their IAM and their keys")
@@ -158,7 +183,7 @@ with harness.variables(AWS_CA_BUNDLE=str(CONFIG.with_name("hub.ca.pem"))):
     owner.client("kms").enable_key(KeyId=key_id)
     deploy("deleted", deleted)
     equal(harness.receive(owner.client("sqs"), "deleted")["Body"], "before the mistake")
-    equal(len(owner.client("kms").list_keys()["Keys"]), 1)
+    equal(len(owner.client("kms").list_keys()["Keys"]), 2)
 
     part("the owner removes what the restore has added")
     iam.delete_user_policy(UserName="intern", PolicyName="BusbarRestored")
@@ -168,3 +193,7 @@ with harness.variables(AWS_CA_BUNDLE=str(CONFIG.with_name("hub.ca.pem"))):
     for name in ("moved", "deleted"):
         expect_denied(name)
     harness.put(intern.client("events"), harness.entry(2))
+    owner.client("logs").delete_resource_policy(policyName="BusbarRestored")
+    put_trust_and_key_policies("Allow")
+    assume_reader()
+    equal(intern.client("kms").describe_key(KeyId=own_key)["KeyMetadata"]["KeyId"], own_key)
