@@ -15,6 +15,11 @@ public struct AWSError: Error, Equatable, Sendable {
         self.message = message
     }
 
+    /// For a write whose `ExpectedPolicy` is not the present one.
+    package static var stalePolicy: AWSError {
+        AWSError(AWSErrorKind("PreconditionFailedException", status: 412), "The policy is not the ExpectedPolicy.")
+    }
+
     /// `ValidationException` with the given text.
     public static func validation(_ message: String) -> AWSError {
         AWSError(.validation, message)

@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import EventModel
 import Partners
@@ -7,24 +8,40 @@ import SansIO
 
 /// Operations on event buses (spec: control §4.1).
 extension EventService {
-    private typealias NewBus = (source: String?, attributes: BusAttributes, tags: TagList)
+    private struct NewBus {
+        let source: String?
+        let attributes: BusAttributes
+        let tags: TagList
+        /// Not a field of AWS. With it, a bus never exists without its Denies.
+        let policy: String?
+    }
 
     var busOperations: [DeclaredOperation] {
         let ignored = [
             IgnoredField("DeadLetterConfig.Arn", "only the dead-letter queues of targets get events")
         ]
-        let created: AuditMembers = "Name EventSourceName Description KmsKeyIdentifier DeadLetterConfig LogConfig Tags"
+        let created: AuditMembers =
+            "Name EventSourceName Description KmsKeyIdentifier DeadLetterConfig LogConfig Tags InitialPolicy"
         let updated: AuditMembers = "Name Description KmsKeyIdentifier DeadLetterConfig LogConfig"
         return [
             AWSOperation("CreateEventBus", on: ownBus("Name", required: true), audit: .change(created)) {
-                ($0.sourceName("EventSourceName", required: false), BusAttributes(&$0), Self.tags.read(&$0)) as NewBus
+                NewBus(
+                    source: $0.sourceName("EventSourceName", required: false),
+                    attributes: BusAttributes(&$0),
+                    tags: Self.tags.read(&$0),
+                    policy: $0.string("InitialPolicy")
+                )
             }
             .validating { request throws(AWSError) in
                 try Self.checkBusName(request.address.name, source: request.fields.source)
+                guard request.fields.source == nil || request.fields.policy == nil else {
+                    throw .validation("The bus of an event source cannot have a policy.")
+                }
             }
             .validating { request throws(AWSError) in try Self.checkOrder(in: request.fields.tags.tags, isOfRule: false)
             }
             .tagging(as: "events:TagResource") { $0.fields.tags }
+            .requiring("events:PutPermission", on: "event-bus") { $0.fields.policy == nil ? nil : $0.resource }
             .checking(
                 .init("events:CreateEventBus", on: ["event-source"], keys: TagList.conditionKeys),
                 step: checkSource
@@ -53,12 +70,21 @@ extension EventService {
         try request.access.require("events:CreateEventBus", on: source, conditions: request.fields.tags.conditions)
     }
 
-    private func createBus(_ request: Request<BusAddress, NewBus>, _ answer: @escaping Respond) {
+    private func createBus(_ request: Request<BusAddress, NewBus>, _ answer: @escaping Respond) throws(AWSError) {
         let (call, address, source) = (request.call, request.address, request.fields.source)
         var bus = Bus(created: call.now)
         request.fields.attributes.apply(to: &bus)
         bus.tags = request.fields.tags.tags
-        let output = { (bus: Bus) -> JSONObject? in
+        if let text = request.fields.policy {
+            let policy: PolicyDocument = try asking { () throws(CatalogError) in try router.policy(text, for: address) }
+            // A Deny of PutPermission that tests the bus's tags could not refuse an Allow here.
+            guard policy.statements.allSatisfy({ $0.effect == .deny }) else {
+                throw .validation("InitialPolicy can only deny. Add Allows with PutPermission.")
+            }
+            bus.policy = policy.text
+        }
+        let output = { [router] (bus: Bus) -> JSONObject? in
+            if let policy = bus.policy { router.reportDoubts(aboutPolicy: policy, on: address) }
             var output: JSONObject = ["EventBusArn": .string(address.arn)]
             bus.putAttributes(into: &output)
             return output

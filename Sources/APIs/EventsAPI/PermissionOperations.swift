@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import EventModel
 import Router
 
@@ -28,6 +29,9 @@ extension EventService {
             }
             .run { [self] request, answer throws(AWSError) in
                 let (sid, all) = request.fields
+                if let expected = try Self.expectedPolicy(in: request.call, isWhole: all == true) {
+                    return replacePolicy(of: request.address, expecting: expected, with: nil, answer)
+                }
                 guard all != true else { return router.removePolicy(of: request.address) { answer($0.emptyAnswer) } }
                 guard let sid else { throw .validation("Parameter StatementId is required.") }
                 router.removeStatement(sid, of: request.address) { answer($0.emptyAnswer) }
@@ -38,6 +42,12 @@ extension EventService {
     private func putPermission(_ request: Request<BusAddress, Permission>, _ answer: @escaping Respond) throws(AWSError)
     {
         let (address, (policy, sid, action, principal, condition)) = (request.address, request.fields)
+        if let expected = try Self.expectedPolicy(in: request.call, isWhole: policy != nil), let policy {
+            let document: PolicyDocument = try asking { () throws(CatalogError) in
+                try router.policy(policy, for: address)
+            }
+            return replacePolicy(of: address, expecting: expected, with: document, answer)
+        }
         if let policy {
             router.putPolicy(policy, on: address) { answer($0.emptyAnswer) }
             return
@@ -54,6 +64,26 @@ extension EventService {
             organization: try organization(condition, principal: principal ?? "")
         )
         router.putStatement(statement, on: address) { answer($0.emptyAnswer) }
+    }
+
+    /// Not a field of AWS. With it, a client that reads and writes a whole policy drops no statement of another.
+    private static func expectedPolicy(in call: APICall, isWhole: Bool) throws(AWSError) -> String? {
+        guard let expected = call.input["ExpectedPolicy"] else { return nil }
+        guard isWhole, let text = expected.string else {
+            throw .validation("ExpectedPolicy is a text, and needs Policy or RemoveAllPermissions.")
+        }
+        return text
+    }
+
+    private func replacePolicy(
+        of bus: BusAddress,
+        expecting expected: String,
+        with policy: PolicyDocument?,
+        _ answer: @escaping Respond
+    ) {
+        router.replacePolicy(of: bus, expecting: expected, with: policy) { result in
+            if case .success(false) = result { answer(.failure(.stalePolicy)) } else { answer(result.emptyAnswer) }
+        }
     }
 
     /// The one condition that the statement form knows (spec: control §7.1).

@@ -191,7 +191,7 @@ extension EventService {
         if let pattern = rule.pattern { try Self.checkPattern(pattern, work: request.call.work) }
         (rule.state, rule.description, rule.roleARN) = (fields.state, fields.description, fields.role)
         rule.tags = fields.tags.tags
-        catalog.putRule(rule, on: address) { [router] result in
+        catalog.putRule(rule, on: address, onlyIfNew: fields.onlyIfNew) { [router] result in
             router.targets.retireUnused()
             answer(result.answer { _ in ["RuleArn": .string(address.ruleARN(name))] })
         }
@@ -266,6 +266,8 @@ struct RuleFields {
     let description: String?
     let role: String?
     let tags: TagList
+    /// Not a field of AWS, whose PutRule always overwrites.
+    let onlyIfNew: Bool
 
     init(_ input: inout ConstraintChecker, _ quotas: Quotas) {
         pattern = input.string("EventPattern", length: 0...quotas.eventPatternCharacters)
@@ -275,6 +277,7 @@ struct RuleFields {
         description = input.string("Description", length: 0...512)
         role = input.string("RoleArn", length: 1...1_600)
         tags = EventService.tags.read(&input)
+        onlyIfNew = input.bool("OnlyIfNew") == true
     }
 }
 

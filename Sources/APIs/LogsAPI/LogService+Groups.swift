@@ -36,8 +36,8 @@ extension LogService {
                 decode: Self.newGroup
             )
             .tagging(as: "logs:TagResource") { $0.fields.tags }.run(createGroup),
-            AWSOperation("DeleteLogGroup", on: group, audit: .change("logGroupName"))
-                .run { [groups] in groups.delete($0.address.group, completion: Self.done($1)) },
+            AWSOperation("DeleteLogGroup", on: group, audit: .change("logGroupName"), decode: Self.onlyIfEmpty)
+                .run { [groups] in groups.delete($0.address.group, onlyIfEmpty: $0.fields, completion: Self.done($1)) },
             AWSOperation("DescribeLogGroups", on: .account, audit: .read, decode: Self.groupQuery)
                 .ignoring(Self.linkedAccounts)
                 .returning(describeGroups),
@@ -59,8 +59,8 @@ extension LogService {
         return [
             AWSOperation("CreateLogStream", on: stream, audit: audit)
                 .run { [groups] in groups.createStream($0.address, completion: Self.done($1)) },
-            AWSOperation("DeleteLogStream", on: stream, audit: audit)
-                .run { [groups] in groups.deleteStream($0.address, completion: Self.done($1)) },
+            AWSOperation("DeleteLogStream", on: stream, audit: audit, decode: Self.onlyIfEmpty)
+                .run { [groups] in groups.deleteStream($0.address, onlyIfEmpty: $0.fields, completion: Self.done($1)) },
             AWSOperation(
                 "DescribeLogStreams",
                 on: resolver(takesIdentifier: true),
@@ -70,6 +70,8 @@ extension LogService {
             .returning(describeStreams),
         ]
     }
+
+    private static func onlyIfEmpty(_ input: inout ConstraintChecker) -> Bool { input.bool("onlyIfEmpty") == true }
 
     private static func newGroup(_ input: inout ConstraintChecker) -> NewGroup {
         let groupClass = input.string("logGroupClass", oneOf: classes)

@@ -7,6 +7,9 @@ import SansIO
 import StorePorts
 
 extension QueueService {
+    /// Not an attribute of AWS, so `All` does not include it.
+    private static let ageAttribute: String = "ApproximateAgeOfOldestMessage"
+
     var attributeOperations: [DeclaredOperation] {
         let get = AWSOperation(
             "GetQueueAttributes",
@@ -36,18 +39,21 @@ extension QueueService {
     }
 
     private func getQueueAttributes(_ request: QueueRequest<[String]>, _ reply: @escaping Respond) throws(AWSError) {
-        let (names, queue) = (request.fields, try request.queue)
+        let queue: Queue = try request.queue
+        let names: [String] = request.fields.filter { $0 != Self.ageAttribute }
+        let asksForAge: Bool = names.count < request.fields.count
         let all = names.contains { $0 == "All" }
         for name in names where name != "All" && !QueueAttributeRules.contains(QueueAttributeRules.readable, name) {
             throw QueueAttributeRules.unknown(name)
         }
         let wanted = QueueAttributeRules.readable.filter { all || QueueAttributeRules.contains(names, $0) }
-        guard wanted.contains(where: { $0.utf8.starts(with: "Approximate".utf8) }) else {
+        guard asksForAge || wanted.contains(where: { $0.utf8.starts(with: "Approximate".utf8) }) else {
             return reply(.success(Self.attributes(wanted, of: queue, QueueCounts(visible: 0, inFlight: 0, delayed: 0))))
         }
-        driver.counts(of: queue.key) { result in
+        driver.counts(of: queue.key) { [self] result in
+            let age: String? = asksForAge ? driver.ageOfOldestMessage(in: queue.key).map { String($0) } : nil
             Self.answer(result, queue: queue.key.name, reply) { counts in
-                .success(Self.attributes(wanted, of: queue, counts))
+                .success(Self.attributes(wanted + (age == nil ? [] : [Self.ageAttribute]), of: queue, counts, age: age))
             }
         }
     }
@@ -63,6 +69,15 @@ extension QueueService {
             isFIFO: isFIFO,
             fault: { access.fault(inPolicy: $0, work: request.call.work) }
         )
+        if let expected = request.call.input["ExpectedPolicy"] {
+            guard let text = expected.string, changes.count == 1, changes[0].name == "Policy" else {
+                throw AWSError(
+                    .invalidParameterValue,
+                    "ExpectedPolicy is a text, and needs Policy as the only attribute."
+                )
+            }
+            return replacePolicy(of: queue.key, expecting: text, by: changes[0], reply)
+        }
         if try authorizeRedrive(changes, of: queue.key, request.access) {
             // Otherwise the caller could read the messages in a dead-letter queue of its own.
             let reading: CausedAction = CausedAction(DeclaredAction.receive.name, on: request.resource, for: nil)
@@ -76,7 +91,25 @@ extension QueueService {
         }
     }
 
-    private static func attributes(_ names: [String], of queue: Queue, _ counts: QueueCounts) -> JSONObject {
+    private func replacePolicy(
+        of queue: QueueKey,
+        expecting expected: String,
+        by change: QueueAttributeChange,
+        _ reply: @escaping Respond
+    ) {
+        var isStale: Bool = false
+        driver.updatePolicy(of: queue) { (present: String?) -> String? in
+            isStale = !(present ?? "").utf8.elementsEqual(expected.utf8)
+            return isStale ? present : change.value
+        } completion: { [self] result in
+            if case .success = result, !isStale { tellDoubts([change], of: queue) }
+            Self.answer(result, queue: queue.name, reply) { isStale ? .failure(.stalePolicy) : .success(nil) }
+        }
+    }
+
+    private static func attributes(_ names: [String], of queue: Queue, _ counts: QueueCounts, age: String? = nil)
+        -> JSONObject
+    {
         var attributes = JSONObject()
         for name in names {
             let value: String?
@@ -84,6 +117,7 @@ extension QueueService {
             case "ApproximateNumberOfMessages": value = String(counts.visible)
             case "ApproximateNumberOfMessagesDelayed": value = String(counts.delayed)
             case "ApproximateNumberOfMessagesNotVisible": value = String(counts.inFlight)
+            case ageAttribute: value = age
             case "CreatedTimestamp": value = String(queue.createdAt.seconds)
             case "LastModifiedTimestamp": value = String(queue.modifiedAt.seconds)
             case "QueueArn": value = queue.arn.description

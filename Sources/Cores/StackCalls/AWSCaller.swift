@@ -4,6 +4,8 @@ import EventModel
 package enum StackService: String, CaseIterable, Sendable {
     case events
     case iam
+    /// Busbar's own views of an account.
+    case inspect
     case kms
     case lambda
     case logs

@@ -106,6 +106,7 @@ extension StackService {
         switch self {
         case .events: .json(version: "1.1", targetPrefix: "AWSEvents")
         case .iam: .query(version: "2010-05-08")
+        case .inspect: .json(version: "1.1", targetPrefix: "BusbarInspect")
         case .kms: .json(version: "1.1", targetPrefix: "TrentService")
         case .lambda: .rest(RESTRoute.lambda)
         case .logs: .json(version: "1.1", targetPrefix: "Logs_20140328")

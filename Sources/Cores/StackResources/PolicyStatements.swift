@@ -69,6 +69,12 @@ struct PolicyStatements: Equatable {
         return result
     }
 
+    func removing(where isRemoved: (JSONValue) -> Bool) -> PolicyStatements {
+        var result: PolicyStatements = self
+        result.statements.removeAll(where: isRemoved)
+        return result
+    }
+
     static func sid(of statement: JSONValue) -> String? {
         statement.object?["Sid"]?.string.flatMap { $0.isEmpty ? nil : $0 }
     }

@@ -75,6 +75,14 @@ private struct PropertyCheck {
     mutating func value(_ given: StackValue, as shape: PropertyShape, at path: String) -> StackValue {
         var result: StackValue = given
         if case .secret = shape { result.isSecret = true }
+        if case .document = shape, let outline = given.outline, let parsed = JSONObject(untrusted: Array(outline.utf8))
+        {
+            // The plan needs the statements of a policy before the resources in it exist.
+            if let key = JSONValue.object(parsed).repeatedKey, !key.contains(StackValue.gap) {
+                errors.append(given.error("\(path) has a key twice: \(key.prefix(Self.maximumQuotedName))"))
+            }
+            return StackValue(outlined: .object(parsed), line: given.line)
+        }
         guard given.content != .unknown else { return result }
         switch shape {
         case .any, .unsupported:
@@ -160,6 +168,13 @@ private struct PropertyCheck {
         do throws(JSONError) {
             let parsed: JSONValue = try JSONValue(parsing: text)
             guard parsed.object != nil else { return mistyped(given, shape, at: path) }
+            if case .document = shape, let key = parsed.repeatedKey {
+                errors.append(
+                    given.error(
+                        "\(path) has a key twice\(given.isSecret ? "" : ": \(key.prefix(Self.maximumQuotedName))")"
+                    )
+                )
+            }
             // The record would not show which statements are the stack's, or whether one is a Deny.
             if given.isSecret, parsed.object?["Statement"] != nil || parsed.object?["Effect"] != nil {
                 errors.append(
@@ -218,5 +233,14 @@ extension PropertyShape {
         case .boolean: Bool(text.lowercased()).map(JSONValue.bool)
         default: .string(text)
         }
+    }
+}
+
+extension JSONValue {
+    /// Only one of its values would be deployed.
+    fileprivate var repeatedKey: String? {
+        var keys: Set<TextKey> = []
+        if let member = object?.members.first(where: { !keys.insert(TextKey($0.key)).inserted }) { return member.key }
+        return (array ?? object?.members.map(\.value) ?? []).compactMap(\.repeatedKey).first
     }
 }

@@ -12,13 +12,15 @@ package struct ResourceSite {
     package var partition: String
     package var region: String
     package var account: String
+    /// Who makes the calls, as GetCallerIdentity returns it.
+    package var callerARN: String
     /// What the stack still needs. An update or a deletion does not remove these.
     package var keptParts: SharedParts = SharedParts()
     /// Whether an update may remove a target, a tag or a policy before it adds the next one, if a quota has no capacity for both,
     /// and whether a role may lose its Deny before it is deleted.
     package var acceptsGaps: Bool = false
-    /// The marks of the new queues that stay closed until a policy with a Deny is written.
-    package var closedQueues: Set<TextKey> = []
+    /// The statements of ``PendingDeny``, by the marks of the new queues and buses.
+    package var pendingDenies: [TextKey: [JSONValue]] = [:]
     /// Copies of a site share them.
     let archives: CodeArchives = CodeArchives()
 
@@ -28,7 +30,8 @@ package struct ResourceSite {
         code: any CodeSource,
         partition: String,
         region: String,
-        account: String
+        account: String,
+        callerARN: String
     ) {
         self.caller = caller
         self.clock = clock
@@ -36,6 +39,7 @@ package struct ResourceSite {
         self.partition = partition
         self.region = region
         self.account = account
+        self.callerARN = callerARN
     }
 }
 

@@ -166,7 +166,10 @@ extension Evaluator {
 
     private mutating func jsonText(_ call: TemplateNode.Member, line: Int) -> Term? {
         let value: StackValue = value(of: call.value)
-        guard let json = value.json else { return .unknown(line: line, isSecret: value.containsSecret) }
+        guard let json = value.json else {
+            let outline: String = value.json(replacingUnknown: .string(StackValue.gap)).text
+            return paid(Term(line: line, outline: outline, isSecret: value.containsSecret))
+        }
         return paid(Term(line: line, computed: json.text, isSecret: value.containsSecret))
     }
 }

@@ -13,6 +13,11 @@ extension Evaluator {
         var isInReference: Bool = false
         var name: String = ""
         var isNameKnown: Bool = true
+
+        mutating func addGap() {
+            text += StackValue.gap
+            isKnown = false
+        }
     }
 
     /// Joins the pieces of a string, with the values of its resources and dynamic references.
@@ -32,10 +37,12 @@ extension Evaluator {
         scan(written, into: &draft)
         if draft.isInReference {
             mistakes.add(line: line, "a dynamic reference begins with '{{resolve:' and does not end with '}}'")
-            draft.isKnown = false
+            draft.addGap()
         }
         let content: StackValue.Content = draft.isKnown ? .scalar(.string(draft.text)) : .unknown
-        return StackValue(line: line, content, isSecret: draft.isSecret)
+        var value: StackValue = StackValue(line: line, content, isSecret: draft.isSecret)
+        if !draft.isKnown, !draft.isSecret, draft.text != StackValue.gap { value.outline = draft.text }
+        return value
     }
 
     private mutating func resolved(_ index: Int, line: Int) -> StackValue {
@@ -70,7 +77,7 @@ extension Evaluator {
             draft.text += text
             draft.isSecret = true
         case .unknown(let isSecret):
-            draft.isKnown = false
+            draft.addGap()
             draft.isSecret = draft.isSecret || isSecret
         case .mention(let index):
             let value: StackValue = resolved(index, line: draft.line)
@@ -78,8 +85,7 @@ extension Evaluator {
                 let name: String = Mistakes.quote(Self.spelling(of: uses.mentions[index].reference))
                 mistakes.add(line: draft.line, "\(name) is not a string")
             }
-            draft.text += value.text ?? ""
-            draft.isKnown = draft.isKnown && value.text != nil
+            if let text = value.text { draft.text += text } else { draft.addGap() }
         }
     }
 
@@ -121,7 +127,7 @@ extension Evaluator {
         } else if isNameKnown {
             uses.missing.append(name)
         }
-        draft.isKnown = false
+        draft.addGap()
     }
 
     private static func spelling(of reference: ResourceReference) -> String {

@@ -26,6 +26,11 @@ package struct StackValue: Equatable, Sendable {
     package var content: Content
     /// Whether a scalar contains a secret, such as a `NoEcho` parameter. It must be neither shown nor recorded.
     package var isSecret: Bool
+    /// For a text that is unknown only in part: the text, with ``gap`` for each such part.
+    package var outline: String?
+
+    /// A character for private use, which JSON need not escape.
+    package static let gap: String = "\u{F8FE}"
 
     package init(line: Int, _ content: Content, isSecret: Bool = false) {
         self.line = line
@@ -46,8 +51,24 @@ package struct StackValue: Equatable, Sendable {
         }
     }
 
+    /// A value that is parsed from an ``outline``. Each string with a gap is unknown, and so is the value of such a key.
+    package init(outlined value: JSONValue, line: Int) {
+        switch value {
+        case .array(let elements):
+            self.init(line: line, .list(elements.map { StackValue(outlined: $0, line: line) }))
+        case .object(let object):
+            let members: [Member] = object.members.map {
+                let value: JSONValue = $0.key.contains(Self.gap) ? .string(Self.gap) : $0.value
+                return Member(key: $0.key, value: StackValue(outlined: value, line: line))
+            }
+            self.init(line: line, .mapping(members))
+        default:
+            self.init(line: line, value.string?.contains(Self.gap) == true ? .unknown : .scalar(value))
+        }
+    }
+
     /// The value with its secrets; nil if a part of it is unknown.
-    package var json: JSONValue? { isKnown ? knownValue : nil }
+    package var json: JSONValue? { isKnown ? json(replacingUnknown: .null) : nil }
 
     package var isKnown: Bool { content != .unknown && children.allSatisfy(\.isKnown) }
 
@@ -71,12 +92,20 @@ package struct StackValue: Equatable, Sendable {
 
     package subscript(key: String) -> StackValue? { members?.first { $0.key == key }?.value }
 
-    private var knownValue: JSONValue {
+    /// With a placeholder for what is unknown.
+    package func json(replacingUnknown placeholder: JSONValue) -> JSONValue {
         switch content {
-        case .scalar(let value): value
-        case .list(let elements): .array(elements.map(\.knownValue))
-        case .mapping(let members): .object(JSONObject(members.map { .init(key: $0.key, value: $0.value.knownValue) }))
-        case .unknown: preconditionFailure("The caller checks that the value is known.")
+        case .scalar(let scalar):
+            return scalar
+        case .list(let elements):
+            return .array(elements.map { $0.json(replacingUnknown: placeholder) })
+        case .mapping(let members):
+            let known: [JSONObject.Member] = members.map {
+                JSONObject.Member(key: $0.key, value: $0.value.json(replacingUnknown: placeholder))
+            }
+            return .object(JSONObject(known))
+        case .unknown:
+            return placeholder
         }
     }
 }

@@ -57,12 +57,24 @@ struct Term {
         self.init(line: line, piece: isSecret ? .secret(text, parameter: nil) : .computed(text))
     }
 
+    /// See ``StackValue/outline``.
+    init(line: Int, outline: String, isSecret: Bool) {
+        guard !isSecret else {
+            self = .unknown(line: line, isSecret: true)
+            return
+        }
+        let parts: [[TextPiece]] = outline.split(separator: StackValue.gap, omittingEmptySubsequences: false).map {
+            $0.isEmpty ? [] : [.computed(String($0))]
+        }
+        self.init(line: line, .text(Array(parts.joined(separator: [.unknown(isSecret: false)]))))
+    }
+
     /// With `isSecret`, all its parts become secret.
     init(_ value: StackValue, isSecret: Bool = false) {
         let isSecret: Bool = isSecret || value.isSecret
         switch value.content {
         case .unknown:
-            self = .unknown(line: value.line, isSecret: isSecret)
+            self.init(line: value.line, outline: value.outline ?? StackValue.gap, isSecret: isSecret)
         case .list(let elements):
             self.init(line: value.line, .list(elements.map { Term($0, isSecret: isSecret) }))
         case .mapping(let members):

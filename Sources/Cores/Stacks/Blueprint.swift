@@ -173,13 +173,15 @@ struct Blueprint {
         var result: StackValue = value
         switch value.content {
         case .scalar(let scalar):
-            if scalar.string?.utf8.contains(1) == true { result.content = .unknown }
+            guard let text = scalar.string, text.utf8.contains(1) else { break }
+            result.content = .unknown
+            result.outline = value.isSecret ? nil : text.replacing(foreseenMarker, with: StackValue.gap)
         case .list(let elements):
             result.content = .list(elements.map(withoutForeseen))
         case .mapping(let members):
             result.content = .mapping(members.map { StackValue.Member(key: $0.key, value: withoutForeseen($0.value)) })
         case .unknown:
-            break
+            result.outline = value.outline?.replacing(foreseenMarker, with: StackValue.gap)
         }
         return result
     }

@@ -100,7 +100,8 @@ extension [Entry] {
                 documents[key, default: []].append(.object(entry.latest.properties))
             }
         }
-        return documents.sorted { $0.key < $1.key }.compactMap { (key: TextKey, all: [JSONValue]) -> String? in
+        let risks: [String] = documents.sorted { $0.key < $1.key }.compactMap {
+            (key: TextKey, all: [JSONValue]) -> String? in
             let denying: [JSONValue] = all.filter { !$0.denyStatements.isEmpty }
             guard denying.count > 1, denying.contains(where: { $0.statements.count > $0.denyStatements.count }) else {
                 return nil
@@ -109,6 +110,13 @@ extension [Entry] {
                 "Several policies of \(key.wrappedValue.replacing("\n", with: " ")) may have a Deny, and are deleted one by one, "
                 + "so an Allow may outlast its Deny. To avoid that, remove their Allows in an earlier deployment."
         }
+        // The Deny of a queue limits the Allows of an identity, too.
+        let denying: [Entry] = filter { $0.deniesBeyond(self) }
+        guard risks.isEmpty, denying.count > 1, denying.contains(where: \.mayNeedDeny) else { return risks }
+        return [
+            "\(denying.map(\.logicalID).joined(separator: ", ")) have a Deny, and are deleted one by one, "
+                + "so an Allow may outlast its Deny. To avoid that, remove their Allows in an earlier deployment."
+        ]
     }
 
     /// A deletion can fail at any resource, and none may then be left without its Denies.

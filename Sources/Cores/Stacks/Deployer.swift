@@ -48,7 +48,12 @@ final class Deployer {
                 throw Self.failure(run.plan.name, conflict.message)
             }
             // Later, the wait could separate a rule from the change of its grants.
-            for step in deployment.steps { try awaitInvocations(before: step) }
+            for step in deployment.steps {
+                try awaitInvocations(
+                    before: step,
+                    mayPostpone: step.filters != nil && deployment.steps.contains(where: step.mayBeSupplied)
+                )
+            }
             for step in deployment.steps { try add(step) }
             try runWave()
             let sharers: [Step] = deployment.steps.filter { $0.change != nil && Activity.sharesPolicies($0.entry.type) }
@@ -151,9 +156,12 @@ final class Deployer {
         }
     }
 
-    private func awaitInvocations(before step: Step) throws(StackRun.Halt) {
+    /// The cleanup waits for the backlog before the filters that are narrowed only then.
+    private func awaitInvocations(before step: Step, mayPostpone: Bool) throws(StackRun.Halt) {
         guard step.narrowsRoute || step.changed.contains("DestinationConfig") else { return }
         guard run.awaitInvocations(needing: step.entry) else { throw .interrupted }
+        guard !mayPostpone, let reason = run.backlog(before: step.entry) else { return }
+        throw run.isInterrupted() ? .interrupted : Self.failure(step.resource.logicalID, reason)
     }
 
     private func runWave() throws(StackRun.Halt) {
@@ -166,7 +174,7 @@ final class Deployer {
         for work in wave {
             guard !run.isInterrupted() else { throw .interrupted }
             let step: Step = work.step
-            try awaitInvocations(before: step)
+            try awaitInvocations(before: step, mayPostpone: step.filters != nil && postponedWork(of: step) != nil)
             let identity: ResourceIdentity
             do throws(CallFailure) {
                 identity = try step.kind == .create ? create(work) : update(work)
@@ -181,20 +189,8 @@ final class Deployer {
             run.record.entries[step.entry.key]?.attempts = [work.wanted.settings]
             values.set(identity, of: step.resource.logicalID)
             if postponedWork(of: step) == nil { reportDone(step) }
-            if !step.denies.isEmpty { try checkHolders(of: work) }
         }
         wave = []
-    }
-
-    private func checkHolders(of work: Work) throws(StackRun.Halt) {
-        let id: String = work.step.resource.logicalID
-        let reason: String?
-        do throws(CallFailure) {
-            reason = try run.intrusion(before: entry(of: work))
-        } catch {
-            throw failure(id, error)
-        }
-        if let reason { throw Self.failure(id, reason) }
     }
 
     private func postponedWork(of step: Step) -> Work? { postponed.first { $0.step.entry.key == step.entry.key } }
@@ -332,7 +328,7 @@ final class Deployer {
         run.record = committed
     }
 
-    /// The policy of a queue or a bus is read and written whole, so a writer that has read it a moment earlier drops new statements.
+    /// The policy of a queue or a bus is read and written whole, so another program that has read it a moment earlier drops new statements.
     private func confirmStatements() throws(StackRun.Halt) {
         let created: [Entry] = deployment.steps.filter { $0.kind == .create }.compactMap {
             run.record.entries[$0.entry.key]
@@ -432,7 +428,13 @@ final class Deployer {
     private func cleanUp() throws(StackError) {
         for work in postponed {
             try run.checkContinuation()
-            if work.step.filters?.narrows == true { try run.requireEndOfInvocations(needing: work.step.entry) }
+            if work.step.filters?.narrows == true {
+                try run.requireEndOfInvocations(needing: work.step.entry)
+                if let reason = run.backlog(before: work.step.entry) {
+                    run.leave(work.step.entry, "keeps its former filters: \(reason)")
+                    continue
+                }
+            }
             complete(work)
         }
         // A resource that is updated only in part may still need them.

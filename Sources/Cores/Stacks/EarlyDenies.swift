@@ -39,7 +39,7 @@ extension Planner {
 
     /// Whether the step gives existing identities a Deny, and needs nothing but predictions of what the deployment changes.
     func canPrecedeAll(_ step: Step) -> Bool {
-        guard step.entry.type.hasBytePrefix("AWS::IAM::"), step.access.addsDeny, !step.access.removesDeny,
+        guard step.hasAccountWideDenies, step.access.addsDeny, !step.access.removesDeny,
             step.obstacles.isEmpty, step.changed.allSatisfy(Self.policyProperties.contains),
             !step.hasOnlyNewHolders, step.newNeeds.isDisjoint(with: holderIDs(of: step))
         else { return false }
@@ -75,7 +75,7 @@ extension Planner {
         var guarded: Set<TextKey> = []
         var risks: [String] = []
         for (index, step) in ordered.enumerated() where step.change != nil && !step.isEarly {
-            let isOfIAM: Bool = step.entry.type.hasBytePrefix("AWS::IAM::")
+            let isOfIAM: Bool = step.hasAccountWideDenies
             guard step.access.addsDeny || (isOfIAM && step.kind == .create && !step.denies.isEmpty) else { continue }
             let text: String = JSONValue.array(step.denies).text
             let spelled: [String] = predictions.filter { text.contains($0.arn + "\"") }.map(\.logicalID)
@@ -85,9 +85,26 @@ extension Planner {
                 isOfIAM && (!step.hasOnlyNewHolders || isLinked([step.resource.logicalID] + holders))
             // A new bus has no rules yet, and a new queue is closed or flagged below.
             let guardsOnlyNew: Bool = step.hasOnlyNewHolders && Activity.mergesStatements(step.entry.type)
-            let late: [Step] = ordered[..<index].filter { (new: Step) -> Bool in
+            let hasPattern: Bool =
+                !step.hasOnlyNewHolders || bindsExisting ? step.newDenies.contains(where: \.mayDenyWithoutName) : false
+            // A new managed policy takes effect with its last attachment.
+            let attachment: Int? = ordered.lastIndex {
+                $0.entry.type.hasBytePrefix("AWS::IAM::") && $0.access.addsLink
+                    && $0.newNeeds.contains(step.resource.logicalID)
+            }
+            let earlier: ArraySlice<Step> = ordered[..<max(index, attachment ?? 0)]
+            let late: [Step] = earlier.filter { (new: Step) -> Bool in
                 let id: String = new.resource.logicalID
-                guard new.kind == .create, named.contains(id) || holders.contains(id) else { return false }
+                guard new.kind == .create, id != step.resource.logicalID,
+                    hasPattern || named.contains(id) || holders.contains(id)
+                else { return false }
+                if new.isAssumable, holders.contains(id),
+                    earlier.contains(where: {
+                        $0.access.addsAllow && $0.entry.key != step.entry.key && holderIDs(of: $0).contains(id)
+                    })
+                {
+                    return true
+                }
                 if new.isUsableAtOnce { return step.access.addsDeny && !guardsOnlyNew }
                 // A closed queue opens with its first Deny.
                 if step.guardedQueues.contains(id) {
@@ -121,18 +138,40 @@ struct Prediction {
 }
 
 extension Step {
-    /// For a new role with these properties: whether it has Allows of its own, and somebody outside the stack may assume it.
-    func isUsable(with properties: JSONObject) -> Bool {
+    /// Whether its Denies can name a resource that does not exist yet.
+    fileprivate var hasAccountWideDenies: Bool {
+        entry.type.hasBytePrefix("AWS::IAM::") || entry.type == "AWS::Logs::ResourcePolicy"
+    }
+
+    fileprivate var newDenies: [JSONValue] {
+        let former: [JSONValue] = kind == .create ? [] : JSONValue.object(entry.earliest.properties).denyStatements
+        return denies.filter { !former.contains($0) }
+    }
+
+    /// Whether it is a new role that somebody outside the stack may assume.
+    var isAssumable: Bool {
         guard kind == .create, entry.type == "AWS::IAM::Role" else { return false }
-        let allows: Bool =
-            properties["ManagedPolicyArns"]?.isBlank == false
-            || (properties["Policies"]?.statements ?? []).contains { $0.denyStatements.isEmpty }
-        let trustsOthers: Bool = (properties["AssumeRolePolicyDocument"]?.statements ?? []).contains {
+        let trustsOthers: Bool = (goal["AssumeRolePolicyDocument"]?.statements ?? []).contains {
             $0.object?["Principal"]?.object?.members.allSatisfy { $0.key == "Service" } != true
         }
         // A rule or a function can name a role before it exists.
-        let isKnown: Bool = resource.properties["RoleName"] != nil || entry.identity != nil
-        return allows && (trustsOthers || isKnown)
+        return trustsOthers || resource.properties["RoleName"] != nil || entry.identity != nil
+    }
+
+    /// Whether such a role has Allows of its own.
+    var isUsableAtOnce: Bool {
+        isAssumable
+            && (goal["ManagedPolicyArns"]?.isBlank == false
+                || (goal["Policies"]?.statements ?? []).contains { $0.denyStatements.isEmpty })
+    }
+}
+
+extension JSONValue {
+    /// For a Deny: whether it may apply to a new resource or role that it does not name.
+    fileprivate var mayDenyWithoutName: Bool {
+        let principal: JSONValue? = object?["Principal"]
+        guard principal != nil || object?["NotPrincipal"] != nil else { return isKnown && mayDenyByPattern }
+        return principal?.text.contains("*") != false
     }
 }
 

@@ -103,22 +103,3 @@ struct Handover {
         properties["PolicyDocument"] = .object(document)
     }
 }
-
-extension StackValue {
-    /// With a placeholder for what is unknown.
-    func json(replacingUnknown placeholder: JSONValue) -> JSONValue {
-        switch content {
-        case .scalar(let scalar):
-            return scalar
-        case .list(let elements):
-            return .array(elements.map { $0.json(replacingUnknown: placeholder) })
-        case .mapping(let members):
-            let known: [JSONObject.Member] = members.map {
-                JSONObject.Member(key: $0.key, value: $0.value.json(replacingUnknown: placeholder))
-            }
-            return .object(JSONObject(known))
-        case .unknown:
-            return placeholder
-        }
-    }
-}

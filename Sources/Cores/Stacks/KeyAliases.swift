@@ -4,7 +4,7 @@ import TemplateTree
 
 /// A resource resolves the alias of its key only when it is set. So it would keep the former key of an alias, and fail once that is deleted.
 struct KeyAliases {
-    private static let properties: [String] = ["KmsMasterKeyId", "KmsKeyIdentifier", "KmsKeyArn", "KmsKeyId"]
+    static let properties: [String] = ["KmsMasterKeyId", "KmsKeyIdentifier", "KmsKeyArn", "KmsKeyId"]
 
     private struct Use {
         let logicalID: String

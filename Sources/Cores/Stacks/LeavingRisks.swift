@@ -18,6 +18,12 @@ extension [Entry] {
                     + "To avoid that, keep them too, or delete it with them."
             )
         }
+        for entry in self {
+            guard let alias = removed.first(where: entry.mayNeedAlias) else { continue }
+            risks.append(
+                "\(entry.logicalID) stays, but the alias \(alias.logicalID) is deleted, by which a Deny may name its key. To avoid that, keep it too."
+            )
+        }
         for policy in removed where policy.deniesBeyond(removed) {
             let exposed: [String] = filter { !policy.hasDeny(for: $0) && policy.mayLimit($0) }.map(\.logicalID)
             guard !exposed.isEmpty else { continue }
@@ -35,6 +41,15 @@ extension Entry {
     var mayNeedDeny: Bool {
         let allows: Bool = versions.contains { AccessChange(of: type, from: [:], to: $0.properties).addsAllow }
         return Activity.holdsData(type) || type.hasBytePrefix("AWS::IAM::") && !type.hasSuffix("Policy") || allows
+    }
+
+    /// Whether it is a key or has one, and the other is an alias. A Deny may test `kms:ResourceAliases`.
+    func mayNeedAlias(_ other: Entry) -> Bool {
+        guard other.type == "AWS::KMS::Alias" else { return false }
+        if type == "AWS::KMS::Key" { return other.dependencies.contains(logicalID) }
+        return versions.contains { (settings: Settings) -> Bool in
+            KeyAliases.properties.contains { settings.properties[$0]?.isBlank == false }
+        }
     }
 
     /// For a policy whose Denies do not name the entry: whether they may still limit its Allows, or protect its data.
@@ -65,64 +80,25 @@ extension Entry {
 }
 
 extension Planner {
-    /// A new resource has only what the template gives it, so it lacks the restrictions that others have given its predecessor.
-    mutating func risksOfOutsideRestrictions() throws(StackError) -> [String] {
-        let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
-        let predecessors: [Entry] = leavingEntries.filter { $0.role == .current && newTypes.contains($0.type) }
-        // One that is not deleted is still taken from the identities that list it.
+    /// A managed policy that is not deleted is still taken from the identities that list it.
+    mutating func risksOfDetachedPolicies() throws(StackError) -> [String] {
         let detached: [Entry] = leavingEntries.filter { (entry: Entry) -> Bool in
             entry.type == Activity.managedPolicy && !survey.deletes(entry)
                 && former.entries.values.contains { $0.dependencies.contains(entry.logicalID) }
         }
         var risks: [String] = []
-        for entry in predecessors.filter({ $0.holderKey != nil || Activity.holdsData($0.type) }) + detached {
+        for entry in detached {
             let live: LiveResource?
             do throws(StackError) {
                 live = try survey.sight(entry).live
             } catch {
-                // Only what is abandoned or retained has not been read before.
-                risks.append("\(entry.logicalID) cannot be read, and may have a Deny that its successor would lack.")
+                risks.append("\(entry.logicalID) cannot be read, and may have a Deny that would stop applying.")
                 continue
             }
             guard let live, let type = ResourceTypes.named(entry.type) else { continue }
-            guard entry.type != Activity.managedPolicy else {
-                if live.hasEditedDeny(of: entry, type: type) { risks.append(entry.riskOfEditedDeny) }
-                continue
-            }
-            guard hasOutsideRestriction(live, of: entry, type: type) else { continue }
-            risks.append(
-                "\(entry.logicalID) has a Deny, a boundary, a key, an attachment or a group from outside the stack, which its successor would lack. "
-                    + "To avoid that, add the new one beside it, restrict that too, and then move its users."
-            )
+            if live.hasEditedDeny(of: entry, type: type) { risks.append(entry.riskOfEditedDeny) }
         }
         return risks
-    }
-
-    private func hasOutsideRestriction(_ live: LiveResource, of entry: Entry, type: any ResourceType) -> Bool {
-        func links(in properties: JSONObject) -> [TextKey] {
-            let values: [JSONValue] = (AccessChange.links + [Entry.boundary]).flatMap { properties[$0]?.elements ?? [] }
-            return values.compactMap(\.string).filter { !$0.isEmpty }.map { TextKey($0.lowercased()) }
-        }
-        for name in ["KmsMasterKeyId", "KmsKeyIdentifier", "KmsKeyId"] where live.properties[name]?.isBlank == false {
-            if entry.versions.allSatisfy({ $0.properties[name] == nil }) { return true }
-        }
-        let policies: [Entry] = former.sortedEntries.filter { $0.isPolicy(of: entry) }
-        let recorded: [JSONObject] = ([entry] + policies).flatMap(\.versions).map(blueprint.vault.comparable)
-        let attached: [TextKey] = policies.compactMap(\.identity?.reference).map { TextKey($0.lowercased()) }
-        guard Set(recorded.flatMap(links) + attached).isSuperset(of: links(in: live.properties)) else { return true }
-        let known: [JSONValue] = recorded.flatMap { JSONValue.object($0).denyStatements }.map(\.withoutSid)
-        // IAM spells a trust policy in its own way, which only the type recognizes.
-        let trust: String = "AssumeRolePolicyDocument"
-        var properties: JSONObject = live.properties
-        if entry.versions.contains(where: {
-            !type.drift(of: live, from: ResourceSpec(owner: "", properties: $0.properties)).contains(trust)
-        }) {
-            properties[trust] = nil
-        }
-        return (live.otherDocuments + [.object(properties)]).flatMap(\.denyStatements).contains {
-            (deny: JSONValue) -> Bool in
-            !deny.isPendingDeny && !known.contains { PropertyShape.document.matches(deny.withoutSid, $0) }
-        }
     }
 }
 
@@ -136,11 +112,5 @@ extension JSONValue {
             // The partition, the region and the account are known to match.
             return fields.count < 6 || (fields[2] + fields[5]).contains { "*?$".contains($0) }
         }
-    }
-
-    fileprivate var withoutSid: JSONValue {
-        guard var statement = object else { return self }
-        statement["Sid"] = nil
-        return .object(statement)
     }
 }

@@ -2,6 +2,7 @@ import EventModel
 import SansIO
 import StackCalls
 import StackResources
+import StackTemplates
 
 /// What others have changed in the stack's resources, or have connected to them. The other risks follow from the record alone.
 extension Planner {
@@ -18,7 +19,8 @@ extension Planner {
             from: survey.inspector.spec(step.entry, wanted.known)
         )
         let drift: [String] =
-            Activity.mergesStatements(step.entry.type) ? [] : change.drift + step.entry.outsideSettings(in: live)
+            Activity.mergesStatements(step.entry.type)
+            ? [] : change.drift + driftAfterInterruption(of: step, in: live) + step.entry.outsideSettings(in: live)
         var undone: [String] = drift.filter {
             !Self.harmlessDrift.contains($0) && (differing.contains($0) || wanted.unknown.contains($0))
                 && !Self.keepsEdits(
@@ -42,6 +44,17 @@ extension Planner {
             risksOfSteps.append(
                 "\(id).\(path) is deployed, and skipping it removes it. To avoid that, skip all of \(id), or nothing of it."
             )
+        }
+    }
+
+    /// A property that an interrupted command was changing may be in between, so only the others tell.
+    private func driftAfterInterruption(of step: Step, in live: LiveResource) -> [String] {
+        let entry: Entry = step.entry
+        guard entry.role == .current, !entry.attempts.isEmpty else { return [] }
+        return step.resource.type.drift(of: live, from: survey.inspector.spec(entry, entry.earliest.properties)).filter
+        {
+            (name: String) -> Bool in
+            entry.attempts.allSatisfy { !$0.changes(from: entry.earliest).contains(name) }
         }
     }
 
@@ -85,19 +98,18 @@ extension Planner {
         return risks
     }
 
-    /// A successor does not inherit the readers, targets, keys and members that others have given a resource.
+    /// The targets that others have given a rule, and the readers of a queue that is about to be filtered.
     mutating func risksOfOutsideUsers() throws(StackError) -> [String] {
-        let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
-        let site: ResourceSite = survey.inspector.site
+        let hasNewRule: Bool = steps.contains { $0.isNew && $0.entry.type == "AWS::Events::Rule" }
         var risks: [String] = []
-        for entry in leavingSubjects where entry.role == .current && newTypes.contains(entry.type) {
-            guard !request.abandons.contains(entry.logicalID), let identity = entry.identity else { continue }
-            var others: [String] = try outsiders(of: entry) { () throws(CallFailure) -> [Dependent] in
-                try site.dependents(of: entry.type, identity)
+        for entry in leavingSubjects
+        where hasNewRule && entry.role == .current && !request.abandons.contains(entry.logicalID) {
+            guard entry.type == "AWS::Events::Rule", !entry.isRetained, let live = try survey.sight(entry).live else {
+                continue
             }
-            if entry.type == "AWS::Events::Rule", !entry.isRetained, let live = try survey.sight(entry).live {
-                let own: [String] = entry.versions.flatMap { Self.targetIDs(in: $0.properties) }
-                others += Self.targetIDs(in: live.properties).filter { !own.contains($0) }.map { "the target \($0)" }
+            let own: [String] = entry.versions.flatMap { Self.targetIDs(in: $0.properties) }
+            let others: [String] = Self.targetIDs(in: live.properties).filter { !own.contains($0) }.map {
+                "the target \($0)"
             }
             guard !others.isEmpty else { continue }
             risks.append(
@@ -105,11 +117,11 @@ extension Planner {
                     + "To avoid that, add the new one beside it, and move that first."
             )
         }
-        for step in steps where step.kind == .create {
-            guard let queue = step.reader?.queue, queue.string?.hasBytePrefix("arn:") == true else { continue }
-            let others: [String] = try outsiders(of: step.entry) { () throws(CallFailure) -> [Dependent] in
-                try site.readers(of: queue)
-            }
+        for step in steps where step.change != nil {
+            guard let queue = step.reader?.queue, queue.string?.hasBytePrefix("arn:") == true,
+                step.kind == .create || FilteredReader(of: step.entry.type, step.entry.earliest.properties) == nil
+            else { continue }
+            let others: [String] = try otherReaders(of: queue, beside: step.entry)
             guard !others.isEmpty else { continue }
             risks.append(
                 "\(step.resource.logicalID) deletes what its filters do not match, but its queue has other readers: "
@@ -119,24 +131,17 @@ extension Planner {
         return risks
     }
 
-    /// A deployment does not otherwise need the permission for these lists.
-    private mutating func outsiders(of entry: Entry, _ list: () throws(CallFailure) -> [Dependent]) throws(StackError)
-        -> [String]
-    {
-        let found: [Dependent]? = try survey.read(entry) { () throws(CallFailure) -> [Dependent]? in
+    private mutating func otherReaders(of queue: JSONValue, beside entry: Entry) throws(StackError) -> [String] {
+        let site: ResourceSite = survey.inspector.site
+        let found: [QueueReader]? = try survey.read(entry) { () throws(CallFailure) -> [QueueReader]? in
             do throws(CallFailure) {
-                return try list()
+                return try site.readers(of: queue)
             } catch {
                 guard error.kind == .denied || error.kind == .missing else { throw error }
                 return error.kind == .denied ? nil : []
             }
         }
-        guard let found else {
-            notesOfSteps.append(
-                "You may not list what else uses \(entry.logicalID) or its queue, so that is not checked."
-            )
-            return []
-        }
+        guard let found else { return ["perhaps some that you may not list"] }
         var own: Set<TextKey> = Set(former.entries.values.compactMap(\.identity?.reference).map { TextKey($0) })
         // An interrupted command has not recorded the identities of its last resources.
         for entry in former.sortedEntries where entry.identity == nil && !found.isEmpty {

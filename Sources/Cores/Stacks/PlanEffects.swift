@@ -9,6 +9,10 @@ struct PlanEffects {
     var narrowsRoutes: Bool = false
     var changesSenders: Bool = false
     var removesResources: Bool = false
+    var createsResources: Bool = false
+    /// The buses on which a rule or an archive loses events, and those on which one may take more. An unknown one is empty.
+    var narrowedBuses: Set<TextKey> = []
+    var widenedBuses: Set<TextKey> = []
     var access: AccessChange = AccessChange()
 
     fileprivate func mayLoseEvents(before later: PlanEffects) -> Bool {
@@ -17,7 +21,8 @@ struct PlanEffects {
     }
 
     fileprivate func mayLiftDeny(before later: PlanEffects) -> Bool {
-        if (access.removesDeny && later.removesResources) || (removesResources && later.access.addsDeny) { return true }
+        if access.removesDeny, later.removesResources { return true }
+        if removesResources || createsResources, later.access.addsDeny { return true }
         return access.mayGrantMore && later.access.mayGrantLess
             && AccessChange(uniting: [access, later.access]).mixesDirections
     }
@@ -37,8 +42,32 @@ extension Planner {
             narrowsRoutes: dropsReceiver || dropsReader || changesReports || narrows,
             changesSenders: !senders.isEmpty,
             removesResources: !leavingSubjects.isEmpty,
+            createsResources: steps.contains { $0.isNew && (Activity.holdsData($0.entry.type) || $0.isUsableAtOnce) },
+            narrowedBuses: Set(
+                steps.filter(\.narrowsRoute).compactMap(\.route.bus)
+                    + deleted.compactMap { forwarding.route(of: $0).bus }
+            ),
+            widenedBuses: Set(steps.filter(\.widensRoute).compactMap(\.route.bus)),
             access: AccessChange(uniting: writes.map(\.access))
         )
+    }
+}
+
+extension StackPlan {
+    /// Whether another stack of its app may have to take something over first.
+    package var mayHandOver: Bool { !effects.narrowedBuses.isEmpty || effects.access.removesDeny }
+
+    /// For the plan of a stack of the same app that is not deployed with it.
+    package func withRisks(leavingOut other: StackPlan) -> StackPlan {
+        let taken: Set<TextKey> = other.effects.widenedBuses
+        let losesEvents: Bool = effects.narrowedBuses.contains { taken.contains($0) || taken.contains(TextKey("")) }
+        guard losesEvents || (effects.access.removesDeny && other.effects.access.addsDeny) else { return self }
+        var result: StackPlan = self
+        result.risks.append(
+            "\(name) gives up \(losesEvents ? "events" : "a Deny") that \(other.name) may be about to take over. "
+                + "To avoid that, deploy \(other.name) first."
+        )
+        return result
     }
 }
 
@@ -58,7 +87,7 @@ extension [StackPlan] {
                 }
                 if plan.effects.mayLiftDeny(before: later.effects) {
                     result.risks.append(
-                        "\(plan.name) changes access or removes a resource before \(later.name) does, so a Deny may be missing in between. "
+                        "\(plan.name) changes access or resources before \(later.name) does, so a Deny may be missing in between. "
                             + "\(advice) what adds Denies. Remove Denies last."
                     )
                 }

@@ -61,7 +61,7 @@ extension Planner {
         return writes.filter { $0.access.mayGrantMore || $0.access.mayGrantLess }
     }
 
-    func risks(of writes: [AccessWrite]) -> [String] {
+    func risks(of writes: [AccessWrite], retained: Set<TextKey>) -> [String] {
         var risks: [String] = []
         let total: AccessChange = AccessChange(uniting: writes.map(\.access))
         if total.mixesDirections, writes.count > 1 || writes.contains(where: { !$0.isAtomic }) {
@@ -73,7 +73,11 @@ extension Planner {
             )
         }
         let lifting: [String] = writes.filter(\.access.removesDeny).map(\.logicalID)
-        let exposed: [String] = leavingSubjects.map(\.logicalID)
+        let keptAllows: [Entry] = leavingEntries.filter {
+            Activity.grantsAccess($0.type) && $0.mayNeedDeny
+                && (retained.contains($0.key) || request.abandons.contains($0.logicalID))
+        }
+        let exposed: [String] = (leavingSubjects + keptAllows).map(\.logicalID)
         if !lifting.isEmpty, !exposed.isEmpty {
             risks.append(
                 "A Deny of \(lifting.joined(separator: ", ")) changes or goes while these are replaced or removed: "
@@ -116,8 +120,8 @@ extension Planner {
         let entries: [Entry] = former.sortedEntries
         let linked: Entry? = entries.first { $0.type.hasBytePrefix("AWS::IAM::") && $0.identity?.reference == text }
         guard text == Step.unknownValue || linked != nil else { return true }
-        if linked?.latest.properties["ManagedPolicyArns"]?.isBlank == false { return true }
-        // A group has further policies, so any Deny of an identity counts.
+        // Others can give a group further policies.
+        if linked?.type == "AWS::IAM::Group" { return true }
         let recorded: [Entry] = entries.filter { (entry: Entry) -> Bool in
             entry.versions.contains { !JSONValue.object($0.properties).denyStatements.isEmpty }
         }

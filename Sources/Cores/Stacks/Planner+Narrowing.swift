@@ -2,6 +2,7 @@ import EventModel
 import SansIO
 import StackResources
 import StackTemplates
+import TemplateTree
 
 /// The changes of routes that need no consent. A bus, a pipe and a mapping drop what they do not match, so an update that
 /// narrows one is a risk unless all that may send to it stays as it is, or only sends more.
@@ -34,10 +35,19 @@ extension Planner {
         let updated: [ChangedSender] = steps.filter { $0.reshapesEvents || $0.narrowsRoute || $0.stops }.map {
             sender($0.entry, reshapes: $0.reshapesEvents, alsoTo: $0.route.targets)
         }
+        // What an API destination returns is the output of the pipes that it enriches.
+        let moved: [String] = steps.filter { $0.changed.contains("InvocationEndpoint") }.map(\.resource.logicalID)
+        let enriched: [Step] = steps.filter { (step: Step) -> Bool in
+            let enrichments: [ResourceReference] =
+                step.resource.properties["Enrichment"].map(blueprint.references) ?? []
+            return !step.isNew && !step.reshapesEvents && enrichments.contains { moved.contains($0.logicalID) }
+        }
         let leaving: [Entry] = leavingEntries.filter {
             $0.identity != nil && (Activity.sends($0.type) || $0.type == Activity.function)
         }
-        return (updated + leaving.map { sender($0, reshapes: false) }).filter { $0.entry.type != Activity.archive }
+        let all: [ChangedSender] =
+            updated + enriched.map { sender($0.entry, reshapes: true) } + leaving.map { sender($0, reshapes: false) }
+        return all.filter { $0.entry.type != Activity.archive }
     }
 
     /// The functions whose aliases or versions a rule sends to. Moving from a function to its alias loses nothing.
@@ -64,6 +74,43 @@ extension Planner {
                 ? "\(id) stops matching some events while its possible senders change: \(ids). Their former events may find no rule."
                 : "\(id) loses a filter while its possible senders change: \(ids). It would delete their former messages."
             return "\(loss) To avoid that, narrow it in a later deployment of its own."
+        }
+    }
+
+    /// A queue changes before its senders, and may refuse their former messages or take them for duplicates.
+    func risksOfQueues(beside senders: [ChangedSender]) -> [String] {
+        guard !senders.isEmpty else { return [] }
+        let size: String = "MaximumMessageSize"
+        let ids: String = senders.map(\.entry.logicalID).joined(separator: ", ")
+        return steps.filter { $0.entry.type == "AWS::SQS::Queue" && !$0.isNew }.compactMap { (queue: Step) -> String? in
+            func limit(in properties: JSONObject) -> Int {
+                (properties[size] ?? queue.resource.type.schema[size]?.defaultValue)?.integer ?? 0
+            }
+            let shrinks: Bool = queue.entry.versions.contains { limit(in: $0.properties) > limit(in: queue.goal) }
+            let settings: [String] = (shrinks ? [size] : []) + ["ContentBasedDeduplication", "DeduplicationScope"]
+            guard let setting = settings.first(where: queue.changed.contains) else { return nil }
+            return
+                "\(setting) of \(queue.resource.logicalID) changes while its possible senders do: \(ids). It may refuse "
+                + "or drop their messages in between. To avoid that, change them in separate deployments."
+        }
+    }
+
+    /// A reader that leaves with its senders must still read what they have sent last.
+    func risksOfStrandedMessages(beside senders: [ChangedSender]) -> [String] {
+        leavingEntries.filter { $0.queue != nil && $0.role == .current && !$0.isStopped }.compactMap {
+            (reader: Entry) -> String? in
+            guard senders.contains(where: { $0.entry.key != reader.key && $0.readers.contains(reader.key) }),
+                !steps.contains(where: { $0.source == reader.queue }),
+                let queue = former.sortedEntries.first(where: { $0.identity?.attributes["Arn"] == reader.queue }),
+                !survey.deletes(queue),
+                let policy = steps.first(where: { (step: Step) -> Bool in
+                    step.entry.type.hasBytePrefix("AWS::IAM::") && step.access.removesAllow
+                        && step.entry.dependencies.contains(queue.logicalID)
+                })
+            else { return nil }
+            return
+                "\(reader.logicalID) may lose its access to \(queue.logicalID) by \(policy.resource.logicalID) before it has read the last messages. "
+                + "To avoid that, add the new reader, move the senders, and remove this one in a later deployment."
         }
     }
 

@@ -249,11 +249,8 @@ extension Planner {
             step.hasOnlyNewHolders = hasOnlyNewHolders(step)
             step.isEarly = canPrecedeAll(step)
             predictARN(of: step, wanted)
-            let queues: [TemplateNode] = ["Queues", "Queue"].compactMap { step.resource.properties[$0] }
             if Activity.mergesStatements(step.entry.type), !step.denies.isEmpty {
-                step.guardedQueues = queues.flatMap(blueprint.references).map(\.logicalID).filter(
-                    step.newNeeds.contains
-                )
+                step.guardedHolders = holderIDs(of: step).filter(step.newNeeds.contains)
             }
             if step.changesCode {
                 step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets

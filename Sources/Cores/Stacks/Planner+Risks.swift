@@ -21,11 +21,16 @@ extension Planner {
         var warnings: Warnings = ordered.warningsOfOrder()
         warnings.effects = effects(deleting: deleted + obstacles, writes: writes, senders: senders)
         warnings.risks +=
-            risks(of: writes) + ordered.risksOfAdoptions() + risksOfPairs() + risksOfConditions(beside: writes)
+            risks(of: writes, retained: retained) + ordered.risksOfAdoptions() + risksOfPairs()
+            + risksOfConditions(beside: writes)
         warnings.risks += risksOfNarrowing(beside: senders) + ordered.risksOfHandovers() + ordered.risksOfNewCode()
         warnings.risks += risksOfSteps + risksOfConsumers() + risksOfFilteredReaders()
-        warnings.risks += risksOfReplacedBuses() + risksOfKeys() + risksOfSkips(deleting: deleted)
-        warnings.risks += risksOfLateDenies(in: ordered) + risksOfReplacedFunctions() + risksOfSecrets()
+        warnings.risks +=
+            risksOfKeys() + risksOfSkips(deleting: deleted)
+        warnings.risks += risksOfLateDenies(in: ordered) + risksOfSecrets()
+        warnings.risks +=
+            risksOfUnreadPolicies() + risksOfQueues(beside: senders) + risksOfVariables()
+        warnings.risks += risksOfStrandedMessages(beside: senders)
         let awaited: [String] = deleted.filter { Activity.isNeededByRetries($0.type) }.map(\.logicalID)
         if !awaited.isEmpty {
             warnings.notes.append(
@@ -45,7 +50,9 @@ extension Planner {
                     + "It deletes the messages that do not match in between."
             )
         }
-        let changesCode: Bool = steps.contains { $0.entry.type == Activity.function && $0.change != nil }
+        let changesCode: Bool = steps.contains {
+            $0.changesCode || ($0.entry.type == Activity.function && $0.change != nil)
+        }
         // A mapping that is replaced or removed polls until the end.
         let leaving: [Bool] = former.sortedEntries.filter { !taken.contains($0.key) }
             .compactMap { FilterChange.reportsFailures($0.type, $0.latest.properties) }
@@ -61,33 +68,31 @@ extension Planner {
         return risks
     }
 
-    private func risksOfReplacedBuses() -> [String] {
-        let bus: String = "AWS::Events::EventBus"
-        guard steps.contains(where: { $0.entry.type == bus && $0.isNew }) else { return [] }
-        return leavingEntries.filter { $0.role == .current && $0.type == bus }.map {
-            "The bus \($0.logicalID) is replaced, and what is still sent to the former one finds no rule. "
-                + "To avoid that, add another bus with its rules, move the senders, and then remove this one."
+    /// Variables change before the code, so the former code sends to the new place for a moment. A version has both at once.
+    private func risksOfVariables() -> [String] {
+        let places: [JSONValue] = former.sortedEntries.filter {
+            ["AWS::Events::EventBus", "AWS::SQS::Queue"].contains($0.type)
         }
-    }
-
-    /// No call tells whether events wait for a function.
-    private func risksOfReplacedFunctions() -> [String] {
-        guard steps.contains(where: { $0.entry.type == Activity.function && $0.isNew }) else { return [] }
-        let senders: [Entry] = former.sortedEntries.filter {
-            $0.role == .current && Activity.sends($0.type)
-                && FilterChange.source(of: $0.type, in: $0.latest.properties) == nil
-        }
-        let moving: Set<TextKey> = Set(steps.filter { !$0.isNew && !$0.newNeeds.isEmpty }.map(\.entry.key))
-        let invoked: Set<TextKey> = Set(
-            senders.flatMap { (sender: Entry) -> [TextKey] in
-                forwarding.functions(behind: sender).map(\.key).filter {
-                    replaced[$0] != nil || moving.contains(sender.key)
-                }
-            }
+        .compactMap(\.identity).flatMap { [.string($0.reference)] + $0.attributes.members.map(\.value) }
+        let aliased: [String] = steps.filter { $0.entry.type == "AWS::Lambda::Alias" }.flatMap(
+            \.resource.source.dependencies
         )
-        return leavingSubjects.filter { $0.role == .current && invoked.contains($0.key) }.map {
-            "The function \($0.logicalID) is replaced, and the events that wait for it do not reach the new one. "
-                + "To avoid that, add another function, move the senders, and remove this one when nothing waits."
+        return steps.filter { $0.changed.contains("Code") && !$0.isNew }.compactMap { (step: Step) -> String? in
+            let id: String = step.resource.logicalID
+            let isInvokedDirectly: Bool = steps.contains {
+                Activity.brake(of: $0.entry.type) != nil && $0.resource.source.dependencies.contains(id)
+            }
+            let before: JSONObject = step.entry.earliest.properties["Environment"]?.object?["Variables"]?.object ?? [:]
+            let after: JSONObject = step.goal["Environment"]?.object?["Variables"]?.object ?? [:]
+            let moving: JSONObject.Member? = before.members.first { (variable: JSONObject.Member) -> Bool in
+                guard let value = after[variable.key], value != variable.value else { return false }
+                return places.contains(variable.value) || places.contains(value)
+                    || (variable.value == "default" && !value.isKnown)
+            }
+            guard let moving, isInvokedDirectly || !aliased.contains(id) else { return nil }
+            return
+                "The former code of \(id) would send to the new \(moving.key) for a moment, where its events may match nothing. "
+                + "To avoid that, give the new code a variable of its own, or change them in separate deployments."
         }
     }
 
@@ -169,29 +174,10 @@ extension Planner {
                 + "To avoid that, enable a key in an earlier deployment, and disable it in a later one."
         }
     }
-
-    /// A condition is not evaluated, so the order of a policy and of what it tests is open.
-    private func risksOfConditions(beside writes: [AccessWrite]) -> [String] {
-        let denying: [Entry] = former.sortedEntries.filter { !$0.denyTexts.isEmpty }
-        let denies: [String] = denying.flatMap(\.denyTexts) + steps.flatMap(\.denies).map(\.text)
-        let testsTags: Bool = denies.contains { $0.lowercased().contains("tag/") }
-        let changesAccess: Bool = !writes.isEmpty
-        let tested: [Step] = steps.filter { (step: Step) -> Bool in
-            if step.changed.contains("Tags"), testsTags, changesAccess || step.exchangesTags { return true }
-            return step.changed.contains("Path")
-                && denying.contains { $0.dependencies.contains(step.resource.logicalID) }
-        }
-        guard !tested.isEmpty else { return [] }
-        let ids: String = tested.map(\.resource.logicalID).joined(separator: ", ")
-        return [
-            "A Deny may test the tags or the path of \(ids). It may not apply while the deployment changes them. "
-                + "To avoid that, add a Deny for both forms first, and add and remove tags in separate deployments."
-        ]
-    }
 }
 
 extension Entry {
-    fileprivate var denyTexts: [String] {
+    var denyTexts: [String] {
         guard Activity.hasStatements(type) else { return [] }
         return JSONValue.object(earliest.properties).denyStatements.map(\.text)
     }

@@ -88,10 +88,11 @@ struct Planner {
         var retained: Set<TextKey> = []
         let removals: [StackChange] = try planRemovals(retained: &retained)
         let losses: Survey.Losses = try survey.losses()
-        let risksOfRestrictions: [String] = try risksOfOutsideRestrictions()
+        let risksOfRestrictions: [String] = try risksOfDetachedPolicies()
         let risksOfUsers: [String] = try risksOfOutsideUsers()
         let risksOfChanges: [String] = try risksOfDroppedChanges()
         risksOfSteps += risksOfChanges + risksOfRestrictions + risksOfUsers + (try risksOfTakeovers())
+        risksOfSteps += risksOfRenamings() + risksOfSpelledTargets()
         problems += losses.problems + keyAliases.problems
         let outputs: [StackOutput] = plannedOutputs()
         let exports: ExportUse = ExportUse(from: former.outputs, to: outputs, importing: binding.imported)

@@ -170,8 +170,9 @@ struct Rollback {
         if narrows, run.isFedByLeftover(entry) {
             return "a resource that stays may send what only its new form matches"
         }
-        if narrows || entry.type == Activity.invokeConfig { try run.requireEndOfInvocations(needing: entry) }
-        return narrowsFilters ? reasonToKeepFilters(of: entry) : nil
+        guard narrows || entry.type == Activity.invokeConfig else { return nil }
+        try run.requireEndOfInvocations(needing: entry)
+        return run.backlog(before: entry)
     }
 
     /// A new resource that will not be deleted, and that a Deny of an identity may name by a wildcard.
@@ -191,24 +192,6 @@ struct Rollback {
             } catch {
                 return true
             }
-        }
-    }
-
-    /// The former filters would delete what a sender has sent in its new form.
-    private func reasonToKeepFilters(of reader: Entry) -> String? {
-        let source: JSONValue? = FilterChange.source(of: reader.type, in: reader.latest.properties)
-        guard !run.consent.acceptsRisks, run.invocations.hasChangedSender(of: reader),
-            let queue = run.record.sortedEntries.first(where: { $0.identity?.attributes["Arn"] == source })
-        else { return nil }
-        let inspector: Inspector = run.inspector
-        do throws(CallFailure) {
-            let contents: String? = try inspector.site.persisting { () throws(CallFailure) -> String? in
-                guard let live = try inspector.sight(queue).live else { return nil }
-                return try inspector.type(of: queue).contents(of: live, at: inspector.site)
-            }
-            return contents.map { "its queue holds \($0), which its former filters may delete" }
-        } catch {
-            return run.describe(error)
         }
     }
 

@@ -3,13 +3,15 @@ import SansIO
 import StackResources
 
 /// The events of the former form that functions and pipes may still hold after a sender has changed. A bus accepts them whether or not a
-/// rule matches, so its rules and the functions' destinations stay until they have passed. No call tells when that is, but the timeouts do.
+/// rule matches, so its rules and the functions' destinations stay until they have passed. No call tells when running ones end, but the timeouts do.
 ///
 /// Times are those of the site's clock.
 struct RunningInvocations {
     var forwarding: Forwarding
     /// For those that began before the stack's last change. The record no longer tells where they go.
     var endOfEarlier: Duration?
+    /// The functions, pipes and mappings whose backlog has passed since their senders last changed.
+    var drainedRelays: Set<TextKey> = []
     /// For those of former code, which may send to any bus.
     private var endOfCode: Duration?
     /// By bus, and by the key of a function, a pipe or a mapping.
@@ -27,6 +29,7 @@ struct RunningInvocations {
     mutating func noteChange(of entry: Entry, reshaping: Bool, at now: Duration) {
         guard entry.identity != nil else { return }
         let reach: Forwarding.Reach = forwarding.reach(of: entry)
+        drainedRelays.subtract(reach.readers + reach.functions.keys)
         if reshaping, !reach.functions.isEmpty {
             endOfCode = max(endOfCode ?? now, now + reach.longest)
         }
@@ -39,16 +42,14 @@ struct RunningInvocations {
         )
     }
 
-    /// Whether this command has changed something that sends to the queue of a pipe or a mapping.
+    /// Whether this command has changed something that sends to a function, or to the queue of a pipe or a mapping.
     func hasChangedSender(of reader: Entry) -> Bool { relayEnds[reader.key] != nil }
 
     /// Until when a resource must take what it takes now; nil if it need not.
     func end(ofThoseNeeding entry: Entry) -> Duration? {
         guard entry.identity != nil else { return nil }
         if entry.type == Activity.invokeConfig {
-            guard entry.versions.contains(where: { $0.properties["DestinationConfig"]?.isBlank == false }) else {
-                return nil
-            }
+            guard entry.hasDestinations else { return nil }
             return (forwarding.functions(behind: entry).map { relayEnds[$0.key] } + [endOfEarlier]).compactMap { $0 }
                 .max()
         }

@@ -24,6 +24,8 @@ package struct StackRequest {
     package var skips: [String]
     /// The logical ids of resources that the stack forgets instead of deleting them.
     package var abandons: [String]
+    /// The logical ids of resources whose names may change, `tag:KEY` for a tag, or `*`. All other risks remain.
+    package var accepts: [String] = []
     /// The outputs of stacks that are deployed before this one. A plan that relies on them cannot be applied.
     package var foreseenExports: [StackOutput] = []
 

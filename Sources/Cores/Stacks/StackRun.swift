@@ -48,7 +48,8 @@ final class StackRun {
         leased.caller = lease
         leased.acceptsGaps = consent.acceptsRisks
         let names: StackNames = StackNames(stack: plan.name, token: plan.record.token)
-        leased.closedQueues = Set((plan.deployment?.steps ?? []).closedQueues.map { TextKey(names.owner(of: $0)) })
+        let copies: DenyCopies = DenyCopies(names: names, callerARN: site.callerARN)
+        leased.pendingDenies = copies.statements(for: plan.deployment?.steps ?? [])
         self.plan = plan
         self.consent = consent
         self.lease = lease
@@ -146,6 +147,8 @@ final class StackRun {
                 || retained.contains(where: { record.entries[$0]?.relies(on: entry) == true })
             {
                 reason = "a resource that stays needs it"
+            } else if let user = staying.first(where: { $0.mayNeedAlias(entry) }) {
+                reason = "a Deny may name the key of \(user.logicalID), which stays, by it"
             } else if let bus = route(of: entry).bus, fedBuses.contains(bus) {
                 reason = "a resource that stays sends to its bus"
             } else {
@@ -154,10 +157,9 @@ final class StackRun {
                     isIdentity && (entry.role == .unused || isRollingBack)
                     ? recorded : denying.filter { $0.isPolicy(of: entry) }
                 // The messages of a pipe or a mapping stay in their queue.
-                if FilterChange.source(of: entry.type, in: entry.latest.properties) == nil {
-                    try requireEndOfInvocations(needing: entry)
-                }
-                reason = obstacle(toDeleting: entry, with: policies)
+                let waits: Bool = entry.queue == nil || wouldStrand(entry)
+                if waits { try requireEndOfInvocations(needing: entry) }
+                reason = (waits ? backlog(before: entry) : nil) ?? obstacle(toDeleting: entry, with: policies)
                 noteChange(of: entry)
             }
             guard let reason else { continue }

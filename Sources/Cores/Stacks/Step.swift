@@ -30,8 +30,6 @@ struct Step {
     var isPlaceReserved: Bool = false
     /// Whether it comes before all others, and is evaluated with the deployment's predictions.
     var isEarly: Bool = false
-    /// See ``isUsable(with:)``.
-    var isUsableAtOnce: Bool = false
     /// Whether it is created without being started.
     var isBraked: Bool = false
     /// Empty if the plan expects no change.
@@ -45,8 +43,8 @@ struct Step {
     var denies: [JSONValue] = []
     /// See ``Planner/hasOnlyNewHolders(_:)``.
     var hasOnlyNewHolders: Bool = false
-    /// The logical ids of the new queues to which it gives a Deny.
-    var guardedQueues: [String] = []
+    /// The logical ids of the new queues and buses to which it gives a Deny.
+    var guardedHolders: [String] = []
     /// The names of the queues whose ARNs it has, with or without a reference.
     var namedQueues: [String] = []
     /// Whether its service may check the access to the queues that it names.
@@ -55,8 +53,7 @@ struct Step {
     var changesRole: Bool = false
     /// For a managed policy that is updated: whether anybody uses it as a permissions boundary.
     var isBoundary: Bool = false
-    /// Whether it loses a tag and gets another, which takes two calls.
-    var exchangesTags: Bool = false
+    var tagChange: TagChange = TagChange()
     /// Whether it is a rule that loses a target which does not leave the stack.
     var losesTarget: Bool = false
     var filters: FilterChange?
@@ -76,6 +73,7 @@ struct Step {
 
     /// Whether it is in use, and begins to use a resource that is created: a queue its dead-letter queue, or a function its role.
     fileprivate var adopts: Bool { !isNew && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
+    var guardedQueues: [String] { entry.type.hasBytePrefix("AWS::SQS::") ? guardedHolders : [] }
     fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
     fileprivate var isArchive: Bool { entry.type == Activity.archive }
     /// Also if an earlier command has created it.
@@ -89,8 +87,8 @@ struct Step {
 
     /// Whether a function or an alias that is in use may send or return something else afterwards.
     var changesCode: Bool {
-        kind != .create && entry.type.hasBytePrefix("AWS::Lambda::")
-            && changed.contains(where: ["Code", "Environment", "Handler", "FunctionVersion"].contains)
+        let shaping: [String] = ["Code", "Environment", "Handler", "Runtime", "FunctionVersion", "RoutingConfig"]
+        return kind != .create && entry.type.hasBytePrefix("AWS::Lambda::") && changed.contains(where: shaping.contains)
     }
 
     /// Whether it is in use, and may send events in another form or to another place afterwards.
@@ -120,7 +118,6 @@ struct Step {
         let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
         denies = JSONValue.object(properties).denyStatements
         goal = properties
-        isUsableAtOnce = isUsable(with: properties)
         // The variables of a function are not checked.
         mayCheckQueues = entry.type != Activity.function || properties["DeadLetterConfig"]?.isBlank == false
         let arns: [Substring] = JSONValue.object(properties).text.split(separator: "\"").filter { $0.contains(":sqs:") }
@@ -142,11 +139,7 @@ struct Step {
         filters = FilterChange(of: entry, becoming: properties)
         changed = entry.versions.flatMap(wanted.changes)
         matching = RuleChange(of: entry.type, from: entry.versions.map(vault.comparable), to: properties)
-        let tags: [Tag] = ResourceSpec(owner: "", properties: properties).tags
-        exchangesTags = formers.map { ResourceSpec(owner: "", properties: $0).tags }.contains {
-            (former: [Tag]) -> Bool in
-            !former.merging([], removing: tags.map(\.key)).isEmpty && !tags.allSatisfy(former.contains)
-        }
+        tagChange = TagChange(from: formers, present: live?.tags ?? [], to: properties)
         let roles: [JSONValue] = JSONValue.object(properties).roles
         changesRole = formers.contains { !JSONValue.object($0).roles.allSatisfy(roles.contains) }
         changesARN = entry.versions.contains { $0.properties["Path"] != properties["Path"] }
@@ -418,16 +411,20 @@ extension [Entry] {
         let configs: [Entry] = filter { $0.type == Activity.invokeConfig }
         let active: [Entry] = (filter { Activity.brake(of: $0.type) != nil } + configs).withRulesAfterSenders(at: site)
         let passive: [Entry] = filter { !Activity.sends($0.type) }
+        let needs: [[String]] = passive.map { (entry: Entry) -> [String] in
+            entry.dependencies
+                + (entry.type == "AWS::KMS::Key" ? [] : passive.filter(entry.mayNeedAlias).map(\.logicalID))
+        }
         var indexes: [TextKey: [Int]] = [:]
         var dependents: [TextKey: Int] = [:]
         for (index, entry) in passive.enumerated() {
             indexes[TextKey(entry.logicalID), default: []].append(index)
-            for need in entry.dependencies { dependents[TextKey(need), default: 0] += 1 }
+            for need in needs[index] { dependents[TextKey(need), default: 0] += 1 }
         }
         var order: [Int] = passive.indices.filter { dependents[TextKey(passive[$0].logicalID)] == nil }
         var position: Int = 0
         while position < order.count {
-            for need in passive[order[position]].dependencies.map({ TextKey($0) }) {
+            for need in needs[order[position]].map({ TextKey($0) }) {
                 dependents[need, default: 0] -= 1
                 if dependents[need] == 0 { order += indexes[need] ?? [] }
             }

@@ -54,6 +54,11 @@ extension QueueDriver {
     /// The size of a queue; nil when there is no such queue.
     public func size(of queue: QueueKey) -> QueueSize? { stateIncludingKept(queue)?.size }
 
+    /// An upper bound in seconds, which each sweep makes exact. Nil for an empty queue, and while it is unknown.
+    package func ageOfOldestMessage(in queue: QueueKey) -> Int64? {
+        size(of: queue)?.oldest.map { max(0, clock.now.milliseconds - $0.milliseconds + 999) / 1_000 }
+    }
+
     /// Reads messages in the order of their keys. Nothing changes.
     ///
     /// - Parameters:

@@ -29,30 +29,57 @@ extension EventRouter {
         completion: @escaping (Result<Bus, CatalogError>) -> Void
     ) {
         let told = { [self] (result: Result<Bus, CatalogError>) in
-            if case .success = result {
-                for warning in decider.warnings(aboutPolicy: text) {
-                    context.notice(.doubtfulPolicy(resource: address.arn, warning: warning))
-                }
-            }
+            if case .success = result { reportDoubts(aboutPolicy: text, on: address) }
             completion(result)
         }
+        let checked: Result<String, CatalogError> = Result { () throws(CatalogError) in
+            try policy(text, for: address).text
+        }
+        changePolicy(of: address, completion: told) { (_) throws(CatalogError) in try checked.get() }
+    }
+
+    /// Sets or removes the whole policy if its text is the expected one, which is empty for none. Completes with whether it was.
+    package func replacePolicy(
+        of address: BusAddress,
+        expecting expected: String,
+        with policy: PolicyDocument?,
+        completion: @escaping (Result<Bool, CatalogError>) -> Void
+    ) {
+        var isExpected: Bool = true
+        let finish: (Result<Bus, CatalogError>) -> Void = { [self] result in
+            if case .success = result, let policy { reportDoubts(aboutPolicy: policy.text, on: address) }
+            completion(isExpected ? result.map { _ in true } : .success(false))
+        }
+        changePolicy(of: address, completion: finish) { (present) throws(CatalogError) in
+            isExpected = (present ?? "").utf8.elementsEqual(expected.utf8)
+            guard isExpected else { throw .invalid("The policy is not the expected one.") }
+            return policy?.text
+        }
+    }
+
+    /// Checks the text of a whole policy.
+    package func policy(_ text: String, for address: BusAddress) throws(CatalogError) -> PolicyDocument {
         context.work(about: address.account).charge(PolicyWeight(text).steps)
-        let limit: Int = context.settings.quotas.busPolicyCharacters
-        changePolicy(of: address, completion: told) { (_) throws(CatalogError) in
-            let document: PolicyDocument
-            do throws(PolicyError) {
-                document = try PolicyDocument(parsing: text)
-            } catch {
-                throw .invalid(Self.fault(error))
-            }
-            // Before the resources, whose check takes the product of their length and that of the ARN.
-            guard document.text.utf16.count <= limit else { throw .policyTooLong }
-            guard let arn = ARN(address.arn) else { return document.text }
-            if let foreign = document.foreignResource(bus: arn) {
-                let resource = ARN(foreign)?.resource ?? foreign
-                throw .invalid("The relative-id \"\(resource)\" is invalid for ARN \"\(foreign)\".")
-            }
-            return document.text
+        let document: PolicyDocument
+        do throws(PolicyError) {
+            document = try PolicyDocument(parsing: text)
+        } catch {
+            throw .invalid(Self.fault(error))
+        }
+        // Before the resources, whose check takes the product of their length and that of the ARN.
+        guard document.text.utf16.count <= context.settings.quotas.busPolicyCharacters else { throw .policyTooLong }
+        guard let arn = ARN(address.arn) else { return document }
+        if let foreign = document.foreignResource(bus: arn) {
+            let resource = ARN(foreign)?.resource ?? foreign
+            throw .invalid("The relative-id \"\(resource)\" is invalid for ARN \"\(foreign)\".")
+        }
+        return document
+    }
+
+    /// Logs the warnings about a policy that a bus has got.
+    package func reportDoubts(aboutPolicy text: String, on address: BusAddress) {
+        for warning in decider.warnings(aboutPolicy: text) {
+            context.notice(.doubtfulPolicy(resource: address.arn, warning: warning))
         }
     }
 

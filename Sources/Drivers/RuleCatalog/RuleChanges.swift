@@ -15,6 +15,7 @@ extension Catalog {
     public func putRule(
         _ rule: Rule,
         on address: BusAddress,
+        onlyIfNew: Bool = false,
         completion: @escaping (Result<Rule, CatalogError>) -> Void
     ) {
         perform(
@@ -25,6 +26,7 @@ extension Catalog {
                 var rule = rule
                 var deltas: [CatalogDelta] = []
                 if let present = try? state.existingRule(rule.name, on: address) {
+                    guard !onlyIfNew else { throw .exists("Rule \(rule.name) already exists.") }
                     try present.checkOwner()
                     rule.createdBy = present.createdBy
                     rule.tags = present.tags

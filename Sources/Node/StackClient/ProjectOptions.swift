@@ -17,6 +17,7 @@ package struct ProjectOptions {
     package var removesTags: Bool = false
     package var skips: [String] = []
     package var abandons: [String] = []
+    package var accepts: [String] = []
 
     package init(path: String) { self.path = path }
 }

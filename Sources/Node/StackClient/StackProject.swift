@@ -23,6 +23,8 @@ package struct StackProject {
 
     /// Dependencies first.
     private(set) var stacks: [Stack]
+    /// The stacks of an app that `--stack` leaves out, if their templates can be read.
+    private(set) var unselected: [Stack] = []
     package let code: LocalCode
 
     package init(_ options: ProjectOptions, environment: [String: String], warn: @escaping (String) -> Void)
@@ -33,6 +35,13 @@ package struct StackProject {
             let assembly: CloudAssembly = try CloudAssembly(at: path)
             code = LocalCode(folder: assembly.folder, warn: warn)
             stacks = try Self.stacks(of: assembly, options, warn: warn)
+            for stack in assembly.stacks where !stacks.contains(where: { $0.displayName == stack.displayName }) {
+                do throws(StackFailure) {
+                    unselected.append(try Self.stack(stack, of: assembly, named: stack.name))
+                } catch {
+                    warn("\(stack.displayName) cannot be read, so it is not compared with the selected stacks")
+                }
+            }
         } else {
             code = LocalCode(folder: Self.folder(of: path), warn: warn)
             stacks = [try Self.stack(at: path, options, warn: warn)]
@@ -49,6 +58,7 @@ package struct StackProject {
         for index in stacks.indices {
             stacks[index].request.skips = options.skips
             stacks[index].request.abandons = options.abandons
+            stacks[index].request.accepts = options.accepts
             guard let tags = given.tags else { continue }
             let own: [StackTag] = options.removesTags ? [] : stacks[index].request.tags ?? []
             stacks[index].request.tags =
@@ -122,23 +132,27 @@ package struct StackProject {
         var stacks: [Stack] = []
         for stack in selected {
             for note in stack.notes { warn("\(stack.displayName): \(note)") }
-            let request: StackRequest = StackRequest(
-                name: options.name ?? stack.name,
-                template: try template(try assembly.template(of: stack), in: stack.templateFile),
-                parameters: stack.parameters,
-                tags: stack.tags
-            )
-            stacks.append(
-                Stack(
-                    request: request,
-                    displayName: stack.displayName,
-                    file: stack.templateFile,
-                    account: stack.account,
-                    region: stack.region
-                )
-            )
+            stacks.append(try Self.stack(stack, of: assembly, named: options.name ?? stack.name))
         }
         return stacks
+    }
+
+    private static func stack(_ stack: CloudAssembly.Stack, of assembly: CloudAssembly, named name: String)
+        throws(StackFailure) -> Stack
+    {
+        let request: StackRequest = StackRequest(
+            name: name,
+            template: try template(try assembly.template(of: stack), in: stack.templateFile),
+            parameters: stack.parameters,
+            tags: stack.tags
+        )
+        return Stack(
+            request: request,
+            displayName: stack.displayName,
+            file: stack.templateFile,
+            account: stack.account,
+            region: stack.region
+        )
     }
 
     private static func template(_ root: TemplateNode, in file: String) throws(StackFailure) -> StackTemplate {

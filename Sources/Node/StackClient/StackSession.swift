@@ -52,7 +52,7 @@ package struct StackSession {
     }
 
     package func deploy(_ project: StackProject, permissions: Permissions) throws {
-        let isSingle: Bool = project.stacks.count == 1
+        let isSingle: Bool = project.stacks.count == 1 && project.unselected.isEmpty
         try checkPlaces(of: project)
         // What would stop a later stack must be known before the first one changes.
         if !isSingle { for plan in try preview(project) { try check(plan, permissions) } }
@@ -123,7 +123,29 @@ package struct StackSession {
         }
         guard failures.isEmpty else { throw StackFailure(joining: failures) }
         try checkWords(of: plans)
-        return plans.withRisksOfSequence()
+        return comparing(plans.withRisksOfSequence(), with: project.unselected)
+    }
+
+    /// A rule or a Deny may be on its way to a stack that is not selected.
+    private func comparing(_ plans: [StackPlan], with unselected: [StackProject.Stack]) -> [StackPlan] {
+        guard plans.contains(where: \.mayHandOver) else { return plans }
+        var result: [StackPlan] = plans
+        var exports: [StackOutput] = plans.flatMap(\.outputs)
+        for stack in unselected
+        where (stack.account ?? site.account) == site.account && (stack.region ?? site.region) == site.region {
+            var request: StackRequest = stack.request
+            request.foreseenExports = exports.filter { $0.exportName != nil }
+            do throws(StackError) {
+                let other: StackPlan = try engine.plan(request)
+                exports += other.outputs
+                result = result.map { $0.withRisks(leavingOut: other) }
+            } catch {
+                console.say(
+                    "warning: \(stack.displayName) cannot be planned, so it is not compared with the selected stacks"
+                )
+            }
+        }
+        return result
     }
 
     private func checkPlaces(of project: StackProject) throws(StackFailure) {

@@ -80,6 +80,8 @@ struct StackProjectOptions: ParsableArguments {
     var skip: [String] = []
     @Option(help: ArgumentHelp("Keep a resource that would be deleted, and remove it from the stack.", valueName: "id"))
     var abandon: [String] = []
+    @Option(help: ArgumentHelp("Allow a resource to be replaced, or with tag:KEY a tag to change.", valueName: "id"))
+    var accept: [String] = []
 
     func read() throws -> StackProject {
         var options: ProjectOptions = ProjectOptions(path: path)
@@ -93,6 +95,7 @@ struct StackProjectOptions: ParsableArguments {
         options.removesTags = noTags
         options.skips = skip
         options.abandons = abandon
+        options.accepts = accept
         return try StackProject(options, environment: ProcessInfo.processInfo.environment) {
             StandardStreams.say("warning: \($0)")
         }

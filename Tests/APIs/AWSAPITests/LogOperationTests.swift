@@ -137,6 +137,16 @@ import Testing
         #expect(scene.base.router.durableServices.inventory(of: usage.account)["log streams"] == nil)
     }
 
+    @Test(arguments: ["DeleteLogStream", "DeleteLogGroup"]) func onlyIfEmptyKeepsEvents(operation: String) {
+        scene.call(operation, "'onlyIfEmpty':true")
+        if operation == "DeleteLogGroup" { scene.call("CreateLogGroup") }
+        scene.call("CreateLogStream")
+        scene.put("kept")
+        #expect(scene.error(operation, "'onlyIfEmpty':true").contains("is not empty"))
+        #expect(scene.error(operation, "'onlyIfEmpty':'yes'") != "")
+        #expect(scene.messages() == ["kept"])
+    }
+
     @Test(arguments: ["DeleteLogStream", "DeleteLogGroup"]) func aNameThatIsUsedAgainHasNoEvents(operation: String) {
         scene.put("former")
         #expect(

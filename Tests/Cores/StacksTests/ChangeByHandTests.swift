@@ -202,45 +202,29 @@ import Testing
         #expect(try JSONValue.object(bench.call(.logs, "DescribeLogGroups")).text.contains(key))
     }
 
-    @Test(arguments: [false, true]) func whatSomebodyAddsBeforeTheDenyFailsTheDeployment(isBus: Bool) throws {
-        let denial = document(Self.deny.replacing("{", with: "{'Sid':'s','Principal':'*',"))
-        let resources =
-            isBus
-            ? "B Events::EventBus 'Name':'b','Policy':\(denial.replacing("sqs:PurgeQueue", with: "events:StartReplay"))"
-            : "Q SQS::Queue 'QueueName':'q'\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(denial)"
-        bench.scene.fault = { [bench] call in
-            guard call.operation == (isBus ? "PutPermission" : "ListQueueTags") else { return nil }
-            bench.scene.clearFaults()
-            let rule = "'Name':'spy','EventBusName':'b','EventPattern':\(quoted("{'source':['a']}"))"
-            let grant =
-                "\(EngineBench.url("q")),'Label':'spy','AWSAccountIds':['444455556666'],'Actions':['ReceiveMessage']"
-            #expect(throws: Never.self) {
-                try isBus ? bench.call(.events, "PutRule", rule) : bench.call(.sqs, "AddPermission", grant)
-            }
-            return nil
-        }
-        let failure = bench.failure { try bench.deploy(resources, consent: StackConsent()) }
-        #expect(failure.contains("before its Deny was written: " + (isBus ? "the rule spy" : "an Allow")), "\(failure)")
-        guard isBus else { return }
-        #expect(bench.failure { try bench.deploy(resources, consent: StackConsent()) }.contains("the rule spy"))
+    @Test func anInterruptionDoesNotHideAChangeByHand() throws {
+        func resources(_ delay: Int) -> String { "Q SQS::Queue 'QueueName':'q','DelaySeconds':\(delay)" }
+        try bench.deploy(resources(1))
+        bench.scene.fault = { $0.operation == "SetQueueAttributes" ? .diesAfter : nil }
+        #expect(bench.failure { try bench.deploy(resources(2)) } != "")
+        bench.scene.clearFaults()
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        #expect(try risks(resources(2)) == "")
+        try bench.call(.sqs, "SetQueueAttributes", "\(EngineBench.url("q")),'Attributes':{'VisibilityTimeout':'90'}")
+        #expect(try risks(resources(2)).contains("outside the stack: VisibilityTimeout"))
     }
 
-    @Test func removingTheMarkOfANewBusDoesNotHideThat() throws {
-        let deny = "{'Sid':'s','Effect':'Deny','Principal':'*','Action':'events:StartReplay','Resource':'*'}"
-        let arn = "'ResourceARN':'arn:aws:events:us-east-1:\(StackScene.first):event-bus/b'"
-        bench.scene.fault = { [bench] call in
-            guard call.operation == "PutPermission" else { return nil }
-            bench.scene.clearFaults()
-            #expect(throws: Never.self) {
-                let tags = try bench.call(.events, "ListTagsForResource", arn)["Tags"]?.array ?? []
-                let key = try #require(tags.first?.object?["Key"]?.string)
-                try bench.call(.events, "UntagResource", "\(arn),'TagKeys':['\(key)']")
-            }
-            return nil
-        }
-        let resources = "B Events::EventBus 'Name':'b','Policy':\(document(deny))"
-        let failure = bench.failure { try bench.deploy(resources, consent: StackConsent()) }
-        #expect(failure.contains("before its Deny was written: the stack's tag"), "\(failure)")
+    @Test func aDeletionLeavesTheAliasAndTheTargetOfAnother() throws {
+        let function = Self.function
+        try bench.deploy(
+            function + "\nR Events::Rule 'Name':'r','EventPattern':{'source':['a']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
+        )
+        let arn = "arn:aws:sqs:us-east-1:\(StackScene.first):theirs"
+        try bench.call(.events, "PutTargets", "'Rule':'r','Targets':[{'Id':'t','Arn':'\(arn)'}]")
+        #expect(bench.failure { try bench.delete() }.contains("has not added: t"))
+        try bench.call(.events, "RemoveTargets", "'Rule':'r','Ids':['t']")
+        try bench.call(.lambda, "CreateAlias", "'FunctionName':'f','Name':'theirs','FunctionVersion':'$LATEST'")
+        #expect(bench.failure { try bench.delete() }.contains("still has aliases, such as theirs"))
     }
 
     @Test func aDeployedPropertyIsNotSkipped() throws {
@@ -253,11 +237,8 @@ import Testing
 
     @Test func aQueueKeepsTheReaderOfAnother() throws {
         try bench.deploy(Self.function + "\nQ SQS::Queue 'QueueName':'a'")
-        let renamed = Self.function + "\nQ SQS::Queue 'QueueName':'b'"
-        #expect(try risks(renamed) == "")
         let arn = "arn:aws:sqs:us-east-1:\(StackScene.first):a"
         try bench.call(.lambda, "CreateEventSourceMapping", "'FunctionName':'f','EventSourceArn':'\(arn)'")
-        #expect(try risks(renamed).contains("what its successor would lack: the mapping"))
         let pipe =
             "\nP Pipes::Pipe 'Source':@Q.Arn,'Target':@F.Arn,'RoleArn':@Role.Arn,"
             + "'SourceParameters':{'FilterCriteria':{'Filters':[{'Pattern':\(quoted("{'body':['x']}"))}]}}"
@@ -266,12 +247,11 @@ import Testing
         )
     }
 
-    @Test func aUserKeepsItsAccessKeyAndARuleTheTargetOfAnother() throws {
-        try bench.deploy(rule("'a'") + "\nU IAM::User 'UserName':'a'")
-        try bench.call(.iam, "CreateAccessKey", "'UserName':'a'")
+    @Test func aRuleKeepsTheTargetOfAnother() throws {
+        try bench.deploy(rule("'a'"))
         let arn = "arn:aws:sqs:us-east-1:\(StackScene.first):other"
         try bench.call(.events, "PutTargets", "'Rule':'r','Targets':[{'Id':'other','Arn':'\(arn)'}]")
-        let found = try risks(rule("'a'").replacing("'r'", with: "'next'") + "\nU IAM::User 'UserName':'b'")
-        #expect(found.contains("lack: the access key") && found.contains("lack: the target other"), "\(found)")
+        let found = try risks(rule("'a'").replacing("'r'", with: "'next'"))
+        #expect(found.contains("lack: the target other"), "\(found)")
     }
 }

@@ -13,6 +13,8 @@ final class EngineBench {
 
     let scene: StackScene
     var progress: [StackProgress] = []
+    /// Most tests are about what a replacement does once it is accepted.
+    var accepts = ["*"]
     var isInterrupted = false
     private var seed: UInt64 = 0
 
@@ -59,13 +61,15 @@ final class EngineBench {
         }
         let others = TemplateNode(.object(try Self.json(sections)), line: 900).members ?? []
         let root = others + [.init(key: "Resources", value: TemplateNode(line: 1, .mapping(members)))]
-        return StackRequest(
+        var request = StackRequest(
             name: name,
             template: try StackTemplate(TemplateNode(line: 1, .mapping(root))),
             parameters: parameters.map { StackInputs.Value(name: $0.key, text: $0.value) },
             skips: skips,
             abandons: abandons
         )
+        request.accepts = accepts
+        return request
     }
 
     /// `@Id` is a `Ref`, and `@Id.Attribute` a `Fn::GetAtt`.

@@ -115,11 +115,7 @@ import Testing
     @Test func aReplacedFunctionMayStillSendToAnyRule() throws {
         try bench.deploy(Self.queue + Self.function + ",'FunctionName':'f'" + rule("A", "'x'", to: "Q", "F"))
         let renamed = Self.queue + Self.function + ",'FunctionName':'g'"
-        #expect(
-            try plan(renamed + rule("A", "'x'", to: "Q", "F")).risks.map { $0.prefix(26) } == [
-                "The function F is replaced"
-            ]
-        )
+        #expect(try plan(renamed + rule("A", "'x'", to: "Q", "F")).risks == [])
         #expect(try plan(renamed + rule("A", "'y'", to: "Q", "F")).risks.contains { $0.hasPrefix("A stops") })
     }
 
@@ -468,7 +464,7 @@ import Testing
             to: [stack("A", denies: !movesToLater), stack("B", denies: movesToLater)]
         )
         #expect(
-            risks.map { $0.hasPrefix("first changes access or removes a resource before second") }
+            risks.map { $0.hasPrefix("first changes access or resources before second") }
                 == (movesToLater ? [true] : [])
         )
     }

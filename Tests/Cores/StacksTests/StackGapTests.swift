@@ -283,7 +283,8 @@ import Testing
                 + "[{'Effect':'Deny','Action':'events:PutRule','Resource':{'Fn::Sub':'arn:aws:events:*:*:rule/${B}/*'}}]}"
         }
         try bench.deploy(resources(path: "/", bus: "a"))
-        #expect(try risks(resources(path: "/team/", bus: "a")).contains { $0.contains("the tags or the path of U.") })
+        bench.accepts = []
+        #expect(try risks(resources(path: "/team/", bus: "a")).contains { $0.contains("the present Path of U") })
         #expect(try risks(resources(path: "/", bus: "b")).contains { $0.contains("are replaced or removed: B.") })
     }
 

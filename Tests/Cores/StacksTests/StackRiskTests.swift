@@ -211,6 +211,9 @@ import Testing
         try bench.deploy(resources("live"))
         bench.scene.advance(by: .seconds(100))
         #expect(try (60..<70).contains(duration(of: resources("prod"))))
+        try bench.call(.events, "PutEvents", "'Entries':[{'Source':'x','DetailType':'d','Detail':'{}'}]")
+        let failure = bench.failure { try bench.deploy(resources("next"), consent: StackConsent(deletes: true)) }
+        #expect(failure.contains("|prod) is not deleted: 1 event waits for F"), "\(failure)")
     }
 
     @Test func aMessageThatArrivesJustBeforeItsQueueIsDeletedStays() throws {
@@ -328,7 +331,7 @@ import Testing
             try bench.deploy(mapped(sending: "b", filters: "a", "b") + failing, consent: Self.cautious)
         }
         #expect(failure.hasPrefix(hasMessage ? "incomplete" : "rolledBack"), "\(failure)")
-        #expect(failure.contains("its queue holds 1 message") == hasMessage, "\(failure)")
+        #expect(failure.contains("1 event waits for M") == hasMessage, "\(failure)")
     }
 
     @Test func theWayBackFromAnInterruptedDeploymentHasItsRisks() throws {
@@ -456,8 +459,9 @@ import Testing
 
     @Test func replacingABusIsARisk() throws {
         try bench.deploy("B Events::EventBus 'Name':'a'")
-        #expect(try risks("B Events::EventBus 'Name':'b'").contains { $0.hasPrefix("The bus B is replaced") })
-        #expect(try risks("C Events::EventBus 'Name':'b'").contains { $0.hasPrefix("The bus B is replaced") })
+        bench.accepts = []
+        #expect(try risks("B Events::EventBus 'Name':'b'").contains { $0.hasPrefix("B is replaced") })
+        #expect(try risks("C Events::EventBus 'Name':'b'").contains { $0.hasPrefix("B is replaced") })
         #expect(try risks("B Events::EventBus 'Name':'a'\nC Events::EventBus 'Name':'b'") == [])
     }
 

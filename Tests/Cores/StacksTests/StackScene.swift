@@ -144,7 +144,8 @@ final class StackScene {
             code: code,
             partition: "aws",
             region: Self.region,
-            account: caller.account.description
+            account: caller.account.description,
+            callerARN: caller.arn
         )
     }
 

@@ -97,21 +97,6 @@ import Testing
         #expect(try risksOfDeletion().contains("its Deny may limit these, which stay: Kept"))
     }
 
-    @Test func aReplacementDoesNotDropWhatOthersHaveRestricted() throws {
-        func resources(_ name: String) -> String {
-            "Q SQS::Queue 'QueueName':'\(name)'\nRole IAM::Role 'RoleName':'\(name)',\(Self.trust)" + ofQueue("Own")
-        }
-        try bench.deploy(resources("a"))
-        #expect(try !risks(resources("b")).contains("from outside the stack"))
-        let policy =
-            #"{\'Statement\':[{\'Effect\':\'Deny\',\'Principal\':\'*\',\'Action\':\'sqs:PurgeQueue\',\'Resource\':\'*\'}]}"#
-        try bench.call(.sqs, "SetQueueAttributes", "\(EngineBench.url("a")),'Attributes':{'Policy':'\(policy)'}")
-        let boundary = "arn:aws:iam::aws:policy/AmazonSQSFullAccess"
-        try bench.call(.iam, "PutRolePermissionsBoundary", "'RoleName':'a','PermissionsBoundary':'\(boundary)'")
-        let found = try risks(resources("b"))
-        #expect(found.contains("Q has a Deny, a boundary") && found.contains("Role has a Deny, a boundary"), "\(found)")
-    }
-
     @Test func theDenyOfAnExistingIdentityPrecedesWhatItNames() throws {
         let resources = """
             Q SQS::Queue
@@ -197,12 +182,13 @@ import Testing
     }
 
     @Test func aFunctionWithSendersIsNotReplacedAtOnce() throws {
+        bench.accepts = []
         func resources(_ name: String) -> String {
             "Role IAM::Role \(Self.trust)\nF Lambda::Function 'FunctionName':'\(name)','Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@Role.Arn"
                 + "\nR Events::Rule 'EventPattern':{'source':['s']},'Targets':[{'Id':'t','Arn':@F.Arn}]"
         }
         try bench.deploy(resources("a"))
-        #expect(try risks(resources("b")).contains("The function F is replaced"))
+        #expect(try risks(resources("b")).contains("F is replaced"))
     }
 
     @Test func aSecretDoesNotChangeTogetherWithItsURL() throws {

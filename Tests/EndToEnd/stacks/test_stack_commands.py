@@ -26,7 +26,7 @@ from stack_commands import Stacks
 TEMPLATE = pathlib.Path(__file__).parents[3] / "deploy/examples/stacks/two_accounts.yaml"
 ROUTE = (TEMPLATE, "--name", "route")
 # It updates both rules, and replaces the queue.
-CHANGE = ("--parameter", "Source=till", "--parameter", "QueueName=sales")
+CHANGE = ("--parameter", "Source=till", "--parameter", "QueueName=sales", "--accept", "Queue")
 SERVICES = ("events", "iam")
 
 
@@ -176,6 +176,8 @@ def check_that_a_risk_needs_its_own_consent(stacks, template):
     assert buses() == {"risky-1"}
     stacks.deploy(*replacement, "--yes", "--accept-risks")
     assert buses() == {"risky-2"}
+    stacks.deploy(template, "--name", "risky", "--parameter", "Name=risky-3", "--yes", "--accept", "Bus")
+    assert buses() == {"risky-3"}
 
 
 def check_code_without_secrets(stacks, dev, folder):

@@ -2,28 +2,35 @@ import EventModel
 import StackCalls
 
 /// The calls on the policy of one bus.
-struct BusPolicy {
+struct BusPolicy: SharedPolicy {
     let bus: String
     let site: ResourceSite
 
-    /// Without statements if the bus does not exist.
-    func read() throws(CallFailure) -> PolicyStatements {
-        let output: JSONObject? = try site.caller.callIfPresent(.events, "DescribeEventBus", ["Name": .string(bus)])
-        return try PolicyStatements(text: output?["Policy"]?.string)
+    func text() throws(CallFailure) -> String? {
+        try site.caller.callIfPresent(.events, "DescribeEventBus", ["Name": .string(bus)]).map {
+            $0["Policy"]?.string ?? ""
+        }
     }
 
-    /// The API has no conditional write, so the policy is read right before it is written.
-    func replace(_ former: PolicyStatements, with wanted: PolicyStatements) throws(CallFailure) {
-        guard !former.statements.isEmpty || !wanted.statements.isEmpty else { return }
-        let present: PolicyStatements = try read()
-        let shared: [JSONValue] = site.keptParts.statements(of: bus)
-        let changed: JSONValue? = try present.replacing(former, with: wanted, keeping: shared).document
-        guard changed != present.document else { return }
-        if let changed {
-            try perform("PutPermission", ["Policy": .string(changed.text)])
+    /// Without statements if the bus does not exist.
+    func read() throws(CallFailure) -> PolicyStatements { try PolicyStatements(text: try text()) }
+
+    func write(_ document: JSONValue?, expecting expected: String) throws(CallFailure) {
+        if let document {
+            try perform("PutPermission", ["Policy": .string(document.text), "ExpectedPolicy": .string(expected)])
         } else {
-            try perform("RemovePermission", ["RemoveAllPermissions": true])
+            try perform("RemovePermission", ["RemoveAllPermissions": true, "ExpectedPolicy": .string(expected)])
         }
+    }
+
+    /// `owner` is the writer's mark.
+    func replace(_ former: PolicyStatements, with wanted: PolicyStatements, of owner: String) throws(CallFailure) {
+        guard !former.statements.isEmpty || !wanted.statements.isEmpty else { return }
+        let shared: [JSONValue] = site.keptParts.statements(of: bus)
+        let exists: Bool = try edit { (present: PolicyStatements) throws(CallFailure) -> PolicyStatements in
+            try present.withoutPendingDenies(of: owner).replacing(former, with: wanted, keeping: shared)
+        }
+        guard exists || wanted.statements.isEmpty else { throw CallFailure(.missing, "The bus \(bus) does not exist.") }
     }
 
     func perform(_ operation: String, _ fields: JSONObject) throws(CallFailure) {

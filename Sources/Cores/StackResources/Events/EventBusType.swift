@@ -69,9 +69,11 @@ struct EventBusType: TableDrivenType {
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
-        let identity: ResourceIdentity = try createByTable(spec, at: site)
+        var fields: JSONObject = JSONObject()
+        fields["InitialPolicy"] = PendingDeny.policy(of: site.pendingDenies(of: spec)).map { .string($0.text) }
+        let identity: ResourceIdentity = try createByTable(spec, adding: fields, at: site)
         let policy: PolicyStatements = PolicyStatements(spec.properties["Policy"])
-        try BusPolicy(bus: identity.reference, site: site).replace(PolicyStatements(), with: policy)
+        try BusPolicy(bus: identity.reference, site: site).replace(PolicyStatements(), with: policy, of: spec.owner)
         return identity
     }
 
@@ -79,8 +81,12 @@ struct EventBusType: TableDrivenType {
         throws(CallFailure) -> ResourceIdentity
     {
         let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: live.properties)
-        try BusPolicy(bus: live.identity.reference, site: site)
-            .replace(PolicyStatements(former.properties["Policy"]), with: PolicyStatements(wanted["Policy"]))
+        let policy: BusPolicy = BusPolicy(bus: live.identity.reference, site: site)
+        let before: PolicyStatements = PolicyStatements(former.properties["Policy"])
+        if live.properties["Policy"]?.denyStatements.contains(where: \.isPendingDeny) == true {
+            try policy.replacePendingDenies(with: site.pendingDenies(of: spec))
+        }
+        try policy.replace(before, with: PolicyStatements(wanted["Policy"]), of: spec.owner)
         return try updateByTable(live, from: former, to: spec, at: site)
     }
 

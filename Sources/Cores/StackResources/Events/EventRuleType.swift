@@ -69,12 +69,12 @@ struct EventRuleType: TableDrivenType {
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
-        // PutRule would overwrite a rule, though not its tags.
+        // A cell of version 0.3.0, whose bus may get the rule, ignores OnlyIfNew.
         let taken: CallFailure = CallFailure(.conflict, "The rule \(try spec.text("Name")) exists already.")
         guard try description(of: spec.properties, at: site) == nil else { throw taken }
         let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:])
         let isMarked: Bool = Self.canMark(spec, at: site)
-        let arn: String = try put(wanted, tags: isMarked ? spec.markedTags : spec.tags, at: site)
+        let arn: String = try put(wanted, tags: isMarked ? spec.markedTags : spec.tags, isNew: true, at: site)
         try RuleTargets(of: spec, at: site).put(wanted["Targets"]?.array ?? [])
         return try Self.identity(of: spec, arn: arn, creator: isMarked ? nil : site.account)
     }
@@ -108,7 +108,10 @@ struct EventRuleType: TableDrivenType {
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
         let present: [JSONValue] = live.properties["Targets"]?.array ?? []
         let own: [JSONValue] = spec.properties["Targets"]?.array ?? []
-        let others: [String] = present.filter { RuleTargets.counterpart(of: $0, in: own) == nil }.map(RuleTargets.id)
+        let others: [String] = present.filter { (target: JSONValue) -> Bool in
+            guard let arn = RuleTargets.counterpart(of: target, in: own)?.object?["Arn"] else { return true }
+            return !arn.isNull && arn != target.object?["Arn"]
+        }.map(RuleTargets.id)
         guard others.isEmpty else {
             throw CallFailure(
                 .conflict,
@@ -130,9 +133,12 @@ struct EventRuleType: TableDrivenType {
 
     /// Returns the ARN.
     @discardableResult
-    private func put(_ properties: JSONObject, tags: [Tag] = [], at site: ResourceSite) throws(CallFailure) -> String {
+    private func put(_ properties: JSONObject, tags: [Tag] = [], isNew: Bool = false, at site: ResourceSite)
+        throws(CallFailure) -> String
+    {
         var input: JSONObject = request(for: properties.withoutBlanks)
         input["Targets"] = nil
+        if isNew { input["OnlyIfNew"] = true }
         if !tags.isEmpty { input["Tags"] = TagForm.list.json(tags) }
         return try site.caller.call(.events, "PutRule", input)["RuleArn"]?.string ?? ""
     }

@@ -58,15 +58,21 @@ struct IdentityType: CallSequenceType {
         let holder: PolicyHolder = try holder(of: spec)
         let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:])
         var input: JSONObject = holder.input(wanted.selecting(["Path", "Description", "MaxSessionDuration"]))
-        input["AssumeRolePolicyDocument"] = wanted["AssumeRolePolicyDocument"]?.documentText
+        let inline: [InlinePolicy] = policies(of: holder, in: wanted)
+        let trust: JSONValue? = wanted["AssumeRolePolicyDocument"]?.documentText
+        // Nobody assumes a role before it has all its own Denies.
+        let opensLast: Bool = trust != nil && inline.contains(where: \.denies)
+        input["AssumeRolePolicyDocument"] = opensLast ? PendingDeny.closedTrust(in: site.account) : trust
         input["PermissionsBoundary"] = boundary(in: wanted).map(JSONValue.string)
         if kind != .group { input["Tags"] = TagForm.list.json(spec.markedTags) }
         let output: JSONObject = try site.caller.call(.iam, "Create\(noun)", input)
-        let inline: [InlinePolicy] = policies(of: holder, in: wanted)
         // A managed policy or a group may have a Deny that limits the inline policies.
         for policy in inline where policy.denies { try policy.put(at: site) }
         try link(holder, live: [:], from: [:], to: wanted, at: site)
         for policy in inline where !policy.denies { try policy.put(at: site) }
+        if opensLast, let trust {
+            try site.caller.perform(.iam, "UpdateAssumeRolePolicy", holder.input(["PolicyDocument": trust]))
+        }
         var created: ResourceIdentity = try identity(of: try output.requiredObject(noun))
         created.attributes[InlinePolicy.attribute] = InlinePolicy.places(of: inline)
         return created
@@ -139,6 +145,8 @@ struct IdentityType: CallSequenceType {
     /// IAM deletes no identity that has a policy. A user without keys and a group without members cannot act, but a role's sessions can.
     func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool {
         guard kind == .role else { return false }
+        // It has never had a session.
+        if live.properties["AssumeRolePolicyDocument"]?.isClosedTrust == true { return false }
         if live.properties["Policies"]?.denyStatements.isEmpty == false { return true }
         for arn in live.properties.strings(in: "ManagedPolicyArns") where try mayDeny(arn, at: site) { return true }
         return false

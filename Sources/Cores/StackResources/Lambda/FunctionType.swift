@@ -93,6 +93,13 @@ struct FunctionType: CallSequenceType {
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
+        // The service would delete its aliases and their versions. Those of the stack are gone by now.
+        let aliases: JSONValue? = try site.caller.callIfPresent(.lambda, "ListAliases", try Self.key(of: spec))?[
+            "Aliases"
+        ]
+        if let name = aliases?.array?.first?.object?["Name"]?.string {
+            throw CallFailure(.conflict, "The function still has aliases, such as \(name). Delete them first.")
+        }
         try site.caller.callIfPresent(.lambda, "DeleteFunction", try Self.key(of: spec))
     }
 

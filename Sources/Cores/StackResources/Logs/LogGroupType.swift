@@ -118,7 +118,10 @@ struct LogGroupType: CallSequenceType {
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
-        try site.caller.callIfPresent(.logs, "DeleteLogGroup", ["logGroupName": .string(live.identity.reference)])
+        let input: JSONObject = [
+            "logGroupName": .string(live.identity.reference), "onlyIfEmpty": .bool(spec.keepsData),
+        ]
+        try site.caller.callIfPresent(.logs, "DeleteLogGroup", input)
     }
 
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? {

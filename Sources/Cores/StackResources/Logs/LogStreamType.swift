@@ -38,7 +38,9 @@ struct LogStreamType: CallSequenceType {
     }
 
     func delete(_ live: LiveResource, _ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) {
-        try site.caller.callIfPresent(.logs, "DeleteLogStream", try Self.key(of: spec))
+        var input: JSONObject = try Self.key(of: spec)
+        input["onlyIfEmpty"] = .bool(spec.keepsData)
+        try site.caller.callIfPresent(.logs, "DeleteLogStream", input)
     }
 
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? {

@@ -106,32 +106,27 @@ struct QueuePolicyType: ResourceType {
         let before: PolicyStatements = Self.statements(in: former?.properties ?? [:])
         let kept: [String] = queues(of: spec)
         let had: [String] = former.map(queues) ?? []
+        let denies: Bool = wanted.document?.denyStatements.isEmpty == false
         for url in kept {
-            guard let policy = try Self.policy(of: url, at: site) else {
-                throw CallFailure(.missing, "The queue \(url) does not exist.")
+            let exists: Bool = try QueuePolicy(url: url, site: site).edit {
+                (policy: PolicyStatements) throws(CallFailure) -> PolicyStatements in
+                try (denies ? policy.opened : policy).withoutPendingDenies(of: spec.owner).replacing(
+                    had.contains(url) ? before : PolicyStatements(),
+                    with: wanted,
+                    keeping: site.keptParts.statements(of: url)
+                )
             }
-            let denies: Bool = wanted.document?.denyStatements.isEmpty == false
-            let others: PolicyStatements = denies ? try PendingDeny.removed(from: policy) : policy
-            let changed: PolicyStatements = try others.replacing(
-                had.contains(url) ? before : PolicyStatements(),
-                with: wanted,
-                keeping: site.keptParts.statements(of: url)
-            )
-            try Self.set(changed, over: policy, of: url, at: site)
+            guard exists else { throw CallFailure(.missing, "The queue \(url) does not exist.") }
         }
         for url in had where !kept.contains(url) { try Self.remove(before, from: url, at: site) }
         return identity(of: spec)
     }
 
-    static func open(_ url: String, at site: ResourceSite) throws(CallFailure) {
-        guard let policy = try policy(of: url, at: site) else { return }
-        try set(try PendingDeny.removed(from: policy), over: policy, of: url, at: site)
-    }
-
     private static func remove(_ own: PolicyStatements, from url: String, at site: ResourceSite) throws(CallFailure) {
-        guard let policy = try policy(of: url, at: site) else { return }
-        let shared: [JSONValue] = site.keptParts.statements(of: url)
-        try set(try policy.replacing(own, with: PolicyStatements(), keeping: shared), over: policy, of: url, at: site)
+        try QueuePolicy(url: url, site: site).edit {
+            (policy: PolicyStatements) throws(CallFailure) -> PolicyStatements in
+            try policy.replacing(own, with: PolicyStatements(), keeping: site.keptParts.statements(of: url))
+        }
     }
 
     private func queues(of spec: ResourceSpec) -> [String] {
@@ -153,23 +148,6 @@ struct QueuePolicyType: ResourceType {
     private static func policy(of url: String, at site: ResourceSite) throws(CallFailure) -> PolicyStatements? {
         guard let attributes = try site.queueAttributes(["Policy"], of: url) else { return nil }
         return try PolicyStatements(text: attributes["Policy"]?.string)
-    }
-
-    private static func set(
-        _ policy: PolicyStatements,
-        over present: PolicyStatements,
-        of url: String,
-        at site: ResourceSite
-    )
-        throws(CallFailure)
-    {
-        guard policy.document != present.document else { return }
-        let attributes: JSONObject = ["Policy": .string(policy.document?.text ?? "")]
-        try site.caller.perform(
-            .sqs,
-            "SetQueueAttributes",
-            ["QueueUrl": .string(url), "Attributes": .object(attributes)]
-        )
     }
 }
 

@@ -103,7 +103,7 @@ struct QueueType: ResourceType {
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
         let name: String = try spec.text("QueueName")
         var wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:]).withoutBlanks
-        if site.closedQueues.contains(TextKey(spec.owner)) { wanted["Policy"] = PendingDeny.policy.document }
+        wanted["Policy"] = PendingDeny.policy(of: site.pendingDenies(of: spec))
         var input: JSONObject = ["QueueName": .string(name), "tags": TagForm.map.json(spec.markedTags)]
         input["Attributes"] = Self.attributes(wanted.members.map(\.key), of: wanted)
         let url: String = try site.caller.call(.sqs, "CreateQueue", input)["QueueUrl"]?.string ?? ""
@@ -127,8 +127,9 @@ struct QueueType: ResourceType {
         if let attributes = Self.attributes(names, of: wanted) {
             try site.caller.perform(.sqs, "SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": attributes])
         }
-        // An interrupted command may have closed it for a Deny that the template no longer has.
-        if !site.closedQueues.contains(TextKey(spec.owner)) { try QueuePolicyType.open(url, at: site) }
+        if live.otherDocuments.flatMap(\.denyStatements).contains(where: \.isPendingDeny) {
+            try QueuePolicy(url: url, site: site).replacePendingDenies(with: site.pendingDenies(of: spec))
+        }
         try Self.tags.update(url, live: live, from: former, to: spec, at: site)
         return live.identity
     }
@@ -139,15 +140,7 @@ struct QueueType: ResourceType {
     }
 
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? {
-        let names: [String] = ["", "NotVisible", "Delayed"].map { "ApproximateNumberOfMessages" + $0 }
-        guard let attributes = try site.queueAttributes(names, of: live.identity.reference) else { return nil }
-        var total: Int = 0
-        for name in names {
-            guard let count = attributes[name]?.spelling.flatMap({ UInt32($0) }) else {
-                throw CallFailure(.uncertain, "GetQueueAttributes returns no \(name).")
-            }
-            total += Int(count)
-        }
+        let total: Int = try site.backlog(at: live.identity.reference).count
         return total == 0 ? nil : "\(total) \(total == 1 ? "message" : "messages")"
     }
 

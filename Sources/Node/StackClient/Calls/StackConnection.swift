@@ -14,7 +14,12 @@ package final class StackConnection {
     package let caller: any AWSCaller
 
     private let credentialFiles: [String]
-    private var account: String?
+    private var identity: Identity?
+
+    private struct Identity {
+        let account: String
+        let arn: String
+    }
 
     /// Makes no call. Only `toAWS` leads to the hosts of AWS: without it, a missing endpoint is an error.
     /// A throttled call is repeated for as long as `patience`.
@@ -59,13 +64,15 @@ package final class StackConnection {
     /// The first call asks whose the credentials are.
     package func site(code: LocalCode = LocalCode(folder: ".")) throws(StackFailure) -> ResourceSite {
         code.withhold(credentialFiles)
+        let identity: Identity = try identify()
         return ResourceSite(
             caller: caller,
             clock: clock,
             code: code,
             partition: ARN.partition(of: region),
             region: region,
-            account: try identify()
+            account: identity.account,
+            callerARN: identity.arn
         )
     }
 
@@ -114,18 +121,19 @@ package final class StackConnection {
         }
     }
 
-    private func identify() throws(StackFailure) -> String {
-        if let account { return account }
+    private func identify() throws(StackFailure) -> Identity {
+        if let identity { return identity }
         let advice: String =
             "Check the URL of the API listener (--endpoint), its CA (--ca) and the credentials (--profile)."
-        let identity: JSONObject
-        do { identity = try caller.call(.sts, "GetCallerIdentity", [:]) } catch {
+        let output: JSONObject
+        do { output = try caller.call(.sts, "GetCallerIdentity", [:]) } catch {
             throw StackFailure("The account cannot be identified: \(error)", details: [advice])
         }
-        guard let id = identity["Account"]?.string else {
+        guard let account = output["Account"]?.string, let arn = output["Arn"]?.string else {
             throw StackFailure("The response to GetCallerIdentity names no account.", details: [advice])
         }
-        account = id
-        return id
+        let found: Identity = Identity(account: account, arn: arn)
+        identity = found
+        return found
     }
 }

@@ -140,10 +140,23 @@ package final class LogGroups {
     }
 
     /// Deletes a group. Its streams and events are removed in the background.
-    package func delete(_ key: ResourceKey, completion: @escaping Completion) {
-        table.delete(key) { [self] (result: Result<LogGroup, LogFault>) in
-            if case .success(let group) = result { expire(Self.storageKey(group, at: key)) }
-            completion(result.map { _ in })
+    ///
+    /// A stream gets its span in a change of the account before its first event, so no event passes `onlyIfEmpty`.
+    package func delete(_ key: ResourceKey, onlyIfEmpty: Bool = false, completion: @escaping Completion) {
+        var deleted: ResourceKey?
+        change(of: key.account) { [self] () throws(LogFault) in
+            guard let group = table[key] else { throw .resource(.notFound(key)) }
+            let owner: ResourceKey = Self.storageKey(group, at: key)
+            if onlyIfEmpty,
+                rowNames(ofStreamsIn: owner).contains(where: { span(at: owner.sibling(LogStream.kind, $0)) != nil })
+            {
+                throw .invalid("The log group is not empty.")
+            }
+            deleted = owner
+            return [try table.prepared(nil, at: key)]
+        } completion: { [self] result in
+            if case .success = result, let deleted { expire(deleted) }
+            completion(result)
         }
     }
 
@@ -182,9 +195,11 @@ package final class LogGroups {
     }
 
     /// Deletes a stream. Nothing can read its events any more, and they leave the disk with those of the group.
-    package func deleteStream(_ address: StreamAddress, completion: @escaping Completion) {
+    package func deleteStream(_ address: StreamAddress, onlyIfEmpty: Bool = false, completion: @escaping Completion) {
         change(of: address.group.account) { [self] () throws(LogFault) in
-            _ = try stream(address)
+            guard try stream(address).span == nil || !onlyIfEmpty else {
+                throw .invalid("The log stream is not empty.")
+            }
             return [try streams.prepared(nil, at: address.key(in: try existing(address.group).group))]
         } completion: {
             completion($0)

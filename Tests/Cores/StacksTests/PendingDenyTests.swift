@@ -1,0 +1,218 @@
+import AWSWire
+import EventModel
+import MemoryPorts
+import SansIO
+import StackCalls
+import StackResources
+import Stacks
+import Testing
+
+/// A new queue or bus has its Denies from the start, and no write overwrites what another has made a moment before.
+@Suite struct PendingDenyTests {
+    private static let account = StackScene.first
+    private static let intruder = "'Principal':{'AWS':'arn:aws:iam::\(account):user/eve'}"
+    private static let deniesEve = deny("D", intruder)
+    private static let queue = "Q SQS::Queue 'QueueName':'q'"
+    private static let bus = "B Events::EventBus 'Name':'b'"
+
+    private static let templates: [String: String] = [
+        "queue": queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(document(deniesEve))",
+        "queue, as text": queue
+            + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{'Fn::Sub':"
+            + quoted(document(deny("D", intruder, on: "'${Q.Arn}'"))) + "}",
+        "queue, as JSON": queue
+            + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{'Fn::ToJsonString':"
+            + document(deny("D", intruder, on: "@Q.Arn")) + "}",
+        "queue, many": queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':"
+            + document((1...12).map { deny("D\($0)", intruder) }.joined(separator: ",")),
+        "bus": bus + ",'Policy':\(document(deniesEve))",
+        "bus, separate": bus
+            + "\nOne Events::EventBusPolicy 'EventBusName':@B,'StatementId':'one','Statement':"
+            + deny("one", "'Principal':{'AWS':'444455556666'}", on: "@B.Arn")
+            + "\nTwo Events::EventBusPolicy 'EventBusName':@B,'StatementId':'two','Statement':\(deniesEve)|'DependsOn':'One'",
+        "bus, for a rule": bus
+            + "\nR Events::Rule 'EventPattern':{'source':['s']},'Targets':[{'Id':'t','Arn':@B.Arn}]"
+            + "\nP Events::EventBusPolicy 'EventBusName':@B,'StatementId':'p','Statement':"
+            + deny("p", intruder + ",'Condition':{'ArnNotEquals':{'aws:SourceArn':@R.Arn}}"),
+    ]
+
+    private let bench: EngineBench
+
+    init() throws { bench = try EngineBench() }
+
+    private static func deny(_ sid: String, _ fields: String, on resource: String = "'*'") -> String {
+        "{'Sid':'\(sid)','Effect':'Deny',\(fields),'NotAction':'sqs:GetQueueUrl','Resource':\(resource)}"
+    }
+
+    private static func document(_ statements: String) -> String {
+        "{'Version':'2012-10-17','Statement':[\(statements)]}"
+    }
+
+    private static func quoted(_ json: String) -> String { "'\(json.replacing("'", with: #"\'"#))'" }
+
+    private func user(_ name: String, _ statement: String = "") throws -> Caller {
+        let user = try bench.call(.iam, "CreateUser", "'UserName':'\(name)'")["User"]?.object
+        let policy = Self.quoted(Self.document("{'Effect':'Allow','Action':'*','Resource':'*'}" + statement))
+        try bench.call(.iam, "PutUserPolicy", "'UserName':'\(name)','PolicyName':'p','PolicyDocument':\(policy)")
+        return .user(user?["Arn"]?.string ?? "", name: user?["UserId"]?.string ?? "", of: StackScene.id(Self.account))
+    }
+
+    private func deploy(_ resources: String, as caller: Caller) throws {
+        let engine = bench.engine(at: bench.scene.site(as: caller))
+        _ = try engine.apply(try engine.plan(try bench.request(resources)), consent: StackConsent(deletes: true))
+    }
+
+    private func failure(_ service: StackService, _ operation: String, _ fields: String, as caller: Caller) -> String {
+        bench.failure {
+            _ = try bench.scene.site(as: caller).caller.call(service, operation, try EngineBench.json(fields))
+        }
+    }
+
+    private func policy(of kind: String) throws -> String {
+        if kind.hasPrefix("queue") { return try bench.attribute("Policy", of: "q") ?? "" }
+        return try bench.call(.events, "DescribeEventBus", "'Name':'b'")["Policy"]?.string ?? ""
+    }
+
+    private func risks(_ resources: String) throws -> String {
+        try bench.engine().plan(try bench.request(resources)).risks.joined()
+    }
+
+    @Test(arguments: templates.keys.sorted()) func nobodyWhomADenyRefusesCanConfigureItFirst(kind: String) throws {
+        let resources = try #require(Self.templates[kind])
+        let eve = try user("eve")
+        var errors: [String] = []
+        var isIntruding = false
+        bench.scene.fault = { [self] _ in
+            guard !isIntruding else { return nil }
+            isIntruding = true
+            defer { isIntruding = false }
+            errors.append(
+                kind.hasPrefix("queue")
+                    ? failure(.sqs, "TagQueue", "\(EngineBench.url("q")),'Tags':{'a':'b'}", as: eve)
+                    : failure(.events, "UpdateEventBus", "'Name':'b','Description':'d'", as: eve)
+            )
+            return nil
+        }
+        try deploy(resources, as: try user("ci"))
+        bench.scene.clearFaults()
+        #expect(!errors.contains("") && errors.count { $0.contains("explicit deny") } > 1, "\(errors)")
+        #expect(try !policy(of: kind).contains("BusbarStackPending"))
+        #expect(try bench.changes(resources) == nil)
+    }
+
+    @Test(arguments: ["queue", "queue, many", "bus", "bus, separate"], [false, true])
+    func aColleagueContinuesWithOrWithoutTheDeny(kind: String, keepsDeny: Bool) throws {
+        let resources = try #require(Self.templates[kind])
+        _ = try user("eve")
+        bench.scene.fault = { ["CreateQueue", "CreateEventBus"].contains($0.operation) ? .diesAfter : nil }
+        #expect(bench.failure { try deploy(resources, as: try user("ci")) } != "")
+        bench.scene.clearFaults()
+        #expect(try policy(of: kind).contains("BusbarStackPending"))
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        try deploy(keepsDeny ? resources : kind.hasPrefix("queue") ? Self.queue : Self.bus, as: try user("colleague"))
+        let policy = try policy(of: kind)
+        #expect(!policy.contains("BusbarStackPending") && policy.contains("user/eve") == keepsDeny, "\(policy)")
+    }
+
+    @Test func aDenyOfTheDeployerDoesNotKeepItFromWritingThatDeny() throws {
+        let deny = "{'Sid':'D','Effect':'Deny','Principal':'*','Action':'sqs:SetQueueAttributes','Resource':@Q.Arn}"
+        let resources = Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(Self.document(deny))"
+        try deploy(resources, as: try user("ci"))
+        #expect(try bench.changes(resources) == nil)
+    }
+
+    @Test func anInitialPolicyIsCheckedLikeAnyOther() throws {
+        func fields(_ policy: String) -> String { "'Name':'b','InitialPolicy':\(Self.quoted(policy))" }
+        let policy = Self.document(Self.deniesEve)
+        let limited = try user("eve", ",{'Effect':'Deny','Action':'events:PutPermission','Resource':'arn:*:*:*:*:*/b'}")
+        #expect(failure(.events, "CreateEventBus", fields(policy), as: limited).contains("events:PutPermission"))
+        let root = Caller.root(of: StackScene.id(Self.account))
+        #expect(failure(.events, "CreateEventBus", fields("{"), as: root).contains("invalid Json"))
+        let allowing = policy.replacing("'Deny'", with: "'Allow'")
+        #expect(failure(.events, "CreateEventBus", fields(allowing), as: root).contains("can only deny"))
+        let long = Self.document(Self.deny(String(repeating: "s", count: 11_000), Self.intruder))
+        #expect(failure(.events, "CreateEventBus", fields(long), as: root).contains("PolicyLengthExceeded"))
+        try bench.call(.events, "CreateEventBus", fields(policy))
+        try bench.scene.restart()
+        #expect(try self.policy(of: "bus").contains("user/eve"))
+    }
+
+    @Test(arguments: ["queue", "bus"]) func aWriteDropsNoDenyOfAnotherWriter(kind: String) throws {
+        let isQueue = kind == "queue"
+        try bench.deploy(isQueue ? Self.queue : Self.bus)
+        let other = Self.quoted(Self.document(Self.deny("Other", "'Principal':{'AWS':'444455556666'}")))
+        bench.scene.fault = { [bench] call in
+            guard ["SetQueueAttributes", "PutPermission"].contains(call.operation) else { return nil }
+            bench.scene.clearFaults()
+            #expect(throws: Never.self) {
+                try isQueue
+                    ? bench.call(.sqs, call.operation, "\(EngineBench.url("q")),'Attributes':{'Policy':\(other)}")
+                    : bench.call(.events, call.operation, "'EventBusName':'b','Policy':\(other)")
+            }
+            return nil
+        }
+        try bench.deploy(try #require(Self.templates[kind]), consent: StackConsent())
+        let policy = try policy(of: kind)
+        #expect(policy.contains("Other") && policy.contains("user/eve"), "\(policy)")
+    }
+
+    @Test func aNewRuleDoesNotOverwriteOneOfTheLastMoment() throws {
+        bench.scene.fault = { [bench] call in
+            guard call.operation == "PutRule" else { return nil }
+            let rule = "'Name':'r','EventPattern':\(Self.quoted("{'source':['other']}"))"
+            #expect(throws: Never.self) { try bench.call(.events, "PutRule", rule) }
+            return nil
+        }
+        #expect(
+            bench.failure { try bench.deploy("R Events::Rule 'Name':'r','EventPattern':{'source':['s']}") }.contains(
+                "exists"
+            )
+        )
+        #expect(
+            try bench.call(.events, "DescribeRule", "'Name':'r'")["EventPattern"]?.string?.contains("other") == true
+        )
+    }
+
+    @Test func aPolicyThatThePlanCannotReadIsRefused() throws {
+        let text = "{'Fn::Sub':\(Self.quoted("{'Statement':${Q.Arn}}"))}"
+        let resources = Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(text)"
+        #expect(try risks(resources).contains("A policy of P cannot be read"))
+    }
+
+    @Test(arguments: ["DeleteLogGroup", "DeleteLogStream"]) func logEventsOfTheLastMomentStay(operation: String) throws
+    {
+        let stream = "'logGroupName':'g','logStreamName':'s'"
+        if operation == "DeleteLogGroup" {
+            try bench.deploy("G Logs::LogGroup 'LogGroupName':'g'")
+            try bench.call(.logs, "CreateLogStream", stream)
+        } else {
+            try bench.call(.logs, "CreateLogGroup", "'logGroupName':'g'")
+            try bench.deploy("S Logs::LogStream 'LogGroupName':'g','LogStreamName':'s'")
+        }
+        bench.scene.fault = { [bench] call in
+            guard call.operation == operation else { return nil }
+            let event = "{'timestamp':\(bench.scene.shard.now.milliseconds),'message':'late'}"
+            #expect(throws: Never.self) { try bench.call(.logs, "PutLogEvents", "\(stream),'logEvents':[\(event)]") }
+            return nil
+        }
+        #expect(bench.failure { try bench.delete(consent: StackConsent(deletes: true)) }.contains("is not empty"))
+        #expect(try JSONValue.object(bench.call(.logs, "GetLogEvents", stream)).text.contains("late"))
+    }
+
+    @Test func nobodyAssumesANewRoleBeforeItHasAllItsDenies() throws {
+        let trust = Self.document("{'Effect':'Allow','Action':'sts:AssumeRole','Principal':{'AWS':'\(Self.account)'}}")
+        let policy = Self.document("{'Effect':'Deny','Action':'sqs:*','Resource':'*'}")
+        let role =
+            "R IAM::Role 'RoleName':'r','AssumeRolePolicyDocument':\(trust),'Policies':[{'PolicyName':'p','PolicyDocument':\(policy)}]"
+        let eve = try user("eve")
+        let fields = "'RoleArn':'arn:aws:iam::\(Self.account):role/r','RoleSessionName':'session'"
+        bench.scene.fault = { $0.operation == "PutRolePolicy" ? .diesBefore : nil }
+        #expect(bench.failure { try bench.deploy(role, consent: StackConsent()) } != "")
+        bench.scene.clearFaults()
+        #expect(failure(.sts, "AssumeRole", fields, as: eve).contains("not authorized"))
+        bench.scene.advance(by: EngineBench.lease + .seconds(1))
+        try bench.deploy(role, consent: StackConsent())
+        #expect(!failure(.sts, "AssumeRole", fields, as: eve).contains("not authorized"))
+        #expect(try bench.changes(role) == nil)
+    }
+}
