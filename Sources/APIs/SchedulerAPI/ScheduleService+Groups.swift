@@ -23,7 +23,13 @@ extension ScheduleService {
                 ScheduleAddress(region: call.region, account: call.caller.account, group: name, name: "")
             )
         }
-        let deletion = RESTBinding("DELETE", Self.place, query: [WireMember("ClientToken", as: "clientToken")])
+        let deletion = RESTBinding(
+            "DELETE",
+            Self.place,
+            query: [
+                WireMember("ClientToken", as: "clientToken"), WireMember("OnlyIfEmpty", as: "onlyIfEmpty", .literal),
+            ]
+        )
         let page = [WireMember("NamePrefix"), WireMember("MaxResults", .literal), WireMember("NextToken")]
         let listing = RESTBinding("GET", "/schedule-groups", query: page)
         return [
@@ -39,19 +45,20 @@ extension ScheduleService {
                         epoch: router.catalog.state.epoch
                     )
                 },
-            AWSOperation("DeleteScheduleGroup", on: group, audit: .change("Name"), rest: deletion, decode: Self.token)
-                .requiring("scheduler:DeleteSchedule", on: "schedule") { [router] request in
-                    // The schedules of the group go, too.
-                    var members = request.address
-                    members.name = "*"
-                    return router.resources.schedule(members).resource
-                }
-                .run { [self] request, answer in
-                    let address = request.address
-                    driver.deleteGroup(address.group, region: address.region, account: address.account) {
-                        answer($0.answer { [:] })
-                    }
-                },
+            AWSOperation(
+                "DeleteScheduleGroup",
+                on: group,
+                audit: .change("Name"),
+                rest: deletion,
+                decode: Self.onlyIfEmpty
+            )
+            .requiring("scheduler:DeleteSchedule", on: "schedule") { [router] request in
+                // The schedules of the group go, too.
+                var members = request.address
+                members.name = "*"
+                return router.resources.schedule(members).resource
+            }
+            .run(deleteGroup),
             AWSOperation("ListScheduleGroups", on: .account, audit: .read, rest: listing) { input throws(AWSError) in
                 (input.string("NamePrefix", length: 1...64, pattern: .schedule), try Page(&input, Self.pages))
             }
@@ -63,6 +70,24 @@ extension ScheduleService {
         let group = driver.group(address.group, region: address.region, account: address.account)
         guard let group else { throw .missingGroup(address.group) }
         return group
+    }
+
+    private static func onlyIfEmpty(_ input: inout ConstraintChecker) -> Bool {
+        _ = token(&input)
+        return input.bool("OnlyIfEmpty") == true
+    }
+
+    private func deleteGroup(_ request: Request<ScheduleAddress, Bool>, _ answer: @escaping Respond) {
+        let address: ScheduleAddress = request.address
+        guard request.fields else {
+            return driver.deleteGroup(address.group, region: address.region, account: address.account) {
+                answer($0.answer { [:] })
+            }
+        }
+        driver.deleteGroupIfEmpty(address.group, region: address.region, account: address.account) { result in
+            guard case .success(false) = result else { return answer(result.map { _ in }.answer { [:] }) }
+            answer(.failure(AWSError(.scheduleConflict, "The group still has schedules. Delete them first.")))
+        }
     }
 
     private func createGroup(_ request: Request<ScheduleAddress, (TagList, String?)>, _ answer: @escaping Respond)

@@ -280,7 +280,8 @@ struct Rollback {
         run.record.entries[entry.key]?.attempts = interim.map { [$0] } ?? []
         guard interim == nil else { return }
         run.record.entries[entry.key]?.outsideParts = [:]
-        if identity != nil { run.report(.note("Restored \(entry.logicalID) (\(entry.type))")) }
+        let skipped: String = "\(entry.logicalID) is not restored, because somebody has deleted or changed it."
+        run.report(.note(identity == nil ? skipped : "Restored \(entry.logicalID) (\(entry.type))"))
     }
 
     private func conclude() throws(StackError) {

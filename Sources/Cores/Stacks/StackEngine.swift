@@ -89,6 +89,10 @@ package final class StackEngine {
         }
         let losses: Survey.Losses = try survey.losses()
         guard losses.problems.isEmpty else { throw StackError.refusal(of: name, losses.problems) }
+        let functions: [StackChange] = changes.filter { $0.action == .delete && $0.type == Activity.function }
+        let notes: [String] = functions.map {
+            "Events that wait for \($0.logicalID) stay under its name until they expire."
+        }
         record.status = .deleting
         record.failure = nil
         record.pendingExports = exports.pendingExports
@@ -97,7 +101,7 @@ package final class StackEngine {
             isNew: false,
             changes: changes,
             unchangedCount: 0,
-            notes: stored.notes(on: former) + losses.notes,
+            notes: stored.notes(on: former) + notes + losses.notes,
             risks: losses.risks,
             effects: PlanEffects(),
             outputs: [],

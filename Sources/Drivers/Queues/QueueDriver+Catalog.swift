@@ -82,7 +82,9 @@ extension QueueDriver {
         completion: @escaping (Result<Void, QueueFault>) -> Void
     ) {
         modify(key, completion) { [self] queue in
-            queue.attributes["Policy"] = edit(queue.attributes.policy)
+            let policy: String? = edit(queue.attributes.policy)
+            guard !policy.hasSameTexts(as: queue.attributes.policy) else { return }
+            queue.attributes["Policy"] = policy
             queue.modifiedAt = clock.wall
         }
     }

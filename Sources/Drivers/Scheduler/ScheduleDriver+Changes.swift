@@ -205,7 +205,8 @@ extension ScheduleDriver {
         guard let group = group(address.group, region: address.region, account: address.account) else {
             throw .noSuchGroup(address.group)
         }
-        if group.isDeleting { throw .groupIsDeleting(address.group) }
+        let key: String = ScheduleGroups.Place(region: address.region, account: address.account).key(address.group)
+        if group.isDeleting || closing.contains(TextKey(key)) { throw .groupIsDeleting(address.group) }
         if let reason = refuseGrowth(address.account, new.size - (old?.size ?? 0)) { throw .limit(reason) }
     }
 
@@ -224,7 +225,9 @@ extension ScheduleDriver {
         }
         var write = ScheduleWrite()
         write.add(path, from: old, revision: revision, to: new)
+        writing.insert(TextKey(path.key))
         apply(write) { [self] result in
+            writing.remove(TextKey(path.key))
             switch result {
             case .success: completion(.success(()))
             case .failure(let error): completion(.failure(error.code == .conflict ? .changedMeanwhile : .store(error)))

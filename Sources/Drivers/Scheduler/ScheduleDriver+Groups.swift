@@ -66,6 +66,33 @@ extension ScheduleDriver {
         }
     }
 
+    /// Deletes a group unless it has a schedule, or one is being written. Completes with whether it has.
+    package func deleteGroupIfEmpty(
+        _ name: String,
+        region: String,
+        account: AccountID,
+        completion: @escaping (Result<Bool, ScheduleFault>) -> Void
+    ) {
+        let key: TextKey = TextKey(Place(region: region, account: account).key(name))
+        let prefix: String = "\(ScheduleKeys.schedules)\(region)/\(account)/\(name)"
+        guard name != ScheduleAddress.defaultGroup else { return completion(.failure(.defaultGroup)) }
+        guard !writing.contains(where: { $0.text.hasBytePrefix(prefix + "/") }) else {
+            return completion(.success(false))
+        }
+        guard closing.insert(key).inserted else { return completion(.failure(.groupIsDeleting(name))) }
+        let finish: (Result<Bool, ScheduleFault>) -> Void = { [self] result in
+            closing.remove(key)
+            completion(result)
+        }
+        readRows(from: prefix + "/", before: prefix + "0", limit: 1, for: .account(account)) { [self] result in
+            switch result {
+            case .failure(let error): finish(.failure(.store(error)))
+            case .success(let rows) where !rows.entries.isEmpty: finish(.success(false))
+            case .success: deleteGroup(name, region: region, account: account) { finish($0.map { true }) }
+            }
+        }
+    }
+
     /// Changes the tags of a group.
     public func changeTags(
         of name: String,

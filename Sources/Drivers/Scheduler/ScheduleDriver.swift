@@ -82,6 +82,10 @@ public final class ScheduleDriver {
     var takenUntil = Timestamp.zero
     /// The keys of groups whose schedules are being deleted.
     var deleting: Set<String> = []
+    /// The keys of the groups that admit no schedule, because they are being checked for a conditional deletion.
+    var closing: Set<TextKey> = []
+    /// The keys of the schedules whose changes are admitted, and not yet durable.
+    var writing: Set<TextKey> = []
     var isRunning = false
     /// Batches of schedules that are being run.
     var batches = 0

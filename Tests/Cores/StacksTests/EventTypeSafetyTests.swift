@@ -201,7 +201,8 @@ import Testing
         let archive = try archives.spec(#"{"ArchiveName":"a","SourceArn":"$EVENTS:event-bus/bus"}"#)
         try archives.create(archive)
         #expect(
-            try archives.type.contents(of: archives.live(archive), at: bench.scene.site()) == "an archive of 0 events"
+            try archives.type.contents(of: archives.live(archive), at: bench.scene.site())
+                == "an archive of 0 or more events"
         )
     }
 

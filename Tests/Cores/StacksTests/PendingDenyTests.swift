@@ -173,6 +173,32 @@ import Testing
         )
     }
 
+    @Test(arguments: ["earlier", "together", "later"]) func aScheduleIsNotDeletedWithItsGroup(when: String) throws {
+        try bench.deploy("G Scheduler::ScheduleGroup 'Name':'g'")
+        let target = "{'Arn':'arn:aws:sqs:us-east-1:\(Self.account):q','RoleArn':'arn:aws:iam::\(Self.account):role/r'}"
+        let fields =
+            "'Name':'s','GroupName':'g','ScheduleExpression':'rate(1 hour)','FlexibleTimeWindow':{'Mode':'OFF'},'Target':\(target)"
+        _ = try bench.scene.site().caller.call(.scheduler, "CreateSchedule", try EngineBench.json(fields))
+        let creation = try #require(bench.scene.calls.last)
+        try bench.call(.scheduler, "DeleteSchedule", "'Name':'s','GroupName':'g'")
+        var status: Int?
+        func create() {
+            bench.scene.submit(creation, as: .root(of: StackScene.id(Self.account))) { status = $0.status }
+        }
+        bench.scene.fault = { [bench] call in
+            guard call.operation.hasPrefix("DELETE /schedule-groups") else { return nil }
+            if when == "later" { bench.scene.shard.post(create) } else { create() }
+            if when == "earlier" { bench.scene.advance(by: .seconds(1)) }
+            return nil
+        }
+        let failure = bench.failure { try bench.delete() }
+        bench.scene.advance(by: .seconds(1))
+        let isAcknowledged = try #require(status) == 200
+        #expect(isAcknowledged || when != "earlier")
+        #expect(failure.contains("still has schedules") == isAcknowledged, "\(failure)")
+        #expect(try bench.call(.scheduler, "ListSchedules")["Schedules"]?.array?.count == (isAcknowledged ? 1 : 0))
+    }
+
     @Test func aPolicyThatThePlanCannotReadIsRefused() throws {
         let text = "{'Fn::Sub':\(Self.quoted("{'Statement':${Q.Arn}}"))}"
         let resources = Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(text)"

@@ -39,6 +39,6 @@ struct EventArchiveType: TableDrivenType {
     /// Never nil: the count lags behind the events that arrive.
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? {
         let count: Int = try description(of: live.properties, at: site)?["EventCount"]?.integer ?? 0
-        return "an archive of \(count) \(count == 1 ? "event" : "events")"
+        return "an archive of \(count) or more events"
     }
 }

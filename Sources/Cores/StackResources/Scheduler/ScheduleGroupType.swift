@@ -32,6 +32,11 @@ struct ScheduleGroupType: TableDrivenType {
             let name: String = first.object?["Name"]?.string ?? ""
             throw CallFailure(.conflict, "The group still has schedules, such as \(name). Delete them first.")
         }
-        try deleteByTable(spec, at: site)
+        try site.caller.callIfPresent(
+            .scheduler,
+            row.delete,
+            ["Name": .string(try spec.text("Name")), "OnlyIfEmpty": true]
+        )
+        _ = try description(of: spec.properties, at: site, outlasting: ["DELETING"])
     }
 }
