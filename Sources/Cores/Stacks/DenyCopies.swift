@@ -9,6 +9,8 @@ struct DenyCopies {
     /// More would not fit beside the policy. One statement that denies every action takes their place.
     private static let maximumBytes: Int = 4_096
     private static let maximumCount: Int = 8
+    /// That statement stays until the last Deny is written, so it lists their principals only if they are few.
+    private static let maximumPrincipalBytes: Int = 512
     private static let exempting: String = "ArnNotLikeIfExists"
     private static let callerKey: String = "aws:PrincipalArn"
 
@@ -46,7 +48,8 @@ struct DenyCopies {
             let all: [TextKey] = principals.flatMap { $0["AWS"]?.elements ?? [] }.compactMap(\.string).map {
                 TextKey($0)
             }
-            whole["Principal"] = .object(["AWS": .array(Set(all).sorted().map { .string($0.text) })])
+            let union: JSONValue = .object(["AWS": .array(Set(all).sorted().map { .string($0.text) })])
+            if union.bytes.count <= Self.maximumPrincipalBytes { whole["Principal"] = union }
         }
         return [copy(whole, number: 0, of: last, service: service)]
     }

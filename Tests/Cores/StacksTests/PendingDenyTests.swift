@@ -114,6 +114,21 @@ import Testing
         #expect(!policy.contains("BusbarStackPending") && policy.contains("user/eve") == keepsDeny, "\(policy)")
     }
 
+    @Test(arguments: [1, 6]) func theCopiesFitBesideALargePolicy(count: Int) throws {
+        var resources = Self.bus
+        for index in 0..<count {
+            let ids = (0..<(count == 1 ? 305 : 45)).map {
+                "'arn:aws:iam::\(444_400_000_000 + index * 1_000 + $0):root'"
+            }
+            let deny = Self.deny("s", "'Principal':{'AWS':[\(ids.joined(separator: ","))]}")
+            resources +=
+                "\nP\(index) Events::EventBusPolicy 'EventBusName':@B,'StatementId':'s\(index)','Statement':\(deny)"
+        }
+        try deploy(resources, as: try user("ci"))
+        let policy = try policy(of: "bus")
+        #expect(policy.utf8.count > 9_000 && !policy.contains("BusbarStackPending"))
+    }
+
     @Test func aDenyOfTheDeployerDoesNotKeepItFromWritingThatDeny() throws {
         let deny = "{'Sid':'D','Effect':'Deny','Principal':'*','Action':'sqs:SetQueueAttributes','Resource':@Q.Arn}"
         let resources = Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(Self.document(deny))"
