@@ -211,9 +211,15 @@ refused(first, "busbar rotate node-ca --kit hub-2.kit", "--yes")
 part("all members restart, and the edges that have missed everything return")
 for host in hub:
     host.kill()
-for host in [*hub, away, old]:
+for host in hub:
     start(host)
-leader()
+# Both edges were offline when hub-3 joined.
+eventually(first, "busbar cell hand-over hub-3", lambda _: leader() is third)
+start(away)
+start(old)
+eventually(first, "busbar edge list", lambda text: re.search(r"^away +connected", text, re.MULTILINE))
+# An edge of 0.3.0 follows no referral of a standby, so it needs a leader that it knows.
+eventually(first, "busbar cell hand-over hub-1", lambda _: leader() is first)
 # Every 10 s, the old edge gets the roots with the signature of one of three CAs.
 eventually(first, "busbar edge list", lambda text: text.count(" connected ") == 3, 400)
 expect({send(host) for host in senders})
