@@ -14,9 +14,15 @@ struct DecoderInput {
     private var isLineEmpty: Bool = true
     /// False during the empty lines that may precede a request.
     private var hasBegun: Bool = false
+    private var allowance: HeaderAllowance
 
     private static let lineFeed: UInt8 = 0x0A
     private static let carriageReturn: UInt8 = 0x0D
+
+    /// Begins a request.
+    init(_ configuration: borrowing HTTPServerConfiguration) {
+        allowance = HeaderAllowance(bytes: configuration.maximumHeaderBytes, fields: configuration.maximumHeaderCount)
+    }
 
     /// The text of a target or a field value that the decoder has read.
     static func restored(_ text: String, ifLatin1: () -> Void = {}) -> String {
@@ -47,8 +53,10 @@ struct DecoderInput {
             switch part {
             case .rest: return bytes.count
             case .header, .trailers:
+                let byte: UInt8 = bytes[index]
                 index += 1
-                if endsFields(bytes[index - 1]) { return index }
+                if endsFields(byte) { return index }
+                if allowance.mayBeExceeded(by: byte, length: part == .header && byte >= 0x80 ? 2 : 1) { return index }
             case .chunkSize, .chunkExtension:
                 readChunkLine(bytes[index])
                 index += 1

@@ -42,7 +42,7 @@ final class HTTP1Handler: ChannelInboundHandler {
 
     /// Whether SwiftNIO's decoder reads the connection, instead of ``readCommonRequests(_:)``.
     var hasDecoder: Bool = false
-    private var decoderInput: DecoderInput = DecoderInput()
+    private var decoderInput: DecoderInput
 
     private let shard: ServerShard
     private var configuration: HTTPServerConfiguration { _read { yield shard.configuration } }
@@ -51,6 +51,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         self.connection = connection
         self.info = info
         shard = connection.shard
+        decoderInput = DecoderInput(connection.shard.configuration)
         waitingSince = NIODeadline.now().uptimeNanoseconds
     }
 
@@ -118,7 +119,7 @@ final class HTTP1Handler: ChannelInboundHandler {
             decoderInput.beginBody(declaredBytes: partial?.declaredBytes ?? 0, isChunked: partial?.isChunked ?? false)
         case (.body(let bytes), .body): bodyReceived(bytes)
         case (.end(let trailers), .body):
-            decoderInput = DecoderInput()
+            decoderInput = DecoderInput(configuration)
             if let trailers {
                 let fields = trailers.filter { configuration.mergedTrailers.contains($0.name.lowercased()) }
                     .map { HTTPField.written($0.name, $0.value) }
