@@ -1,3 +1,4 @@
+import NIOCore
 import SansIO
 import TLS
 import Testing
@@ -148,6 +149,41 @@ import Transport
             #expect(await patient.receiveResponse().body == "/wait")
             #expect(held.cancelled == ["/wait2"])
             await patient.close()
+        }
+    }
+
+    @Test func bytesAfterCloseNotifyAreLimited() async throws {
+        let held = HeldReplies()
+        let certificates = try TestCertificates.shared.get()
+        let server = try await HTTPServer.forTest(tls: certificates.server()) {
+            $0.halfCloseGrace = .seconds(86_400)
+            $0.lingerBytes = 100_000
+        } handler: { request, reply in
+            guard request.target == "/end" else { return held.hold(request, reply) }
+            reply.onClientEnd = { [weak reply] in reply?.send(HTTPResponse(status: 200)) }
+        }
+        try await server.use { server in
+            let client = try await RawClient.connect(to: server.port)
+            let session = try TLSSession(context: certificates.client(protocols: .http1), serverName: "localhost")
+            func flush() async throws {
+                try await client.send(Array(session.output.readableBytesView))
+                session.clearOutput()
+            }
+            while case .needsInput = session.handshake() {
+                try await flush()
+                try #require(await client.receiveMore())
+                session.receive(ByteBuffer(bytes: client.take()))
+            }
+            let requests = Array((Self.get("/end") + Self.get("/wait")).utf8)
+            #expect(requests.withUnsafeBytes { session.write($0) } == nil)
+            session.close()
+            try await flush()
+            // The second request is handled only when the server has read the alert.
+            try await held.wait(count: 1)
+            try await client.send([UInt8](repeating: 0, count: 100_001))
+            try await server.wait { $0.connectionsOpen == 0 }
+            #expect(held.cancelled == ["/wait"])
+            await client.close()
         }
     }
 

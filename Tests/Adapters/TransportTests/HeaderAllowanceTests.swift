@@ -1,4 +1,3 @@
-import NIOCore
 import Testing
 
 @testable import Transport
@@ -34,11 +33,17 @@ import Testing
         #expect(status(start + String(repeating: filling, count: allowed + 1) + "\0\r\n\r\n") == "431")
     }
 
-    @Test(arguments: [("", "\r\n"), ("GET", " "), ("GET http://h:1/", " "), (head + "a:", " \t")])
-    func separatorsDoNotMultiplyTheCallsOfTheDecoder(start: String, separator: String) {
-        var input = DecoderInput(HTTPServerConfiguration())
-        var bytes = ByteBuffer(string: start + String(repeating: separator, count: 100_000))
-        _ = input.next(from: &bytes)
-        #expect(bytes.readableBytes == 0)
+    /// 1,088 separators are allowed, and the last line feed does not count.
+    @Test(arguments: [
+        ("", "\n", head + "\r\n", 1079), ("GET", " ", "/ HTTP/1.1\r\nHost: h\r\n\r\n", 1080),
+        ("GET http://h:1/", " ", "HTTP/1.1\r\nHost: h\r\n\r\n", 1080), (head + "a:", " ", "b\r\n\r\n", 1076),
+        (head + "a:", "\t", "\r\n\r\n", 1076), (trailers + "a:", " ", "b\r\n\r\n", 1071),
+    ])
+    func paddingIsLimited(start: String, separator: String, end: String, allowed: Int) {
+        func padded(_ count: Int) -> String { start + String(repeating: separator, count: count) }
+        #expect(status(padded(allowed) + end + padded(allowed) + end) == "200")
+        #expect(status(padded(allowed) + end + padded(allowed + 1) + end) == "431")
+        // Without an end, the decoder would buffer all of it.
+        #expect(status(padded(2000)) == "431")
     }
 }

@@ -76,6 +76,14 @@ import Testing
         #expect(scene.messages.last == [5])
     }
 
+    @Test func emptyMessagesBeforeAListenerPauseTheStreamToo() {
+        let scene = Scene { $0.maximumEarlyBytes = 2 }
+        scene.stream.onPart?([UInt8](repeating: 0, count: 8))
+        #expect(!scene.stream.isPaused)
+        scene.stream.onPart?([0, 0, 0, 0])
+        #expect(scene.stream.isPaused)
+    }
+
     @Test func aConnectionThatLeavesEndsTheChannelAfterWhatIsQueued() {
         let scene = Scene()
         scene.listen()

@@ -103,7 +103,8 @@ final class StreamChannel: PeerChannel {
             return
         }
         early.append(message)
-        earlyBytes += message.count
+        // An empty message takes memory too.
+        earlyBytes += max(message.count, 1)
         if earlyBytes > limits.maximumEarlyBytes { stream.isPaused = true }
     }
 

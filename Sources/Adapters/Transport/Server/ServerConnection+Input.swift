@@ -53,6 +53,7 @@ extension ServerConnection {
             case .needsInput:
                 return
             case .closed:
+                hasReceivedCloseNotify = true
                 inputClosed()
                 return
             case .failed:
@@ -136,6 +137,7 @@ extension ServerConnection {
         }
         while phase == .http1, rest.readableBytes > 0 {
             context.fireChannelRead(wrapInboundOut(http1.pieceForDecoder(from: &rest)))
+            http1.pieceDecoded()
         }
     }
 

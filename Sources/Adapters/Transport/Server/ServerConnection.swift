@@ -96,6 +96,8 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     /// True once the client has announced that it opens no more streams.
     var clientLeaves = false
     var discardedBytes = 0
+    /// OpenSSL consumes nothing after the client's `close_notify`, so later bytes would pile up in the session.
+    var hasReceivedCloseNotify: Bool = false
     var isShuttingDown = false
     /// What the handler of the requests knows of the client. It exists once a signed request was valid.
     var claim: AnyObject? {
@@ -194,7 +196,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         endRest()
         shard.refreshDate()
         let bytes = unwrapInboundIn(data)
-        if phase == .closing {
+        if phase == .closing || hasReceivedCloseNotify {
             discard(bytes.readableBytes)
         } else if tls != nil {
             encryptedReceived(bytes)

@@ -24,6 +24,9 @@ struct DecoderInput {
         allowance = HeaderAllowance(bytes: configuration.maximumHeaderBytes, fields: configuration.maximumHeaderCount)
     }
 
+    /// Whether the request must be refused, although the decoder accepts it.
+    var hasExcessPadding: Bool { allowance.hasExcessPadding }
+
     /// The text of a target or a field value that the decoder has read.
     static func restored(_ text: String, ifLatin1: () -> Void = {}) -> String {
         guard text.utf8.contains(where: { $0 >= 0x80 }) else { return text }

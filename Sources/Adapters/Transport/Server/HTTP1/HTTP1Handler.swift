@@ -112,6 +112,13 @@ final class HTTP1Handler: ChannelInboundHandler {
         return bytes.readSlice(length: bytes.readableBytes) ?? ByteBuffer()
     }
 
+    /// Notes that the decoder has read a piece.
+    func pieceDecoded() {
+        guard stage != .ended, decoderInput.hasExcessPadding else { return }
+        shard.counters.hit(.header)
+        refuse(431)
+    }
+
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch (unwrapInboundIn(data), stage) {
         case (.head(let head), .betweenRequests):
