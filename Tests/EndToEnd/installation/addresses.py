@@ -48,6 +48,10 @@ class Host(installed_hosts.Host):
         except ConnectionRefusedError:
             return None
 
+    def is_connected_to(self, address):
+        with self.place:
+            return bool(subprocess.run(["ss", "-Htn", "state", "established", "dst", address], capture_output=True, check=True).stdout)
+
     def has_logged(self, text):
         return text in self.log.read_text()
 
@@ -130,6 +134,8 @@ for _ in range(2):
 equal((file.read_text(), file.stat().st_uid, file.stat().st_mode), (before.replace('"10.99.0.1', '"10.99.0.11'), mode.st_uid, mode.st_mode))
 equal(hub.certified(), ["10.99.0.11", NAME])
 edge_is_connected()
+# Its pending request for a renewal must time out at the former address first.
+until("east asks the hub for renewals at the new address", lambda: east.is_connected_to("10.99.0.11:7410"), 60)
 east.run("busbar tenant add 121212121212")
 check("hub-2 has caught up" in second.run(f"busbar join {hub.run('busbar cell invite').strip()} --start"))
 

@@ -56,7 +56,13 @@ def messages(outcome: str) -> float:
 
 def shard_seconds() -> float:
     """The CPU time of the node's busiest thread."""
-    return max(int(path.read_text().split()[0]) for path in Path(f"/proc/{node.process.pid}/task").glob("*/schedstat")) / 1e9
+    times = []
+    for thread in Path(f"/proc/{node.process.pid}/task").iterdir():
+        try:
+            times.append(int((thread / "schedstat").read_text().split()[0]))
+        except (FileNotFoundError, ProcessLookupError):
+            continue  # A short-lived thread has just ended.
+    return max(times) / 1e9
 
 
 def measure(begin: Callable[[], object], is_done: Callable[[], bool]) -> None:
