@@ -44,14 +44,15 @@ extension EmbeddedStore {
         guard !integrity.isCorrupt else {
             return later { completion(.failure(StoreError(.corrupt, "the store of the leader is corrupt"))) }
         }
-        let work = StoreCheckpoint(at: directory, data: self.directory.path, journal)
+        let work = StoreCheckpoint(at: directory, data: self.directory.path, files: journal.files)
         isCopying = true
         let finish: StoreCompletion<UInt64> = { [unowned self] result in
             isCopying = false
             journal.endCopy()
             completion(result)
         }
-        submit(.whenWritten, { engine throws(StoreError) in try work.begin(engine) }) { [unowned self] result in
+        submit(.whenWritten, { [journal] engine throws(StoreError) in try work.begin(engine, journal) }) {
+            [unowned self] result in
             switch result {
             case .failure(let error): finish(.failure(error))
             case .success(let moment):
@@ -59,8 +60,8 @@ extension EmbeddedStore {
                 runAside(
                     name: "busbar-backup",
                     cancel: work.cancel,
-                    { [integrity] () throws(StoreError) in
-                        try work.complete(moment.store, integrity)
+                    { [journal, integrity] () throws(StoreError) in
+                        try work.complete(moment.store, journal, integrity)
                         return moment.index
                     },
                     completion: finish

@@ -116,8 +116,10 @@ extension Replica {
         case .offer(let offer): receive(offer, from: member)
         case .appended(let appended): receive(appended, from: member)
         case .voteRequest(let request):
-            // Removed members do not know that they were removed.
-            guard members.contains(where: { $0.id == member }) else { return }
+            // Removed members do not know that they were removed. An unknown one with a later log may have been added meanwhile.
+            let isAhead: Bool =
+                (request.lastTerm, request.lastIndex) > (log.term(at: log.lastIndex) ?? 0, log.lastIndex)
+            guard isAhead || members.contains(where: { $0.id == member }) else { return }
             let now = clock.uptime.milliseconds
             guard request.isHandOver || now >= votesFrom else { return }
             var request = request

@@ -38,7 +38,7 @@ extension Replica {
     }
 
     func receive(_ request: ReplicaMessage.PreVoteRequest, from member: UInt64) {
-        guard let engine, members.contains(where: { $0.id == member }) else { return }
+        guard let engine else { return }
         let now = clock.uptime.milliseconds
         let isGranted = !engine.isLeader && now >= heardAt + electionTimeout && now >= votesFrom
         let vote = ReplicaMessage.PreVote(term: request.term, sentAt: request.sentAt, isGranted: isGranted)

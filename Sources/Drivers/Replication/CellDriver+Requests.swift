@@ -1,5 +1,6 @@
 import Consensus
 import SansIO
+import StorePorts
 
 /// Requests of operators and of other members.
 extension CellDriver {
@@ -64,6 +65,21 @@ extension CellDriver {
         guard index < last else { return Committed(entries: [], commitIndex: last) }
         let entries = try cellLog.entries(from: index + 1, bytes: bytes).prefix(Int(clamping: last - index))
         return entries.isEmpty ? nil : Committed(entries: Array(entries), commitIndex: last)
+    }
+
+    /// Makes a checkpoint on an elected member that does not serve yet, and completes with the entry at which it ends. Such a member
+    /// serves only after a commit, and the members that it needs for a quorum may be unable to store an entry without a checkpoint.
+    package func makeStandbyCheckpoint(at directory: String, completion: @escaping (Result<UInt64, StoreError>) -> Void)
+    {
+        guard isStandingBy, !isStopping, let applier, replica?.awaitsFirstCommit == true else {
+            return completion(.failure(StoreError(.closed, "this member is not the leader")))
+        }
+        guard !isStoreCorrupt else {
+            return completion(.failure(StoreError(.corrupt, "the store of the leader is corrupt")))
+        }
+        setup.log.notice("making a checkpoint for a member that is too far behind, and is needed for a quorum")
+        beginCheckpoint()
+        applier.makeCheckpoint(at: directory, completion: completion)
     }
 
     /// The response to a request for ``CellCheckpointEnd/path``; nil if the log does not have the entry.

@@ -76,11 +76,15 @@ package final class CellDriver {
     private var reach = LogReach()
     private let room: CellRoom
     private var purge: LogPurge = LogPurge()
+    private var replay: ReplayProgress = ReplayProgress()
+    /// The ticks in a row in which this leader's quorum has depended on a checkpoint.
+    private var stalledTicks: UInt64 = 0
     /// The entry after which a backup reads the log, if one does.
     var readIndex: UInt64 = .max
 
     private static let tickInterval = Duration.milliseconds(100)
     private static let ticksPerSecond: UInt64 = 10
+    private static let maximumStalledTicks: UInt64 = 5 * ticksPerSecond
     /// How long another member may take to take over.
     private static let handOverLimit = Duration.seconds(4)
 
@@ -143,6 +147,7 @@ package final class CellDriver {
         let record = CommitRecord(file: ports.disk.openCommitRecord(), log: cellLog, boot: clock.uptime.boot)
         (commitRecord, replica.committedBefore) = (record, record.index)
         replica.isCorrupt = isStoreCorrupt
+        ports.integrity.isReplaying = true
         try replica.start()
         applier.commit(upTo: record.index)
         tick()
@@ -255,6 +260,7 @@ package final class CellDriver {
         let penalty = fitness.penalty
         applier.finish(with: .prepareTakeover) { [weak self] applied in
             guard let self else { return }
+            ports.integrity.isReplaying = false
             // The last entries may have revealed a problem.
             if fitness.penalty > penalty, abandonTakeover() { return }
             onEvent?(.takeOver(term: term, applied: applied))
@@ -479,6 +485,14 @@ package final class CellDriver {
     private func tick() {
         timer = clock.schedule(after: Self.tickInterval, for: .node) { [weak self] in self?.tick() }
         guard let replica else { return }
+        stalledTicks = phase == .active && !isStopping && replica.needsCheckpointForQuorum ? stalledTicks + 1 : 0
+        // The leader's store waits for commits, so it cannot make that checkpoint. After the next election, the standby's store can.
+        if stalledTicks > Self.maximumStalledTicks { return restart(.lostRole) }
+        if let cellLog, let applier,
+            replay.isComplete(replica, lastIndex: cellLog.lastIndex, appliedIndex: applier.appliedIndex)
+        {
+            ports.integrity.isReplaying = false
+        }
         examine()
         serveOrDefer()
         updateLease()

@@ -106,7 +106,12 @@ final class CellEntrance {
     private func serveCheckpoints(_ driver: NIOLoopBound<CellDriver>) {
         checkpoints.make = { [weak self, setup] directory, completion in
             guard let store = self?.core?.store else {
-                return completion(.failure(StoreError(.closed, "this member is not the leader")))
+                let completion: NIOLoopBound = NIOLoopBound(completion, eventLoop: setup.shard)
+                return setup.cellLoop.execute {
+                    driver.value.makeStandbyCheckpoint(at: directory) { result in
+                        setup.shard.execute { completion.value(result) }
+                    }
+                }
             }
             setup.log.notice("making a checkpoint for a member that is too far behind")
             let make = { store.checkpoint(to: directory, completion: completion) }

@@ -4,6 +4,7 @@ import Foundation
 import NIOCore
 import NIOPosix
 import NodeSettings
+import NodeSupport
 import Replication
 import RootKeys
 import StorePorts
@@ -56,6 +57,24 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
             }
         }
         use(work, then: completion)
+    }
+
+    func makeCheckpoint(at directory: String, then completion: @escaping (StoreError?) -> Void) {
+        let begun: Mutex<StandbyCheckpoint?> = Mutex(nil)
+        use { store throws(StoreError) in
+            let checkpoint: StandbyCheckpoint = try store.beginCheckpoint(at: directory)
+            begun.withLock { $0 = checkpoint }
+        } then: { [eventLoop] error in
+            guard let checkpoint = begun.withLock({ $0 }) else { return completion(error) }
+            // On another thread, so that a takeover does not wait for it.
+            SideWork(eventLoop: eventLoop).run(
+                { () -> StoreError? in
+                    do throws(StoreError) { try checkpoint.complete() } catch { return error }
+                    return nil
+                },
+                then: completion
+            )
+        }
     }
 
     /// Tells the cache which wrapped key the store has, if it is open. A takeover reads it again, and fails for an error.

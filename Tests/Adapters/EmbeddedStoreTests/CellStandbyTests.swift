@@ -116,6 +116,74 @@ struct CellStandbyTests {
         #expect(!TestDirectory.entries(other.path).contains { $0.name.hasPrefix("checkpoint") })
     }
 
+    /// The standby may have restarted, and then has more or, after a power failure, less than it has replayed.
+    @Test(arguments: 0..<3, [false, true])
+    func aCheckpointOfAStandbyReplacesAStore(run: Int, losesPower: Bool) throws {
+        let seed = Self.seed()
+        var generator = SeededGenerator(seed: seed)
+        var operations = RandomOperations(seed: seed, eventBytes: 8_000)
+        let active = try StoreUnderTest(changes: log.makeQueue(), change: Self.tiny)
+        let disk = VolatileDisk()
+        let directory = TestDirectory()
+        var configuration = EmbeddedStoreConfiguration.small(directory.path)
+        Self.tiny(&configuration)
+        let first = try StandbyStore(configuration, files: disk.files)
+        try self.run(run * 60, &operations, on: active)
+        let persisted = log.entries
+        for entry in persisted { try first.apply(entry) }
+        try first.persist()
+        try self.run(run * 30, &operations, on: active)
+        for entry in log.entries.dropFirst(persisted.count) { try first.apply(entry) }
+        first.close()
+        let left = losesPower ? try disk.losePower(directory, &generator) : directory
+        let giver = try StandbyUnderTest(log, from: persisted.count, directory: left, change: Self.tiny)
+        try giver.follow(to: Int.random(in: persisted.count...log.entries.count, using: &generator))
+        let end = giver.applied
+        let place = TestDirectory()
+        let checkpoint = try giver.store.beginCheckpoint(at: place.path + "/checkpoint")
+
+        try self.run(80, &operations, on: active)
+        active.close()
+        try giver.follow()
+        giver.store.close()
+        try checkpoint.complete()
+        let other = TestDirectory()
+        configuration.directory = other.path
+        try StandbyStore.install(checkpointAt: place.path + "/checkpoint", to: configuration)
+        let receiver = try StandbyUnderTest(log, from: end, directory: other, change: Self.tiny)
+        try receiver.follow()
+        receiver.store.close()
+        let contents = try [active.directory, left, other].map { try StoreContents(copying: $0, Self.tiny) }
+        #expect(contents[0] == contents[1] && contents[0] == contents[2], "seed \(seed)")
+        #expect(contents[2].reports.isEmpty, "seed \(seed)")
+    }
+
+    @Test(arguments: [true, false])
+    func missingFramesAreCorruptionOnlyAfterTheReplay(isReplayed: Bool) throws {
+        let active = try StoreUnderTest(changes: log.makeQueue())
+        _ = try active.append([.sample(1, targets: [1])])
+        let directory = TestDirectory()
+        let integrity = StoreIntegrity(directory: directory.path)
+        let standby = try StandbyStore(.small(directory.path), files: .system, integrity: integrity)
+        defer { standby.close() }
+        for entry in log.entries { try standby.apply(entry) }
+        let segment = try #require(standby.journal.files.first)
+        try TestFile.damage(segment.path, at: JournalFormat.pageBytes, count: 10)
+        func scrub() throws -> StoreIntegrity.Status {
+            let number = try #require(integrity.requestScrub())
+            let deadline = hangDeadline()
+            while integrity.status.lastScrub < number, monotonicNanoseconds() < deadline { sched_yield() }
+            return integrity.status
+        }
+        integrity.isReplaying = true
+        let early = try scrub()
+        #expect(early.findings == [] && early.scrubError?.contains("replayed the log") == true)
+        if isReplayed { for entry in log.entries { try standby.apply(entry) } }
+        integrity.isReplaying = false
+        let late = try scrub()
+        #expect(late.scrubError == nil && late.findings.isEmpty == isReplayed)
+    }
+
     @Test func aDamagedCheckpointReplacesNothing() throws {
         let active = try StoreUnderTest(changes: log.makeQueue())
         _ = try active.append([.sample(1, targets: [1])])

@@ -28,6 +28,28 @@ struct ReplicaMemberTests {
         #expect(net.problems.isEmpty)
     }
 
+    @Test func aMemberVotesForOneThatWasAddedWhileItWasDown() throws {
+        let net = try ReplicaNet(seed: 11)
+        #expect(net.run { net.active != nil })
+        let leader = try #require(net.active).member.id
+        let absent = leader % 3 + 1
+        let replaced = absent % 3 + 1
+        net.kill(absent)
+        try net.addMachine(4)
+        var outcomes: [String?] = []
+        net.active?.replica?.add(ReplicaNet.member(4)) { outcomes.append($0) }
+        #expect(net.run { outcomes == [nil] })
+        net.active?.replica?.remove(replaced) { outcomes.append($0) }
+        #expect(net.run { outcomes == [nil, nil] })
+        net.kill(replaced)
+        net.kill(leader)
+        try net.start(absent)
+        #expect(net.run { net.active?.member.id == 4 })
+        let index = try #require(net.submit([[1]]))
+        #expect(net.run { net.committed[index] != nil })
+        #expect(net.problems.isEmpty)
+    }
+
     @Test func aMemberAloneGetsTwoMore() throws {
         let net = try ReplicaNet(seed: 12, members: 1)
         #expect(net.run { net.active != nil })

@@ -163,26 +163,22 @@ final class ReplicaNet {
 
     /// Makes a checkpoint, and starts the receiver with it a while later.
     private func fetch(from active: UInt64, to machine: Machine) {
-        guard let source = machines[active], let log = source.log, let replica = source.replica else { return }
+        guard let source = machines[active], let replica = source.replica else { return }
         let index = source.applied
         let life = machine.life
-        let members = replica.members
-        guard let term = log.term(at: index), !replica.isChangingMembers else {
+        guard let base = replica.base(at: index) else {
             _ = shard.schedule(after: .milliseconds(50), for: .node) { [unowned self] in
                 fetch(from: active, to: machine)
             }
             return
         }
-        let membersIndex = log.base.membersIndex
         replica.keep(after: index)
         _ = shard.schedule(after: .milliseconds(200 + upTo(1000)), for: .node) { [unowned self] in
             guard machine.life == life else { return replica.keep(after: nil) }
             let id = machine.member.id
-            let changes = committed.filter { $0.key <= index && $0.value.kind == .members }.keys.max()
             kill(id)
             checkpoints += 1
             do {
-                let base = LogBase(index: index, term: term, members: members, membersIndex: changes ?? membersIndex)
                 try CellLog(files: machine.files).reset(to: base)
                 try start(id)
             } catch {

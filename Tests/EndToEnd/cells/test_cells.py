@@ -41,6 +41,12 @@ def test_the_last_of_three_machines_goes_on_alone(workspace):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("survivor", ["running", "rebooted"])
+def test_a_member_behind_the_log_restores_the_quorum(workspace, survivor):
+    workspace.script("cell_lagging.py", survivor, nodes=members())
+
+
+@pytest.mark.long
 def test_accounts_and_keys_follow_the_cell(workspace):
     workspace.script("cell_tenants.py", nodes=members("*"))
 

@@ -29,12 +29,14 @@ class Member(cluster.Node):
     def __init__(self, name, host, ports):
         super().__init__(CELL, name, [ACCOUNT])
         self.host, self.ports, self.everyone, self.is_alone = host, ports, [], False
+        # Further keys of the section `cell`.
+        self.cell_keys = {}
 
     @property
     def configuration(self):
         value = super().configuration
         if not self.is_alone:
-            value["cell"] = {"name": CELL, "members": {m.name: m.peer_address for m in self.everyone}}
+            value["cell"] = {"name": CELL, "members": {m.name: m.peer_address for m in self.everyone}, **self.cell_keys}
         for listener in (value["listeners"][0], value["admin"], value["peers"]):
             listener["host"] = self.host
         value["stopTimeoutSeconds"] = 10

@@ -27,6 +27,13 @@ struct StoreMoment: Sendable {
         if let mark, let end = engine.changes?.latestIndex { log = BackupManifest.LogPlace(mark: mark, end: end) }
     }
 
+    /// The present moment of a standby's store.
+    init(changes: UInt64, journal: JournalCopy) {
+        time = Timestamp(milliseconds: wallClockMilliseconds())
+        self.changes = changes
+        self.journal = journal
+    }
+
     /// Writes the numbers that the store keeps outside of its two parts, as they were at the moment.
     func writeNumbers(to directory: String, _ files: FileOperations) throws(StoreError) {
         try Self.writeNumbers(sequence: journal.sequenceLimit, changes: changes, journal.extent, to: directory, files)

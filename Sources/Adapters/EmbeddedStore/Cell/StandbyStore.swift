@@ -6,21 +6,21 @@ import StorePorts
 /// After an error, the store takes nothing more. Close it, open it again, and repeat the changes from the last point that was put on
 /// disk.
 public final class StandbyStore {
-    private let directory: DataDirectory
+    let directory: DataDirectory
     private let floor: RocksFloor
     private let sequences: SequenceFile
     private var turn: UInt64
-    private var sequenceLimit: UInt64
-    private var journal: StandbyJournal
+    private(set) var sequenceLimit: UInt64
+    private(set) var journal: StandbyJournal
     private let janitor: Janitor
-    private let watermark: JournalWatermark
-    private let scrubber: Scrubber
+    let watermark: JournalWatermark
+    let scrubber: Scrubber
     private var threads: [WorkerThread] = []
     /// Nil once the store is closed.
     private var database: RocksDatabase?
     private let batch: RocksBatch
     private var frames = RecentFrames()
-    private let files: FileOperations
+    let files: FileOperations
     private var failure: StoreError?
     /// Whether RocksDB has found damage in its files. A change that cannot be read is no such damage.
     public private(set) var isDamaged = false
@@ -97,7 +97,7 @@ public final class StandbyStore {
         }
     }
 
-    private var usable: RocksDatabase {
+    var usable: RocksDatabase {
         get throws(StoreError) {
             if let failure { throw failure }
             guard let database else { throw StoreError(.closed, "the store is closed") }

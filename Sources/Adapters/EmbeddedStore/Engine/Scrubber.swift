@@ -14,6 +14,7 @@ final class Scrubber: Sendable {
     private static let second: UInt64 = 1_000_000_000
     /// Recovery and the replay of a cell's log come first.
     private static let startDelay: UInt64 = 30 * second
+    private static let replayTimeout: UInt64 = 5 * second
     private static let retryDelay: UInt64 = 60 * second
     /// The scrub sleeps only when it is this far ahead of its rate, so that small frames cause few wake-ups.
     private static let burst: UInt64 = second / 50
@@ -121,10 +122,7 @@ final class Scrubber: Sendable {
             confirm(Corruption(unreadable: name))
         }
         for finding in try checkLogs() { confirm(finding) }
-        for found in try journal.extent.verify(in: configuration.directory + "/journal", pacer: pacer) {
-            // A segment that was released meanwhile may have been overwritten.
-            if found.segment >= journal.extent.firstSegment { confirm(found.finding) }
-        }
+        for finding in try checkJournal(pacer) { confirm(finding) }
         // In random order, so that a node that restarts often still reaches every table.
         for number in try liveTables().shuffled() {
             do throws(StoreError) {
@@ -137,6 +135,26 @@ final class Scrubber: Sendable {
         }
         // Suspended compactions need a restart, so the alert stays until then.
         if integrity.shared.withLock({ $0.blockedFamilies.isEmpty }) { integrity.clear(unconfirmed) }
+    }
+
+    /// After a power failure, the watermark of a cell's member can be ahead of its frames until it has replayed the log.
+    private func checkJournal(_ pacer: ReadPacer) throws(StoreError) -> [Corruption] {
+        let wasReplaying: Bool = integrity.isReplaying
+        let findings: [Corruption] = try journal.extent.verify(in: configuration.directory + "/journal", pacer: pacer)
+            // A segment that was released meanwhile may have been overwritten.
+            .filter { $0.segment >= journal.extent.firstSegment }
+            .map(\.finding)
+        guard wasReplaying, !findings.isEmpty else { return findings }
+        let deadline: UInt64 = monotonicNanoseconds() + Self.replayTimeout
+        while integrity.isReplaying {
+            guard monotonicNanoseconds() < deadline else {
+                throw StoreError(.failed, "the journal cannot be verified until this member has replayed the log")
+            }
+            guard wait(until: monotonicNanoseconds() + Self.second / 10) else {
+                throw StoreError(.closed, "the node is stopping")
+            }
+        }
+        return try checkJournal(pacer)
     }
 
     private func liveTables() throws(StoreError) -> [UInt64] { try withRocks { $0.files().map(\.number) } }

@@ -22,6 +22,9 @@ struct StandbyJournal {
         return JournalExtent(firstSegment: first, lastSegment: last, end: JournalFormat.pageBytes)
     }
 
+    /// The files of the segments, oldest first.
+    var files: [JournalFile] { segments.sorted { $0.key < $1.key }.map(\.value) }
+
     /// Opens the files of a journal, and removes those that recovery needs no more.
     init(directory: String, segmentBytes: Int, files: FileOperations) throws(StoreError) {
         self.directory = directory

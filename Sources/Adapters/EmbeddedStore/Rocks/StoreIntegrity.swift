@@ -59,6 +59,7 @@ public final class StoreIntegrity: Sendable {
         /// Whether a scrub thread serves requests.
         var hasScrubber: Bool = false
         var acceptsLoss: Bool = false
+        var isReplaying: Bool = false
         /// The families in which a compaction met a corrupt table.
         var blockedFamilies: Set<RowFamily> = []
         var nextFailureReport: UInt64 = 0
@@ -99,6 +100,12 @@ public final class StoreIntegrity: Sendable {
     public var acceptsLoss: Bool {
         get { shared.withLock { $0.acceptsLoss } }
         set { shared.withLock { $0.acceptsLoss = newValue } }
+    }
+
+    /// Whether a member of a cell has yet to replay entries that its store may contain in part. Missing frames are no corruption then.
+    package var isReplaying: Bool {
+        get { shared.withLock { $0.isReplaying } }
+        set { shared.withLock { $0.isReplaying = newValue } }
     }
 
     /// Asks for a scrub without waiting for the interval.

@@ -96,6 +96,13 @@ package final class CellApplier {
         endIfDone()
     }
 
+    /// Makes a checkpoint of the store. Completes with the entry after which its receiver replays the log.
+    func makeCheckpoint(at directory: String, completion: @escaping (Result<UInt64, StoreError>) -> Void) {
+        guard !isOver, onEnd == nil else { return completion(.failure(StoreError(.closed, "the store is closing"))) }
+        let index: UInt64 = restartIndex
+        store.makeCheckpoint(at: directory) { error in completion(error.map { .failure($0) } ?? .success(index)) }
+    }
+
     /// Applies nothing more. The completion runs when nobody uses the store's directory.
     func stop(completion: @escaping () -> Void) {
         guard !isOver else { return completion() }

@@ -14,6 +14,8 @@ package final class CellFetching {
     private var attempts = 0
     /// The checkpoint must not end before this entry.
     private var leastIndex: UInt64 = 0
+    /// The leader that was asked first. This member does not know it otherwise if it was added meanwhile.
+    private var source: CellSettings.Member?
 
     private static let pause = Duration.seconds(2)
     private static let roomInterval = Duration.seconds(5)
@@ -37,6 +39,7 @@ package final class CellFetching {
     package func start(from name: String, at endpoint: NodeEndpoint, notBefore leastIndex: UInt64) {
         guard !isFetching else { return }
         self.leastIndex = leastIndex
+        source = CellSettings.Member(name: name, endpoint: endpoint)
         start(from: name, at: endpoint)
     }
 
@@ -102,7 +105,8 @@ package final class CellFetching {
             transfer.release()
             isFetching = false
             attempts += 1
-            let others = setup.members.members.filter { $0.name != setup.own.name }
+            var others = setup.members.members.filter { $0.name != setup.own.name }
+            if let source, !others.contains(where: { $0.name == source.name }) { others.append(source) }
             if case .standby(let active?) = setup.board.status.role {
                 start(from: active.name, at: active.endpoint)
             } else if !others.isEmpty {

@@ -17,6 +17,8 @@ package enum StandbyOperation: Sendable {
 package protocol StandbyPort: AnyObject {
     /// Runs an operation, and opens the store first if it is closed. The error is `corrupt` only if the store's files are.
     func perform(_ operation: StandbyOperation, then completion: @escaping (StoreError?) -> Void)
+    /// Makes a checkpoint of all that was applied, in a new directory. It may complete after later calls.
+    func makeCheckpoint(at directory: String, then completion: @escaping (StoreError?) -> Void)
     func close(then completion: @escaping (StoreError?) -> Void)
     /// Closes the store and replaces it with the fetched checkpoint. With `keepsFormer`, its files are moved aside.
     func installCheckpoint(keepsFormer: Bool, then completion: @escaping (StoreError?) -> Void)

@@ -18,6 +18,7 @@ final class CellSite: IntegrityPort {
     var isCorrupt: Bool = false
     let hasCorruptJournal: Bool = false
     var acceptsLoss: Bool = false
+    var isReplaying: Bool = false
     var commitRecord: [UInt8]?
     var clockRecord: [UInt8]?
     /// The clock record as it is on the disk, because it is never fsynced.

@@ -1,3 +1,4 @@
+import Consensus
 import Replication
 import SansIO
 
@@ -53,14 +54,37 @@ final class MemberListener: PeerChannelAcceptor, HTTPRequestHandler {
 
     /// Copies the store at its latest mark, which may be an earlier one than the driver adds now.
     private func giveCheckpoint(_ respond: @escaping ([UInt8]?) -> Void) {
-        guard site.process?.isServing == true, !site.isCorrupt else { return respond(nil) }
-        let machine = site.machine
+        guard site.process?.isServing == true else { return giveStandbyCheckpoint(respond) }
+        guard !site.isCorrupt else { return respond(nil) }
+        let pending: UInt64 = driver.replica?.lastIndex(of: setup.own.id) ?? 0
         driver.beginCheckpoint()
+        expireCheckpointLater()
+        copyStore(after: pending, respond)
+    }
+
+    /// As in the product, the copy waits behind changes that are not committed yet.
+    private func copyStore(after pending: UInt64, _ respond: @escaping ([UInt8]?) -> Void) {
+        let machine: Machine = site.machine
+        machine.later(Int64(1000 + machine.generator.below(100_000))) { [self] in
+            guard driver.replica?.commitIndex ?? 0 >= pending else { return copyStore(after: pending, respond) }
+            expireCheckpointLater()
+            driver.keep(after: site.store.marked.index)
+            respond(SimulatedTransfer.encode(site.store.marked, endingAt: site.store.marked.index))
+        }
+    }
+
+    private func giveStandbyCheckpoint(_ respond: @escaping ([UInt8]?) -> Void) {
+        expireCheckpointLater()
+        driver.makeStandbyCheckpoint(at: "") { [self] result in
+            guard case .success(let end) = result else { return respond(nil) }
+            driver.keep(after: end)
+            respond(SimulatedTransfer.encode(site.store.copy(endingAt: end), endingAt: end))
+        }
+    }
+
+    private func expireCheckpointLater() {
+        let machine: Machine = site.machine
         if let checkpointExpiry { machine.cancel(checkpointExpiry) }
         checkpointExpiry = machine.schedule(after: .seconds(10), for: .node) { [driver] in driver.keep(after: nil) }
-        machine.later(Int64(1000 + machine.generator.below(100_000))) { [self] in
-            driver.keep(after: site.store.marked.index)
-            respond(SimulatedTransfer.encode(site.store.marked))
-        }
     }
 }

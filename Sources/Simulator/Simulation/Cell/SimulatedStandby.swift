@@ -28,6 +28,12 @@ final class SimulatedStandby: StandbyPort {
         }
     }
 
+    /// ``MemberListener`` takes the state from the store.
+    func makeCheckpoint(at directory: String, then completion: @escaping (StoreError?) -> Void) {
+        checker.count("checkpoints of standbys")
+        perform(.open, then: completion)
+    }
+
     private func open() -> Bool {
         let base = disk.log?.base.index ?? 0
         site.hasStore = true

@@ -12,9 +12,9 @@ final class SimulatedTransfer: CheckpointTransferPort {
 
     init(_ machine: Machine) { self.machine = machine }
 
-    static func encode(_ state: StoreModel.State) -> [UInt8] {
+    static func encode(_ state: StoreModel.State, endingAt end: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []
-        for value in [state.index, state.sum] { bytes.appendInteger(value) }
+        for value in [end, state.index, state.sum] { bytes.appendInteger(value) }
         return bytes
     }
 
@@ -25,11 +25,13 @@ final class SimulatedTransfer: CheckpointTransferPort {
     ) {
         machine.links.exchange([], path: Self.path, with: peer, timeout: .seconds(5)) { [self] result in
             var reader = ByteReader((try? result.get())?.body ?? [])
-            guard let index = reader.integer(UInt64.self), let sum = reader.integer(UInt64.self), index >= least else {
+            guard let end = reader.integer(UInt64.self), let index = reader.integer(UInt64.self),
+                let sum = reader.integer(UInt64.self), end >= least
+            else {
                 return completion(.failure(StoreError(.failed, "\(peer.endpoint) has no usable checkpoint")))
             }
             fetched = StoreModel.State(index: index, sum: sum)
-            machine.later(Int64(10_000 + machine.generator.below(2_000_000))) { completion(.success(index)) }
+            machine.later(Int64(10_000 + machine.generator.below(2_000_000))) { completion(.success(end)) }
         }
     }
 

@@ -62,6 +62,9 @@ struct StoreModel {
         return change.reference.map { recent.contains($0) } ?? true
     }
 
+    /// What a checkpoint contains that ends at an applied entry. It is a later state while the files are ahead of the log.
+    func copy(endingAt index: UInt64) -> State { kept.first { $0.index == index } ?? kept[0] }
+
     /// Notes that everything up to an entry is on disk.
     mutating func persisted(upTo index: UInt64) { durableIndex = max(durableIndex, index) }
 
