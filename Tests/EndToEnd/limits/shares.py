@@ -2,6 +2,7 @@
 
 import json
 import socket
+import time
 import urllib.parse
 
 import boto3
@@ -88,8 +89,14 @@ part("a message after a waiting client has gone")
 url = sqs.create_queue(QueueName="left")["QueueUrl"]
 header, body = signed("b", "sqs", "AmazonSQS.ReceiveMessage", json.dumps({"QueueUrl": url, "WaitTimeSeconds": 20}).encode())
 with connect() as connection:
+    started = time.monotonic()
     connection.sendall(header + body)
     until("the receive waits", lambda: metrics()["busbar_queue_waiters"] == 1)
+    # The node sees the same FIN as after a close. Its response shows that it has, which a send on another connection could precede.
+    connection.shutdown(socket.SHUT_WR)
+    answer = head_of_answer(connection)
+    check(b" 200 " in answer[:14], answer)
+    check(time.monotonic() - started < 20, "the receive waited until its time was over")
 sqs.send_message(QueueUrl=url, MessageBody="x")
 check(receive(sqs, url, wait=2)["Body"] == "x", "another message")
 
