@@ -7,6 +7,7 @@ import time
 from datetime import datetime
 
 import buckets
+import cluster
 import namespaces
 from harness import check, equal, part
 from installed_hosts import USER, WORK
@@ -29,6 +30,8 @@ def back_up(machine):
 
 def upgrade(machine):
     part(f"{machine.name} is upgraded")
+    # A member that has handed over restarts in place, and SIGTERM would kill it until it traps the signal again.
+    world.wait(f"{machine.name} traps SIGTERM", lambda: cluster.Node.handles(machine, signal.SIGTERM))
     machine.process.send_signal(signal.SIGTERM)
     equal(machine.process.wait(), 0)
     machine.is_former = False
@@ -113,7 +116,11 @@ world.is_revoked(north)
 invitation = operate(third, invitation)
 refused(world.new_machine("north"), f"busbar join {cell_token}", "token")
 
-for machine in (second, third, world.at("east")):
+upgrade(second)
+part("the last member of the last release hands over by itself")
+world.wait(f"{third.name} has handed over", lambda: world.leader() is not third)
+world.await_health()
+for machine in (third, world.at("east")):
     upgrade(machine)
 part("the upgraded cell has what both leaders did")
 kiosk = world.enroll_edge(invitation)
