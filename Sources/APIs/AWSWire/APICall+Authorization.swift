@@ -9,6 +9,7 @@ extension APICall {
     /// Where the call comes from, for the global condition keys.
     package var origin: RequestOrigin {
         if let source = caller.source { return .service(sourceARN: source, account: caller.account) }
+        if caller.isOwnWork { return .ownWork(in: region) }
         return .client(
             .init(address: sourceAddress, isSecure: isSecure, userAgent: userAgent, referer: referer, region: region)
         )

@@ -17,6 +17,8 @@ public struct Caller: Sendable, Equatable {
     package var source: String?
     /// Whether that schedule, or a pipe, sends data that is under a tenant's key.
     package var sendsKeyedData: Bool = false
+    /// Whether Busbar itself calls in the name of the account's root.
+    package var isOwnWork: Bool = false
 
     /// Creates a principal of an account that acts as itself.
     public init(account: AccountID, arn: String, userID: String) {
@@ -36,13 +38,22 @@ public struct Caller: Sendable, Equatable {
         Caller(account: account, arn: "arn:aws:iam::\(account):root", userID: account.description)
     }
 
+    /// Busbar itself, which applies a template to an account or sends its letters for an operator.
+    package static func ownWork(for account: AccountID) -> Caller {
+        var caller: Caller = .root(of: account)
+        caller.isOwnWork = true
+        return caller
+    }
+
     /// The caller under the name that it has in a region: an ARN names the region's partition.
     package func named(in region: String) -> Caller {
         let partition = ARN.partition(of: region)
         if partition != "aws", case .session(_, let session) = subject { return Caller(session, partition: partition) }
         guard partition != "aws", case .principal = subject, var name = ARN(arn) else { return self }
         name.partition = partition
-        return Caller(account: account, arn: name.description, userID: userID)
+        var caller: Caller = Caller(account: account, arn: name.description, userID: userID)
+        caller.isOwnWork = isOwnWork
+        return caller
     }
 
     /// A session of a role.
@@ -91,6 +102,8 @@ public final class APICall {
     package internal(set) var output: CallOutput = CallOutput()
     /// Tells a gate that the client of a waiting call has gone; nil for a call that the node makes or that has no gate.
     var client: (any HTTPReply)?
+    /// The long-term access key that has signed the call; nil for any other call.
+    var accessKey: UsedAccessKey?
     /// Set for a call that has been routed to the cell of its resource.
     package var crossing: Crossing?
     /// Whether the pipeline has handed the call over to be routed. It then needs no place at the gate.
@@ -155,6 +168,7 @@ public final class APICall {
         (call.cloudAttributes, call.token, call.output) = (cloudAttributes, token, output)
         call.refusesDiscard = refusesDiscard
         call.crossing = crossing
+        call.accessKey = accessKey
         return call
     }
 

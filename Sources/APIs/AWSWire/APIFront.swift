@@ -21,6 +21,8 @@ public final class APIFront: HTTPRequestHandler {
         var retry: (headers: RetryHeaders, bodyHash: SHA256Hash)?
         /// Set if the body was hashed together with those of other calls.
         var bodyHash: SHA256Hash?
+        /// The long-term key whose signature has been verified.
+        var accessKeyID: String?
         /// The memory of a decoded body, which the listener does not count.
         package var bodyMemory: MemoryReservation?
 
@@ -355,6 +357,7 @@ public final class APIFront: HTTPRequestHandler {
             case .verified:
                 if signed.sessionToken == nil {
                     storedKeys?.noteUse(of: signed.accessKeyID, service: service.model.signingName, region: region)
+                    exchange?.accessKeyID = signed.accessKeyID
                 }
                 if let key { return (service, key.caller.named(in: region), region) }
                 failure = .unknownAccessKey
@@ -443,6 +446,7 @@ public final class APIFront: HTTPRequestHandler {
             onClientEnd: { reply.onClientEnd = $0 }
         )
         if case .gated = called.operation.limits { call.client = reply }
+        if let id = exchange.accessKeyID { call.accessKey = UsedAccessKey(id: id, front: self) }
         call.token = token(of: call, called.name, exchange)
         if called.operation.audit.kind == .data, exchange.route.wire.jsonVersion != nil {
             call.output.exchange = exchange

@@ -104,7 +104,7 @@ final class CallLine {
         let account: AccountID = memory.account
         gate.clock.yield(for: .account(account), as: gate.name) { [weak gate] in
             guard let gate else { return }
-            guard let refusal = gate.refusal(account) else {
+            guard let refusal = gate.refusal(waiter.call) else {
                 return Self.run(waiter.call, at: gate, in: place, respond: waiter.respond)
             }
             waiter.respond(.failure(refusal))

@@ -9,8 +9,8 @@ final class OperationGate {
     let throttling: AWSErrorKind
     let run: APIOperation
     let clock: any ClockPort
-    /// Why the calls of an account are refused now.
-    let refusal: (AccountID) -> AWSError?
+    /// Why a call that has waited is refused before it meets the policies.
+    let refusal: (APICall) -> AWSError?
     private let memory: MemoryLedger
     private var lines: [AccountID: CallLine] = [:]
 
@@ -20,7 +20,9 @@ final class OperationGate {
         self.allowance = allowance
         throttling = model.throttling
         clock = front.clock
-        refusal = { [weak front, kind = model.throttling, denied = model.accessDenied] account in
+        refusal = { [weak front, kind = model.throttling, denied = model.accessDenied] call in
+            if let text = call.revocation { return AWSError(denied, text) }
+            let account: AccountID = call.caller.account
             guard let front, front.isPaused(account) else { return nil }
             return front.refusal(ofPaused: account, kind, denied: denied)
         }

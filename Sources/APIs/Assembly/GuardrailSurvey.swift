@@ -1,4 +1,5 @@
 import AccessPolicy
+import Archiving
 import Authorization
 import EventModel
 import Functions
@@ -36,14 +37,20 @@ package final class GuardrailSurvey {
         package var findings: [Finding] = []
         /// How many were found beyond the limit.
         package var others: Int = 0
+        /// The routes that the stored guardrail stops as it ``Guardrail/bindsOwnWorkAsRoot``, and the candidate would not.
+        package var opened: [Finding] = []
+        package var otherOpened: Int = 0
     }
 
     package static let maximumFindings: Int = 5_000
+    private static let maximumOpened: Int = 200
 
     private let node: AssembledNode
     private let guardrail: Guardrail
     /// Only the candidate, so that no other guardrail hides its refusals.
     private let supposed: GuardrailSet
+    /// The stored guardrail of the same name, if it takes Busbar's own work for the root's.
+    private let replaced: GuardrailSet?
     private var report: Report = Report()
     private var router: EventRouter { node.router }
 
@@ -51,6 +58,12 @@ package final class GuardrailSurvey {
         self.node = node
         self.guardrail = guardrail
         supposed = GuardrailSet([guardrail])
+        replaced = Self.replaced(by: guardrail, in: node).map { GuardrailSet([$0]) }
+    }
+
+    /// The stored guardrail whose meaning changes when it is put again; nil if there is none.
+    package static func replaced(by guardrail: Guardrail, in node: AssembledNode) -> Guardrail? {
+        node.router.decider.guardrails.guardrails.first { $0.name == guardrail.name && $0.bindsOwnWorkAsRoot }
     }
 
     package func run(completion: @escaping StoreCompletion<Report>) {
@@ -79,6 +92,10 @@ package final class GuardrailSurvey {
         for binding in router.context.roleBindings.all(of: account) {
             resources.append { [router] in router.targets.routes(of: binding, in: account) }
         }
+        for archive in state.archives.keys.filter({ $0.account == account }).sorted(by: { $0.arn < $1.arn }) {
+            resources.append { [node] in node.replays.routes(ofArchive: archive) }
+        }
+        resources.append { [node] in node.replays.routes(ofReplaysOf: account) }
         resources.append { [node] in node.partners.routes(of: account) }
         for function in functions { resources.append { [node] in node.functions.routes(of: function) } }
         router.clock.inPieces(resources[...], for: .account(account)) { [self] routes in
@@ -105,6 +122,18 @@ package final class GuardrailSurvey {
                 guard let text = ask(), let effect = effect(of: text) else { continue }
                 stopped.insert(TextKey(route.arn + " " + route.target))
                 add(route, effect, text)
+            }
+        }
+        guard let replaced else { return }
+        router.decider.supposing(replaced) {
+            for route in routes where !stopped.contains(TextKey(route.arn + " " + route.target)) {
+                guard let text = route.refusal?(), effect(of: text) == .denied else { continue }
+                stopped.insert(TextKey(route.arn + " " + route.target))
+                if report.opened.count < Self.maximumOpened {
+                    report.opened.append(Finding(route, .denied, text))
+                } else {
+                    report.otherOpened += 1
+                }
             }
         }
     }
@@ -138,15 +167,29 @@ package final class GuardrailSurvey {
             report.others += 1
             return
         }
-        report.findings.append(
-            Finding(
-                account: route.account,
-                route: route.arn,
-                target: route.target,
-                action: route.action,
-                effect: effect,
-                reason: reason
-            )
+        report.findings.append(Finding(route, effect, reason))
+    }
+}
+
+extension GuardrailSurvey.Finding {
+    fileprivate init(_ route: StoredRoute, _ effect: GuardrailSurvey.Effect, _ reason: String) {
+        self.init(
+            account: route.account,
+            route: route.arn,
+            target: route.target,
+            action: route.action,
+            effect: effect,
+            reason: reason
         )
+    }
+}
+
+extension GuardrailSurvey.Report {
+    /// One line for each route that would open.
+    package var openings: [String] {
+        let lines: [String] = opened.map {
+            "the route from \($0.route) to \($0.target) opens: the guardrail of version 0.4.0 has stopped it"
+        }
+        return lines.sorted() + (otherOpened > 0 ? ["\(otherOpened) more routes open"] : [])
     }
 }

@@ -93,6 +93,9 @@ extension EventService {
         }
         var isCancelled: Bool = false
         router.tails.next(id, wait: .seconds(wait)) { [router] page in
+            if !page.events.isEmpty, let text = request.refusalAfterWait(on: router.resources.bus(bus).resource) {
+                return answer(.failure(AWSError(.accessDenied, text)))
+            }
             let send: ([[UInt8]]) -> Void = { shown in
                 let events = shown.map { JSONValue.string(String(decoding: $0, as: UTF8.self)) }
                 let lost = page.lost + page.events.count - shown.count

@@ -78,6 +78,22 @@ final class FunctionAuthority {
         }
     }
 
+    /// For a caller who chooses where results go. They contain the events, so it must not be denied their keys, whatever roles it may pass.
+    func checkDecrypting(for destinations: [String], of function: FunctionAddress, _ access: CallAuthorizer)
+        throws(AWSError)
+    {
+        guard !destinations.isEmpty else { return }
+        for key in router.sourceKeys(reaching: function) {
+            let use: CausedAction.KeyUse = CausedAction.KeyUse(
+                to: .receive,
+                key: key.arn,
+                for: key.scope,
+                in: router.keys
+            )
+            try access.requireCausing(keyUse: use)
+        }
+    }
+
     /// The dead-letter queue of a version, and the destinations of all qualifiers, since an alias may lead to it.
     private func destinations(reachedBy version: FunctionReference) -> [String] {
         let state: CatalogState = router.catalog.state

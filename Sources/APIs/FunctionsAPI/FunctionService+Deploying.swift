@@ -177,9 +177,10 @@ extension FunctionService {
         .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
         .checking(FunctionAuthority.receive)
         .checkingDestinations { [authority] request throws(AWSError) in
+            let added: [String] = request.fields.settings.deadLetterTarget.map { [$0] } ?? []
+            try authority.checkDecrypting(for: added, of: request.address, request.access)
             guard request.fields.settings.fields["Role"] == nil else { return }
             let latest: FunctionReference = FunctionReference(request.address)
-            let added: [String] = request.fields.settings.deadLetterTarget.map { [$0] } ?? []
             try authority.checkChange(of: latest, request.access)
             try authority.checkSending(to: added, by: latest, request.access)
         }

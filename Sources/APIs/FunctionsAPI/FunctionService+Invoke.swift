@@ -126,8 +126,7 @@ extension FunctionService {
             }
         }
         let function: PolicyResource = router.resources.function(request.address).resource
-        let denial: String? = request.access.forBackgroundStep.refusal(of: Self.invokeAction, on: function)
-        return denial.map { AWSError(.functionAccessDenied, $0) }
+        return request.refusalAfterWait(on: function).map { AWSError(.functionAccessDenied, $0) }
     }
 
     private static func answer(_ outcome: InvocationOutcome, to invocation: Invocation, _ workers: FunctionWorkers)

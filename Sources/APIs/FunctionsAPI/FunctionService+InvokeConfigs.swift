@@ -73,7 +73,9 @@ extension FunctionService {
         ) { ConfigChange(&$0) }
         .checking(.passRole)
         .checkingDestinations { [authority] request throws(AWSError) in
-            try authority.checkSending(to: request.fields.destinations, by: request.address, request.access)
+            let destinations: [String] = request.fields.destinations
+            try authority.checkDecrypting(for: destinations, of: request.address.function, request.access)
+            try authority.checkSending(to: destinations, by: request.address, request.access)
         }
         .run { [self] request, respond throws(AWSError) in
             let reference: FunctionReference = request.address

@@ -174,7 +174,9 @@ extension InspectionService {
         router.deadLetters.page(
             request,
             refusal: { [self] in isChecked ? refusal(of: $0, access) : nil },
-            withholds: { !letters.reaches($0) || copies && !access.viewer.seesAll(of: $0) },
+            withholds: {
+                !letters.reaches($0, needsKey: action.usesEvents) || copies && !access.viewer.seesAll(of: $0)
+            },
             detour: detour
         ) { result in
             Self.respond(with: result, to: request, for: access.viewer, respond)

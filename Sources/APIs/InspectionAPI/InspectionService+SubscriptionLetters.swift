@@ -5,10 +5,14 @@ import EventModel
 import KeyManagement
 import Queues
 import Router
+import SansIO
 import StorePorts
 
 /// The kept letters of a rule on another account's bus. They stay with the owner, and the subscriber sees only its own.
 extension InspectionService {
+    /// The field in which the cell of the bus tells that of the subscriber the role of each target. Clients do not get it.
+    private static let rolesField: String = "targetRoles"
+
     var subscriptionLetterOperations: [DeclaredOperation] {
         let actions: [LetterRequest.Action] = [.count, .peek, .export, .plan, .redrive]
         return actions.compactMap { action in action.subscriberOperation.map { declare(action, as: $0) } }
@@ -33,8 +37,9 @@ extension InspectionService {
             .checking { [self] request throws(AWSError) in try checkSubscriber(action, request) }
             .inCallerCell { [self] request, send, respond throws(AWSError) in
                 try requireOwnAction(name, of: request)
-                if action == .peek || action == .export { try requireWholeEvents(of: request) }
-                send(nil, respond)
+                guard action == .peek || action == .export else { return send(nil, respond) }
+                try requireWholeEvents(of: request)
+                send(nil) { [self] result in respond(result.map { $0.map { admitting($0, of: request) } }) }
             }
             .run { [self] request, respond throws(AWSError) in
                 try pageOfSubscriber(action, request, respond: respond)
@@ -49,6 +54,36 @@ extension InspectionService {
             .accessDenied,
             "A policy hides fields with busbar:Member, and this operation shows whole events."
         )
+    }
+
+    /// The page without the letters that the subscriber's own guardrails keep out. To read a letter is to receive its event.
+    private func admitting(_ page: JSONObject, of request: Call<RuleAddress>) -> JSONObject {
+        let account: AccountID = request.call.caller.account
+        let rule: String = request.resource.arn
+        var shown: JSONObject = page
+        shown[Self.rolesField] = nil
+        guard router.context.isGuarded(account), let letters = page["letters"]?.array else { return shown }
+        let bindings: [RoleBinding] = router.context.roleBindings.all(of: account).filter { $0.rule == rule }
+        let admitted: [JSONValue] = letters.filter { (letter: JSONValue) -> Bool in
+            guard let event = letter.object?["event"]?.string ?? letter.object?["payload"]?.string else { return true }
+            guard let target = letter.object?["target"]?.string, let bus = BusAddress(arn: target) else { return false }
+            // A cell of version 0.4.0 names no roles.
+            let role: String? =
+                page[Self.rolesField]?.object?[target]?.string ?? bindings.first { $0.bus == target }?.role
+            return BusHop(rule: rule, of: request.address.bus.account, to: bus).carrying(Array(event.utf8))
+                .refusalToEnter(as: role, in: router.context, work: request.call.work.successor()) == nil
+        }
+        guard admitted.count < letters.count else { return shown }
+        shown["letters"] = admitted.isEmpty ? nil : .array(admitted)
+        shown["withheld"] = .integer(min(page["withheld"]?.integer ?? 0, .max / 2) + letters.count - admitted.count)
+        return shown
+    }
+
+    /// Whether the guardrails of the bus's owner keep the event of a letter from the subscriber.
+    private func isKeptIn(_ letter: StoredLetter, of request: Call<RuleAddress>) -> Bool {
+        guard let bus = BusAddress(arn: letter.target) else { return true }
+        return BusHop(rule: letter.rule, of: request.address.bus.account, to: bus).carrying(letter.event ?? [])
+            .refusalToLeave(in: router.context, work: request.call.work.successor()) != nil
     }
 
     /// Letters are events of the bus, so only a caller who may still subscribe to them has access.
@@ -82,6 +117,13 @@ extension InspectionService {
         }
     }
 
+    /// A cell of version 0.4.0 would pass the field on, which does no harm.
+    private static func adding(_ roles: JSONObject, to page: JSONObject) -> JSONObject {
+        var result: JSONObject = page
+        result[rolesField] = .object(roles)
+        return result
+    }
+
     private static func keptQueue(of bus: BusAddress) -> QueueKey {
         QueueKey(keeping: .bus(bus.name), region: bus.region, account: bus.account)
     }
@@ -104,13 +146,24 @@ extension InspectionService {
             hidesFields: asked.access.withoutRemotePolicies.hidesFields
         )
         let viewer: PayloadViewer = router.viewer(for: reader)
+        let showsEvents: Bool = action == .peek || action == .export
+        var roles: JSONObject = [:]
+        for target in Self.targets(of: try subscribedRule(of: asked), in: account) where target.subscription != nil {
+            roles[target.arn] = target.definition["RoleArn"]
+        }
         router.deadLetters.page(
             request,
             refusal: {
                 Self.isWay(of: account, to: $0.target, role: $0.role) ? nil : "the target is not yours any more"
             },
-            withholds: { action == .export && !viewer.seesAll(of: $0) },
-            completion: { [request] in Self.respond(with: $0, to: request, for: viewer, respond) }
+            withholds: { [self] in
+                showsEvents && isKeptIn($0, of: asked) || action == .export && !viewer.seesAll(of: $0)
+            },
+            completion: { [request] result in
+                Self.respond(with: result, to: request, for: viewer) { output in
+                    respond(output.map { $0.map { showsEvents ? Self.adding(roles, to: $0) : $0 } })
+                }
+            }
         )
     }
 }

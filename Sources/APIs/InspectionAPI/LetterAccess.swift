@@ -7,6 +7,7 @@ import KeyManagement
 import Queues
 import Router
 import Scheduler
+import StorePorts
 
 /// Which letters of a queue a caller may read, during one call.
 ///
@@ -34,6 +35,7 @@ final class LetterAccess {
     /// The actions of Busbar that no policy may deny on the origin.
     private let ownActions: [String]
     private var readableSchedules: [String: Bool] = [:]
+    private var usableKeys: [String: Bool] = [:]
 
     init(to queue: QueueKey, of caller: CallerAccess, ownActions: [String] = []) {
         self.queue = queue
@@ -95,7 +97,7 @@ final class LetterAccess {
         return nil
     }
 
-    /// Throws unless the caller can decrypt the queue. The key of schedules is checked for each of them.
+    /// Throws unless the caller can decrypt the queue. The keys of schedules and of functions' results are checked for each letter.
     func requireKey() throws(AWSError) {
         switch queue.keptOrigin {
         case nil: try caller.requireKey(of: KeyedResource(queue), for: .queue(queue.description))
@@ -106,17 +108,27 @@ final class LetterAccess {
         }
     }
 
-    /// False for the kept letter of a schedule that the caller could not read.
-    func reaches(_ letter: StoredLetter) -> Bool {
-        guard letter.kind == .schedule, queue.isKept else { return true }
+    /// False for a kept letter whose schedule the caller could not read, or whose key it could not use if that is needed.
+    func reaches(_ letter: StoredLetter, needsKey: Bool) -> Bool {
+        guard queue.isKept else { return true }
+        if let key = letter.sourceKey { return !needsKey || canDecrypt(with: key.arn, for: key.scope, named: key.hop) }
+        guard letter.kind == .schedule else { return true }
+        if needsKey, let key = caller.router.keys.key(of: KeyedResource(queue)),
+            !canDecrypt(with: key, for: .schedule(letter.rule), named: letter.rule)
+        {
+            return false
+        }
         if let known = readableSchedules[letter.rule] { return known }
         let schedule: PolicyResource = caller.resource(letter.rule)
-        let keys: KeyCatalog = caller.router.keys
-        var verdict: Bool = caller.allows("scheduler:GetSchedule", on: schedule) && denial(on: schedule) == nil
-        if verdict, let key = keys.key(of: KeyedResource(queue)) {
-            verdict = keys.fault(of: key, .receive, for: .schedule(letter.rule), by: caller.call.keyUser) == nil
-        }
+        let verdict: Bool = caller.allows("scheduler:GetSchedule", on: schedule) && denial(on: schedule) == nil
         readableSchedules[letter.rule] = verdict
+        return verdict
+    }
+
+    private func canDecrypt(with key: String, for scope: KeyScope, named name: String) -> Bool {
+        if let known = usableKeys[name] { return known }
+        let verdict: Bool = caller.router.keys.fault(of: key, .receive, for: scope, by: caller.call.keyUser) == nil
+        usableKeys[name] = verdict
         return verdict
     }
 }

@@ -12,10 +12,10 @@ package struct LetterSender {
     let origin: APICall
     let front: APIFront
 
-    /// For an operator, who acts as the root of the account that has the letters.
+    /// For an operator, who acts in the name of the account that has the letters.
     package static func root(of queue: QueueKey, to destination: LetterDestination, front: APIFront) -> LetterSender {
         let call: APICall = APICall(
-            caller: .root(of: queue.account),
+            caller: .ownWork(for: queue.account),
             region: queue.region,
             requestID: "",
             now: front.clock.now,

@@ -1,10 +1,13 @@
 import AWSWire
 import Authorization
+import Encryption
 import EventModel
+import KeyManagement
 import Queues
 import SansIO
+import StorePorts
 
-/// The receives that may be waiting. After a change of policies, it ends those that would now be refused, before they take a message.
+/// The receives that may be waiting. After a change of credentials, policies or keys, it ends those that would now be refused, before they take a message.
 ///
 /// Such a receive returns no messages, and the caller's next one gets the error.
 final class LongPolls {
@@ -16,12 +19,14 @@ final class LongPolls {
     }
 
     private let driver: QueueDriver
+    private let keys: KeyCatalog?
     private let clock: any ClockPort
     private var polls: [UInt64: Poll] = [:]
     private var lastNumber: UInt64 = 0
 
-    init(driver: QueueDriver, clock: any ClockPort) {
+    init(driver: QueueDriver, keys: KeyCatalog?, clock: any ClockPort) {
         self.driver = driver
+        self.keys = keys
         self.clock = clock
     }
 
@@ -37,7 +42,7 @@ final class LongPolls {
 
     func remove(_ number: UInt64) { polls[number] = nil }
 
-    /// Follows a change of the identities of an account, or of all.
+    /// Follows a change of the identities or keys of an account, or of all.
     func noteIdentities(of changed: AccountID?) {
         review { changed == nil || $0.call.caller.account == changed || $0.resource.account == changed }
     }
@@ -49,6 +54,7 @@ final class LongPolls {
                 let queue = driver.queue(former.key)
             else { return false }
             return !queue.attributes.policy.hasSameTexts(as: former.attributes.policy) || queue.tags != former.tags
+                || keys?.key(of: KeyedResource(queue.key)) != nil
         }
     }
 
@@ -71,9 +77,10 @@ final class LongPolls {
         polls[number]?.isDue = false
         guard let poll = polls[number], let token = poll.token, let key = poll.request.address?.key else { return }
         let resource: PolicyResource = Resolved<QueueKey>(key, in: driver).resource
-        guard poll.request.access.forBackgroundStep.refusal(of: DeclaredAction.receive.name, on: resource) != nil else {
-            return
-        }
+        var user: KeyUser = poll.request.call.keyUser
+        user.work = user.work?.successor()
+        guard poll.request.refusalAfterWait(on: resource) != nil || keys?.fault(of: key, .receive, by: user) != nil
+        else { return }
         driver.endWait(token)
     }
 }

@@ -54,7 +54,7 @@ public final class QueueService: APIService {
 
     /// Makes changes of policies hold for the long polls that are waiting. Without it, they are authorized only when they begin.
     package func reviewLongPolls(after decider: PolicyDecider, on clock: any ClockPort) {
-        let polls: LongPolls = LongPolls(driver: driver, clock: clock)
+        let polls: LongPolls = LongPolls(driver: driver, keys: keys, clock: clock)
         longPolls = polls
         decider.changeObservers.append { [weak polls] in polls?.noteIdentities(of: $0) }
         driver.onRecord = { [weak polls, earlier = driver.onRecord] key, bytes, account in

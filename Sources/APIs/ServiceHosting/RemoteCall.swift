@@ -220,6 +220,7 @@ final class RemoteCall {
     private func fail(_ failure: CallFailure) {
         if failure.mayHaveArrived, !operation.isRead { return respond(.failure(lost(failure.message))) }
         // The owner has moved into this cell. Or nobody hosts it, and the operation has its own error for a missing resource.
+        // The policy engine refuses what a removed account has left here.
         if !router.context.isRemote(owner) || failure.code == .noRoute && isOwnerAbsent { return runHere() }
         // Release 0.3.0 has this text for an operation that it does not take from other cells.
         let isUnknown: Bool = failure.message == "The request names no resource of account \(owner)."

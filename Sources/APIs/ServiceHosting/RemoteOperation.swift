@@ -86,6 +86,7 @@ struct RemoteOperation {
         fields["detached"] = detached.map { .object(["field": .string($0.field), "bytes": .integer($0.bytes)]) }
         fields["token"] = call.token?.json
         fields["isSecure"] = .bool(call.isSecure)
+        if call.caller.isOwnWork { fields["isOwnWork"] = true }
         fields["input"] = .object(call.input)
         return JSONValue.object(fields).bytes
     }
@@ -112,6 +113,7 @@ extension RemoteOperation {
             organization: incoming.organization
         )
         caller.source = principal.sourceARN.isEmpty ? nil : principal.sourceARN
+        caller.isOwnWork = fields["isOwnWork"]?.bool == true && PolicyDecider.isRoot(principal.name)
         self.name = name
         checkedKey = fields["checkedKey"]?.string
         note = fields["note"]?.object

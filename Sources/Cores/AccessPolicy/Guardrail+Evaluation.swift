@@ -49,6 +49,14 @@ package struct BindingGuardrails {
         return ApplicablePolicies(resource: nil, resourceAccount: account, identity: .policies(all))
     }
 
+    /// Those with one value of ``Guardrail/bindsOwnWorkAsRoot``.
+    package func bindingOwnWork(asRoot: Bool) -> BindingGuardrails {
+        var part: BindingGuardrails = BindingGuardrails()
+        part.ofPrincipal = ofPrincipal.filter { $0.bindsOwnWorkAsRoot == asRoot }
+        part.ofResource = ofResource.filter { $0.bindsOwnWorkAsRoot == asRoot }
+        return part
+    }
+
     /// The first statement that denies a request, or else the first that may. Nil if none does.
     package func match(_ request: AuthorizationRequest) -> GuardrailMatch? {
         var open: GuardrailMatch?

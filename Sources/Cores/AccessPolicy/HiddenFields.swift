@@ -12,14 +12,7 @@ extension ApplicablePolicies {
         var own: ApplicablePolicies = self
         own.resource = nil
         if own.uses(.field) { return true }
-        guard let tables = resource?.tables else { return false }
-        let isVariable: Bool = tables.templates.contains { $0.variables.contains(.field) }
-        let statements: [CompiledStatement] = tables.statements.filter { statement in
-            tables.actionMatches(statement, request)
-                && tables.principalMatch(statement, request.principal.storage) != PrincipalMatch.none
-                && (isVariable || tables.dependsOnlyOnField(statement, request))
-        }
-        if statements.isEmpty { return false }
+        guard let tables = resource?.tables, !tables.statements(aboutFieldsOf: request).isEmpty else { return false }
         // An Allow of some fields hides nothing from a caller who is allowed all of them in another way.
         var anyField: AuthorizationRequest = request
         anyField.unknownKeys.insert(.field)
@@ -27,7 +20,29 @@ extension ApplicablePolicies {
     }
 }
 
+extension BindingGuardrails {
+    /// Whether a statement that applies to the caller and to the bus hides a field. A guardrail that cannot be read may hide any.
+    package func hidesFields(from request: AuthorizationRequest) -> Bool {
+        func hides(_ guardrail: Guardrail, hasPrincipals: Bool) -> Bool {
+            guard let tables = guardrail.policy?.tables else { return true }
+            return tables.statements(aboutFieldsOf: request).contains { $0.hasPrincipals == hasPrincipals }
+        }
+        return ofPrincipal.contains { hides($0, hasPrincipals: false) }
+            || ofResource.contains { hides($0, hasPrincipals: true) }
+    }
+}
+
 extension PolicyTables {
+    /// The statements whose effect on a request may depend on the field.
+    fileprivate func statements(aboutFieldsOf request: AuthorizationRequest) -> [CompiledStatement] {
+        let isVariable: Bool = templates.contains { $0.variables.contains(.field) }
+        return statements.filter { statement in
+            actionMatches(statement, request)
+                && principalMatch(statement, request.principal.storage) != PrincipalMatch.none
+                && (isVariable || dependsOnlyOnField(statement, request))
+        }
+    }
+
     /// Whether a statement has a condition on the field, and its resource and its other conditions match.
     fileprivate func dependsOnlyOnField(_ statement: CompiledStatement, _ request: AuthorizationRequest) -> Bool {
         var usesField: Bool = false

@@ -92,7 +92,7 @@ public struct Principal: Sendable, Equatable, CustomStringConvertible {
 
     /// What kind of principal this is.
     public var kind: Kind { storage.kind }
-    /// The account it belongs to; nil for services.
+    /// The account it belongs to; nil for a service that works for none.
     public var account: AccountID? { storage.account }
     /// Its ARN: for a session the assumed-role ARN, for a service its name.
     public var arn: String { storage.arn }
@@ -169,6 +169,24 @@ public struct Principal: Sendable, Equatable, CustomStringConvertible {
                 arn: name,
                 roleARN: "",
                 rootARN: "",
+                attributes: PrincipalAttributes(),
+                context: context
+            )
+        )
+    }
+
+    /// A service that works for an account without a role. Statements that name the account match it too, but it is not the root user.
+    package static func service(_ name: String, for account: AccountID) -> Principal {
+        var context: RequestContext = service(name).storage.context
+        context.add(ConditionKey(.principalAccount), account.description)
+        return Principal(
+            storage: Storage(
+                kind: .service,
+                account: account,
+                arn: name,
+                roleARN: "",
+                rootARN: "arn:aws:iam::\(account):root",
+                partitionEnd: "arn:aws".utf8.count,
                 attributes: PrincipalAttributes(),
                 context: context
             )

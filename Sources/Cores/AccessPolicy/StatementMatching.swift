@@ -46,7 +46,7 @@ extension PolicyTables {
             guard principal.account != nil else { return .none }
             let name = pool.span.extracting(named.text.range)
             if matches(name, principal.rootARN, principal) { return .account }
-            if matches(name, principal.arn, principal) { return .direct }
+            if principal.kind != .service, matches(name, principal.arn, principal) { return .direct }
             guard principal.kind == .roleSession else { return .none }
             return matches(name, principal.roleARN, principal) ? .role : .none
         case .service:
@@ -98,7 +98,8 @@ extension PolicyTables {
         }
         guard statement.isDeny else { return byItself || byRole || byAccount }
         switch principal.kind {
-        case .service, .federated: return byItself
+        case .service: return byItself || byAccount
+        case .federated: return byItself
         case .root: return byAccount
         case .user: return byItself && byAccount
         case .roleSession: return byItself && byRole && byAccount

@@ -43,3 +43,11 @@ extension MemoryLedger {
         owner.add(bytes, for: .resources)
     }
 }
+
+extension MemoryLedger {
+    /// The accounts of which the node has resources, in no order.
+    package var owners: [AccountID] { accounts.keys.filter(hasResources(of:)) }
+
+    /// Whether the node has a resource of an account.
+    package func hasResources(of account: AccountID) -> Bool { accounts[account]?.bytes(for: .resources) ?? 0 > 0 }
+}

@@ -3,6 +3,16 @@ import SansIO
 
 /// One event for a bus of a remote cell, or one message for a queue or a function, with what the sender claims about it.
 public struct ForwardEntry: Sendable, Equatable {
+    /// How an event that is put directly has come to the sending cell.
+    public enum Arrival: UInt8, Sendable {
+        /// From a client that uses TLS. Version 0.4.0 states nothing else.
+        case secure = 0
+        /// From a client that does not use TLS.
+        case insecure = 1
+        /// The cell puts it for the account, without a client.
+        case ownWork = 2
+    }
+
     /// Identifies the delivery; the same for every attempt.
     public var id: DeliveryID
     /// The trace header, or empty.
@@ -18,6 +28,8 @@ public struct ForwardEntry: Sendable, Equatable {
     public var predecessor: UInt64?
     /// The ids of the delivery before its account moved, as ``FormerDelivery`` writes them.
     public var formerIDs: [UInt8] = []
+    /// It counts only if the entry ``isDirect``.
+    public var arrival: Arrival = .secure
     /// What the entries of one rule have in common. It is shared, so that copying an entry copies no strings.
     private(set) var claims: EntryClaims
 
@@ -112,9 +124,9 @@ public struct ForwardEntry: Sendable, Equatable {
     /// Whether a caller puts the event directly to the receiving bus, instead of a rule that forwards it.
     public var isDirect: Bool { claims.texts.rule.isEmpty }
 
-    /// Whether another entry names the same account, principal, rule and buses, byte for byte.
+    /// Whether another entry names the same account, principal, arrival, rule and buses, byte for byte.
     public func claimsTheSame(as other: ForwardEntry) -> Bool {
-        claims === other.claims || claims.texts.areSame(as: other.claims.texts)
+        arrival == other.arrival && (claims === other.claims || claims.texts.areSame(as: other.claims.texts))
     }
 
     /// Whether the entries share their claims. Equal claims need not be shared.
@@ -198,6 +210,7 @@ enum EntryTag {
     static let traceHeader: UInt8 = 129
     static let epoch: UInt8 = 130
     static let formerIDs: UInt8 = 131
+    static let arrival: UInt8 = 132
 
     /// Whether a field belongs to ``EntryClaims``.
     static func isClaim(_ tag: UInt8) -> Bool { tag >= sourceAccount && tag <= rule }
@@ -215,6 +228,7 @@ extension ForwardEntry {
         if epoch != 0 { bytes.appendField(EntryTag.epoch, number: epoch) }
         if let predecessor { bytes.appendField(EntryTag.distance, number: id.event &- predecessor) }
         if !formerIDs.isEmpty { bytes.appendField(EntryTag.formerIDs, formerIDs) }
+        if arrival != .secure { bytes.appendField(EntryTag.arrival, [arrival.rawValue]) }
         bytes.appendField(isMessage ? EntryTag.message : EntryTag.envelope, content)
     }
 
@@ -332,6 +346,7 @@ private struct EntryDraft {
     private var epoch: UInt64 = 0
     private var distance: UInt64?
     private var formerIDs: [UInt8] = []
+    private var arrival: ForwardEntry.Arrival = .secure
 
     init(bytes: [UInt8], limits: FrameLimits) {
         self.bytes = bytes
@@ -368,6 +383,8 @@ private struct EntryDraft {
         case EntryTag.epoch: epoch = try reader.number(UInt64.self, value, "the epoch")
         case EntryTag.distance: distance = try reader.number(UInt64.self, value, "the predecessor")
         case EntryTag.formerIDs: formerIDs = Array(bytes[value].prefix(limits.textBytes))
+        // A way that only a later release knows must not pass for a secure one.
+        case EntryTag.arrival: arrival = bytes[value].first.flatMap { ForwardEntry.Arrival(rawValue: $0) } ?? .insecure
         case EntryTag.envelope where envelope != nil, EntryTag.message where envelope != nil:
             throw FrameError(.malformed, "an entry has both an event and a message")
         case EntryTag.message:
@@ -400,6 +417,7 @@ private struct EntryDraft {
         var entry = ForwardEntry(id: id, claims: claims, traceHeader: traceHeader, content: bytes[envelope])
         entry.isMessage = seen & (1 << UInt32(EntryTag.message)) != 0
         (entry.epoch, entry.predecessor, entry.formerIDs) = (epoch, distance.map { id.event &- $0 }, formerIDs)
+        entry.arrival = arrival
         return entry
     }
 

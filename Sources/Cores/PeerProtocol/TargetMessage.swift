@@ -30,6 +30,9 @@ public struct TargetMessage: Sendable, Equatable {
     public var attributes: [Attribute] = []
     /// What a dead letter keeps for a redrive. Only the sending cell acts on it.
     public var keptDelivery: [UInt8]?
+    /// The queue's key as the sender has checked it, or empty if it knows none. A receiver with another key responds with
+    /// ``TargetVerdict/resend`` and that key. Nil if the sender has nothing to check.
+    public var checkedKey: String?
 
     /// The largest encoded message. A dead letter can contain both an event and its transformed payload.
     public static let maximumBytes: Int = 3 << 20
@@ -42,6 +45,7 @@ public struct TargetMessage: Sendable, Equatable {
         static let predecessor: UInt8 = 4
         static let attribute: UInt8 = 5
         static let keptDelivery: UInt8 = 6
+        static let checkedKey: UInt8 = 129
     }
 
     /// Creates a message.
@@ -62,6 +66,7 @@ public struct TargetMessage: Sendable, Equatable {
         if let predecessor { bytes.appendField(Tag.predecessor, number: predecessor) }
         for attribute in attributes { bytes.appendField(Tag.attribute, "\(attribute.name)=\(attribute.value)".utf8) }
         if let keptDelivery { bytes.appendField(Tag.keptDelivery, keptDelivery) }
+        if let checkedKey { bytes.appendField(Tag.checkedKey, checkedKey.utf8) }
         if let payload { bytes.appendField(Tag.payload, payload) }
         return bytes
     }
@@ -78,6 +83,7 @@ public struct TargetMessage: Sendable, Equatable {
             case Tag.predecessor where predecessor == nil:
                 predecessor = try reader.number(UInt64.self, value, "the predecessor")
             case Tag.keptDelivery where keptDelivery == nil: keptDelivery = Array(bytes[value])
+            case Tag.checkedKey: checkedKey = try reader.text(value, limit: 1_024, "the checked key")
             case Tag.attribute where attributes.count < Self.maximumAttributes:
                 guard let mark = bytes[value].firstIndex(of: UInt8(ascii: "=")) else {
                     throw FrameError(.malformed, "an attribute has no value")

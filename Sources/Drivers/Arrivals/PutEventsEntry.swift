@@ -106,7 +106,7 @@ public struct EventPutter {
     public let region: String
     /// The time of the call.
     public let now: Timestamp
-    let requestOrigin: RequestOrigin
+    package let requestOrigin: RequestOrigin
     let isRoot: Bool
     /// The origin of events that have no time of their own.
     package let origin: EventOrigin

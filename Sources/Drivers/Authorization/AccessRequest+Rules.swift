@@ -34,6 +34,19 @@ extension AccessRequest {
         return [grant, request]
     }
 
+    /// Whether Busbar itself acts for the account without a role. Tenants' policies see the account's root, and guardrails a service.
+    var isOwnWork: Bool {
+        switch origin {
+        case .service: break
+        case .client(let connection) where connection.isOwnWork: break
+        case .client, .simulation: return false
+        }
+        switch subject {
+        case .principal(let arn, _), .remote(let arn, _, _, _): return PolicyDecider.isRoot(arn)
+        case .role, .session, .service: return false
+        }
+    }
+
     /// Whether an action has two ``checks(subject:action:resource:origin:keys:)``. Otherwise, the plain request is the only one.
     package static func isGrantedOnAll(_ action: String, of subject: Subject, on resource: PolicyResource) -> Bool {
         action.utf8.span.starts(with: "events:") && subject.account == resource.account
@@ -42,6 +55,11 @@ extension AccessRequest {
 }
 
 extension AccessRequest.Subject {
+    /// The root of an account of this cell. A request gives it the partition of its resource.
+    package static func root(of account: AccountID) -> Self {
+        .principal(arn: "arn:aws:iam::\(account):root", account: account)
+    }
+
     /// The account of the principal, or the one for which a service acts.
     package var account: AccountID {
         switch self {

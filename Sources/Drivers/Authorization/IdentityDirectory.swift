@@ -147,7 +147,7 @@ public struct IdentityDirectory: Sendable {
     }
 
     /// Whether the configuration declares the account.
-    func declares(_ account: AccountID) -> Bool { accounts[account] != nil }
+    package func declares(_ account: AccountID) -> Bool { accounts[account] != nil }
 
     func role(_ arn: String) -> Role? {
         if let role = roles[arn] { return role.arn.utf8.elementsEqual(arn.utf8) ? role : nil }

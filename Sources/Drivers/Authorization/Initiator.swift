@@ -3,9 +3,9 @@ import SansIO
 /// What is known about events that a replay, a rule, a schedule or a pipe puts to a bus.
 package struct CausedEvents {
     /// The possible sources; empty for any.
-    let sources: [String]
+    package let sources: [String]
     /// The possible detail types; empty for any.
-    let detailTypes: [String]
+    package let detailTypes: [String]
     let isFromRule: Bool
 
     package init(sources: [String] = [], detailTypes: [String] = [], isFromRule: Bool) {

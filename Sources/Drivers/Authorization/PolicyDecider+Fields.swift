@@ -4,7 +4,7 @@ import SansIO
 extension PolicyDecider {
     /// Whether `busbar:Member` may hide a field of events from the subject. True if the policies cannot be asked.
     public func hidesFields(from request: AccessRequest, work: WorkBudget) -> Bool {
-        if guardrailsUse(["busbar:Member"], for: request) { return true }
+        if guardrailsHideFields(from: request, work: work) { return true }
         if let rehearsal, rehearsal.work === work { return !answer(.fields, request, in: rehearsal).isAllowed }
         return evaluateFields(request, work: work)
     }

@@ -4,6 +4,9 @@ import SansIO
 
 /// The operator's guardrails (decision 82). They are asked before all other policies, and their answers are never cached.
 extension PolicyDecider {
+    /// The principal that guardrails see for Busbar's own work.
+    private static let ownService: String = "events.amazonaws.com"
+
     /// The guardrails in force.
     public var guardrails: GuardrailSet { bindings?.guardrails ?? GuardrailSet() }
 
@@ -90,15 +93,61 @@ extension PolicyDecider {
         guard bindings != nil else { return nil }
         let binding: BindingGuardrails = self.binding(request, only: kind)
         guard !binding.isEmpty else { return nil }
-        let account: AccountID = request.subject.account
-        // The other policies refuse a subject that does not exist.
-        let actor: Principal =
-            principal ?? identities.identity(request.subject)?.principal ?? directory.root(account).principal
+        guard request.isOwnWork else {
+            return finding(for: request, by: principal ?? actor(of: request), under: binding, work: work)
+        }
+        let service: Principal = .service(Self.ownService, for: request.subject.account)
+        let present: GuardrailFinding? = finding(
+            for: request,
+            by: service,
+            under: binding.bindingOwnWork(asRoot: false),
+            work: work
+        )
+        if present?.match?.outcome == .denies { return present }
+        return finding(for: request, by: actor(of: request), under: binding.bindingOwnWork(asRoot: true), work: work)
+            ?? present
+    }
+
+    /// Whether a guardrail hides a field of the events of a bus from the subject.
+    func guardrailsHideFields(from request: AccessRequest, work: WorkBudget) -> Bool {
+        guard guardrailsUse(["busbar:Member"], for: request) else { return false }
+        let binding: BindingGuardrails = self.binding(request, only: nil)
+        let policies: ApplicablePolicies = binding.policies(of: request.resourceAccount)
+        var question: AuthorizationRequest = guardrailQuestion(request, by: actor(of: request), for: policies)
+        if isHostedElsewhere(request.owner) { question.unknownKeys.insert(.resourceTags) }
+        return !policies.spend(on: question, from: work) || binding.hidesFields(from: question)
+    }
+
+    /// The other policies refuse a subject that does not exist.
+    private func actor(of request: AccessRequest) -> Principal {
+        identities.identity(request.subject)?.principal ?? directory.root(request.subject.account).principal
+    }
+
+    private func guardrailQuestion(_ request: AccessRequest, by actor: Principal, for policies: ApplicablePolicies)
+        -> AuthorizationRequest
+    {
         var question: AuthorizationRequest = authorizationRequest(request, by: actor)
         if request.isInRemoteCell { question.unknownKeys.insert(.resourceTags) }
-        let policies: ApplicablePolicies = binding.policies(of: request.resourceAccount)
+        if actor.kind == .service {
+            // The usual Deny by address tests this key to spare what services do.
+            question.context.remove(.viaAWSService)
+            question.unknownKeys.subtract([.sourceAddress, .clientHeaders])
+        }
         addOwnerKeys(of: request, to: &question, for: policies)
         addActingAccountKeys(of: request, to: &question, for: policies)
+        return question
+    }
+
+    private func finding(
+        for request: AccessRequest,
+        by actor: Principal,
+        under binding: BindingGuardrails,
+        work: WorkBudget
+    ) -> GuardrailFinding? {
+        guard !binding.isEmpty else { return nil }
+        let account: AccountID = request.subject.account
+        let policies: ApplicablePolicies = binding.policies(of: request.resourceAccount)
+        let question: AuthorizationRequest = guardrailQuestion(request, by: actor, for: policies)
         guard policies.spend(on: question, from: work) else {
             return GuardrailFinding(text: Self.excess(request), match: nil)
         }
@@ -128,7 +177,9 @@ extension PolicyDecider {
 
     /// The configuration and the registry both count, so that an edge cannot leave its organization by editing its file.
     private func attached(to account: AccountID) -> [Guardrail] {
-        bindings?.attached(to: account) { [organization(of: account), places?.place(of: account).organization] } ?? []
+        bindings?.attached(to: account) {
+            [organization(of: account), places?.place(of: account).organization, formerOrganization(of: account)]
+        } ?? []
     }
 
     /// Why the guardrails of a role's account do not let a service assume it. Those of the source's account bind what the role does.

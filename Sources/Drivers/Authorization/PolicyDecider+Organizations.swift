@@ -8,10 +8,11 @@ extension PolicyDecider {
     static let resourceOrganizationKey: String = "aws:ResourceOrgID"
     static let resourcePathsKey: String = "aws:ResourceOrgPaths"
 
-    /// The organization of an account: as this cell's configuration declares it, or else as the registry has it.
+    /// The organization of an account: as this cell's configuration declares it, as the registry has it, or as it was before the account's removal.
     public func place(of account: AccountID) -> AccountPlace {
         if let declared = organization(of: account) { return .member(declared) }
         let registered: AccountPlace = places?.place(of: account) ?? .outside
+        if registered.organization == nil, let former = formerOrganization(of: account) { return .member(former) }
         return registered == .unknown && directory.declares(account) ? .outside : registered
     }
 

@@ -50,9 +50,13 @@ public final class PolicyDecider: AccessDecider {
     var bindings: GuardrailBindings?
     var places: (any AccountPlaces)?
     var isSupposing: Bool = false
+    /// The accounts whose data this cell keeps without hosting them, with the organization that each had last.
+    var removedAccounts: [AccountID: AccountPlace] = [:]
+    /// Whether another cell is known to host an account.
+    package var isHostedElsewhere: (AccountID) -> Bool = { _ in false }
     /// Called when guardrails may refuse more than before, so that calls which wait are authorized anew.
     package var guardrailObservers: [(PolicyDecider) -> Void] = []
-    /// Called when the identities of an account change; with nil for declared identities and guardrails. It must decide nothing.
+    /// Called when the identities, access keys, KMS keys or state of an account change; with nil for declared identities and guardrails. It must decide nothing.
     package var changeObservers: [(AccountID?) -> Void] = []
     private var compiled: PolicyCache
     /// By the spelling in requests.
@@ -85,12 +89,23 @@ public final class PolicyDecider: AccessDecider {
         noteChange(of: account)
     }
 
-    func noteChange(of account: AccountID?) {
+    /// Has the calls that wait for an account, or for its resources, authorized anew.
+    package func noteChange(of account: AccountID?) {
         for observer in changeObservers { observer(account) }
     }
 
     /// Decides a request.
     public func decide(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {
+        let verdict: AccessVerdict = decideByPolicies(request, work: work)
+        // Only a caller whom the policies allow learns of a removal.
+        guard !removedAccounts.isEmpty, verdict.isAllowed, let text = removalRefusal(of: request) else {
+            return verdict
+        }
+        return .denied(text)
+    }
+
+    @inline(__always)
+    private func decideByPolicies(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {
         if bindings != nil, let text = guardrailRefusal(of: request, work: work) { return .denied(text) }
         // Without a policy nothing else can refuse the owner's root (spec: control §8.8). This is the case for every local event.
         if request.policy == nil, case .principal(let arn, let account) = request.subject,
@@ -162,6 +177,9 @@ public final class PolicyDecider: AccessDecider {
         case .ask(let question, let policies):
             let reasons: PolicyExplanation = PolicyEvaluator.explain(question, under: policies)
             if let text = undecidedText(of: request, question, reasons.decision, under: policies) {
+                return AccessExplanation(verdict: .denied(text), lines: ["undecided: \(text)"])
+            }
+            if reasons.decision.isAllowed, let text = removalRefusal(of: request) {
                 return AccessExplanation(verdict: .denied(text), lines: ["undecided: \(text)"])
             }
             var explanation = AccessExplanation(reasons, of: question)

@@ -14,6 +14,8 @@ public enum RequestOrigin: Sendable, Equatable {
         public let referer: String
         /// The region that was called. It counts only for a resource without a region.
         public let region: String
+        /// Whether there is no client, because Busbar itself acts in the name of an account's root.
+        package fileprivate(set) var isOwnWork: Bool = false
 
         /// Describes a connection.
         public init(address: String, isSecure: Bool, userAgent: String, referer: String, region: String) {
@@ -32,9 +34,16 @@ public enum RequestOrigin: Sendable, Equatable {
     /// IAM's policy simulator, whose caller states the keys of the connection.
     case simulation
 
-    /// A node acts without a client's connection and names no source: it polls, replays, or passes on a call of another cell.
+    /// A node acts without a client's connection and names no source: it polls, or passes on a call of another cell.
     public static func node(in region: String) -> RequestOrigin {
         .client(Connection(address: "", isSecure: true, userAgent: "", referer: "", region: region))
+    }
+
+    /// Busbar itself acts in the name of an account's root and names no source: for a replay, a partner, a template or an operator.
+    package static func ownWork(in region: String) -> RequestOrigin {
+        var connection: Connection = Connection(address: "", isSecure: true, userAgent: "", referer: "", region: region)
+        connection.isOwnWork = true
+        return .client(connection)
     }
 
     /// The ARN of the resource for which a service acts.

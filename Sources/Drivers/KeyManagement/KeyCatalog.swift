@@ -60,7 +60,9 @@ package final class KeyCatalog {
             addresses[arn] = keys[address] == nil ? nil : address
             refusals.forget(arn)
             onChange(arn)
+            decider.noteChange(of: address.account)
         }
+        aliases.onChange = { decider.noteChange(of: $0.account) }
         aliases.onReplace = { [weak self] in self?.index($0, $1, $2) }
     }
 

@@ -8,7 +8,7 @@ package protocol BatchHandler: AnyObject {
     /// How many batches it can run at once, or why it can run none. The poller then receives nothing, so that messages do not
     /// use up their receive counts.
     var capacity: Result<Int, DeliveryFailure> { get }
-    /// Why messages that were received some time ago may no longer be handled; nil if they may, or if the handler checks each batch.
+    /// Why messages that were received some time ago may no longer be handled; nil if they may.
     var refusalAfterWait: DeliveryFailure? { get }
     /// Runs a batch. Completes exactly once and within a bounded time, possibly inside this call.
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void)

@@ -21,6 +21,9 @@ package final class HostedQueue: QueueSource {
     private let reader: () -> QueueReader?
     private var endLongPoll: (() -> Void)?
 
+    /// Why a receive would be refused now; nil if it would not.
+    package var refusalToReceive: DeliveryFailure? { router.flatMap { reader()?.refusal(toReceiveFrom: key, in: $0) } }
+
     /// `reader` returns nil while there is no role.
     package init(_ key: QueueKey, router: EventRouter, pollers: PollerRegistry, reader: @escaping () -> QueueReader?) {
         self.key = key

@@ -66,16 +66,18 @@ extension QueueDriver {
     ///   - after: only messages with a higher key are read; nil for all.
     ///   - limit: how many to read at most.
     ///   - bytes: how many bytes they may have together; one is read however large it is.
+    ///   - needsKey: false for a caller who hands out no content, so that an unavailable key does not stop it.
     ///   - completion: receives them.
     public func look(
         into key: QueueKey,
         after: MessageKey?,
         limit: Int,
         bytes: UInt64,
+        needsKey: Bool = true,
         completion: @escaping (Result<[QueuedMessage], QueueFault>) -> Void
     ) {
         guard let state = stateIncludingKept(key) else { return completion(.failure(.noSuchQueue)) }
-        if let fault = keyFault(key) { return completion(.failure(.key(fault))) }
+        if needsKey, let fault = keyFault(key) { return completion(.failure(.key(fault))) }
         state.usage.memory.reserveRead(Int(bytes)) { [store, clock] reservation in
             store.messages(queue: state.queue.number, after: after, limit: limit, within: reservation) { result in
                 let now = clock.now

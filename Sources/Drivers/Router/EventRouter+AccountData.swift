@@ -33,7 +33,7 @@ extension EventRouter {
             context.catalog.state.hasSubscribers(account)
         }
         let services: [any DurableService] = [
-            context.suspensions,
+            context.suspensions, context.accounts,
             keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             context.movedRetentions, context.formerTargets,
@@ -57,6 +57,7 @@ extension EventRouter {
     }
 
     func accountChanged(_ account: AccountID) {
+        context.accounts.review(account)
         for service in durableServices.all { service.accountChanged(account) }
         for observer in accountObservers { observer(account) }
     }

@@ -93,6 +93,7 @@ extension EventRouter {
         completion: @escaping (Result<StartReport, StoreError>) -> Void
     ) {
         var report = report
+        context.accounts.reviewAll()
         targets.delivery.start(ignoring: context.duplicates.keys) { [self] result in
             guard case .success(let backlogs) = result else {
                 if case .failure(let error) = result { completion(.failure(error)) }

@@ -116,7 +116,7 @@ extension EventRouter {
             let sequence = attempt?.sequence(of: 0) ?? context.store.nextSequence()
             // If this number were used again after a crash, the remote cell would take the later event for a duplicate.
             if let error = context.store.unreserved { return completion(.internalFailure(error.reason)) }
-            let forward = ForwardEntry(
+            var forward = ForwardEntry(
                 id: DeliveryID(event: sequence, target: 0),
                 sourceAccount: putter.account,
                 principal: putter.arn,
@@ -127,6 +127,7 @@ extension EventRouter {
                 traceHeader: entry.traceHeader ?? "",
                 envelope: envelope
             )
+            forward.arrival = putter.requestOrigin.arrival
             forwarder.forward(forward, to: address.account, deadline: deadline) { [self] result in
                 completion(answer(to: result, id: id, envelope, address, putter))
             }

@@ -159,7 +159,10 @@ public final class EventRouter {
         let former = catalog.state.accounts
         let added = catalog.host(accounts)
         let changed = former.symmetricDifference(catalog.state.accounts)
-        for account in changed.sorted() { decider.invalidate(account) }
+        for account in changed.sorted() {
+            context.accounts.review(account)
+            decider.invalidate(account)
+        }
         targets.hostingChanged(of: changed)
         if isServing { for account in changed.sorted() { accountChanged(account) } }
         if isServing, !added.isEmpty { retryForwards(to: added.sorted()) }

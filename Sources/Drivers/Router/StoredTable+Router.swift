@@ -9,6 +9,7 @@ extension StoredTable {
         StoredTable(KeepOptOut.self),
         StoredTable(RoleBinding.self),
         StoredTable(SuspensionRecord.self),
+        StoredTable(AccountRow.self),
         StoredTable(QueueKey.configurationPrefix, .goesBack),
         StoredTable(QueueKey.keptPrefix, .goesBack),
         StoredTable("queue-removal/", .goesBack),

@@ -34,7 +34,10 @@ extension FunctionCatalog {
         completion: @escaping InvocationQueues.Completion
     ) {
         let trace: String = letter.content.traceHeader ?? ""
-        guard let kind else { return accept(letter.body, for: reference, traceHeader: trace, completion: completion) }
+        guard let kind else {
+            let key: SourceKey? = letter.sourceKey
+            return queues.accept(letter.body, for: reference, traceHeader: trace, under: key, completion: completion)
+        }
         let renewed: String = ResultPasses.renewed(trace)
         let event: StoredEvent = StoredEvent(hops: letter.hops, traceHeader: renewed, envelope: letter.body)
         queues.admit(

@@ -108,7 +108,11 @@ final class FunctionTarget: TargetKind {
         if let failure = refusal(reference) { return report(.all(attempts.count, .failed(failure))) }
         if target.revision.sendingFunction != nil { return store(attempts, for: reference, report: report) }
         let results = target.takePayloads(of: attempts, host: host) { index, payload in
-            let refusal: InvocationRefusal? = run(payload, of: reference) { report([DeliveryResult(index, $0)]) }
+            let key: SourceKey? = storedKey(of: payload)
+            if let obstacle = key?.obstacle(in: host.keys) { return obstacle }
+            let refusal: InvocationRefusal? = run(payload, of: reference) {
+                report([DeliveryResult(index, $0.redacted(under: key))])
+            }
             guard let refusal else { return nil }
             if refusal == .noWorker, workers.noteMissing(reference.function) {
                 host.notice(.noWorker(function: arn))
@@ -160,7 +164,9 @@ final class FunctionTarget: TargetKind {
         report: @escaping ([DeliveryResult]) -> Void
     ) {
         let known: [DeliveryResult] = target.takePayloads(of: attempts, host: host) { index, payload in
-            queues.accept(Array(payload.body), for: reference, traceHeader: payload.traceHeader) { result in
+            // The copy of another account is not under the key.
+            let key: SourceKey? = reference.function.account == target.account ? payload.piped?.sourceKey : nil
+            queues.accept(Array(payload.body), for: reference, traceHeader: payload.traceHeader, under: key) { result in
                 guard case .failure(let fault) = result else { return report([DeliveryResult(index, .delivered)]) }
                 report([DeliveryResult(index, .failed(DeliveryFailure(fault, of: reference.function)))])
             }
@@ -178,9 +184,16 @@ final class FunctionTarget: TargetKind {
             invocation.function = FunctionReference(reference.function, hops: payload.head.hops)
             invocation.requestID = payload.head.hops.dropFirst().first ?? id
         }
-        invocation.isUnderKey = host.keys.protects(target)
+        let isProtected: Bool = host.keys.protects(target)
+        invocation.sourceKey = isProtected ? SourceKey(of: target.revision, in: host.keys) : storedKey(of: payload)
+        invocation.isUnderKey = isProtected || invocation.sourceKey != nil
         invocation.traceHeader = payload.traceHeader
         return invocation
+    }
+
+    /// The key that a stored invocation has from the result of another function.
+    private func storedKey(of payload: TargetPayload) -> SourceKey? {
+        target.revision.isInvocation ? SourceKey(hops: payload.head.hops, of: target.account) : nil
     }
 
     /// The id that the function sees. All attempts of a delivery have the same, as on AWS, also after a restart and after the

@@ -42,12 +42,13 @@ final class InvocationQueues {
         context.catalog.state.asyncSettings(of: reference)
     }
 
-    /// Stores an invocation. Its hops are its qualifier, or an empty text, and then the request ID that it brings along.
+    /// Stores an invocation. Its hops are its qualifier, or an empty text, then the request ID that it brings along, and its key.
     func accept(
         _ payload: [UInt8],
         for reference: FunctionReference,
         traceHeader: String,
         requestID: String? = nil,
+        under key: SourceKey? = nil,
         completion: @escaping Completion
     ) {
         var hops: [String] = reference.qualifier.map { [$0] } ?? []
@@ -55,6 +56,9 @@ final class InvocationQueues {
         if settings(of: reference) != nil {
             targetID = Function.targetID(of: reference.qualifier ?? FunctionVersion.latest)
             if let requestID { hops = [reference.qualifier ?? "", requestID] }
+        }
+        if let key {
+            hops = [reference.qualifier ?? "", requestID ?? EventID.make(using: &context.generator), key.hop]
         }
         let event: StoredEvent = StoredEvent(hops: hops, traceHeader: traceHeader, envelope: payload)
         admit(Entry(targetID: targetID, event: event), of: reference.function, completion: completion)

@@ -26,7 +26,7 @@ struct InvocationRecord {
     var message: String = ""
 
     /// The delivery for one destination. Its hops are the qualifier or an empty text, and for a dead letter the values of its
-    /// attributes, which ``attributes(in:)`` reads.
+    /// attributes, which ``attributes(in:)`` reads. The last one is the ``SourceKey``, if there is one.
     func entry(_ kind: ResultKind, now: Timestamp, work: WorkBudget) -> InvocationQueues.Entry {
         var hops: [String] = [invocation.function.qualifier ?? ""]
         if kind == .deadLetter {
@@ -34,13 +34,14 @@ struct InvocationRecord {
             // Lambda's statuses for an error of the function, and for one that could not run.
             hops += [response == nil ? "429" : "200", text, invocation.requestID]
         }
+        if let key = invocation.sourceKey { hops.append(key.hop) }
         let body: [UInt8] = kind == .deadLetter ? Array(invocation.payload) : json(now: now)
         work.charge(body.count / 4)
         let event: StoredEvent = StoredEvent(hops: hops, traceHeader: invocation.traceHeader, envelope: body)
         return InvocationQueues.Entry(targetID: kind.rawValue, event: event)
     }
 
-    /// The message attributes of a dead letter; none for a record.
+    /// The message attributes of a dead letter.
     static func attributes(in hops: [String]) -> [(name: String, value: String)] {
         zip(["ErrorCode", "ErrorMessage", "RequestID"], hops.dropFirst()).map { (name: $0, value: $1) }
     }

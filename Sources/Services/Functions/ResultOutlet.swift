@@ -37,6 +37,8 @@ final class ResultOutlet {
     private func send(_ attempt: DeliveryAttempt, completion: @escaping (DeliveryOutcome) -> Void) {
         guard let head = StoredEvent.Head(of: attempt.event) else { return completion(.failed(.unreadable)) }
         let reference: FunctionReference = FunctionReference(function, hops: head.hops)
+        let key: SourceKey? = SourceKey(hops: head.hops, of: function.account)
+        if let obstacle = key?.obstacle(in: queues.context.keys) { return completion(obstacle) }
         guard let route = route(of: reference) else {
             return completion(.failed(.permanent("NO_RESOURCE", "\(reference.arn) has no \(kind.rawValue) any more.")))
         }
@@ -57,14 +59,15 @@ final class ResultOutlet {
         }
         // As with pipes, no trace is begun for a service outside the cluster.
         record.traceHeader = known == nil && route.sender.isExternal ? head.traceHeader : next.header
-        record.attributes = InvocationRecord.attributes(in: head.hops)
+        record.attributes = kind == .deadLetter ? InvocationRecord.attributes(in: head.hops) : []
+        record.sourceKey = key
         record.source = ResultEvent.source
         record.detailType = ResultEvent.detailType(isSuccess: kind == .success)
         record.resources = [route.destination, "\(function.arn):\(reference.qualifier ?? FunctionVersion.latest)"]
         route.sender.send([record]) { [kind] failures in
             guard var failure = failures[0] else { return completion(.delivered) }
             failure.message = failure.message.prefixed(by: "\(kind.rawValue) \(route.destination): ")
-            completion(.failed(failure))
+            completion(DeliveryOutcome.failed(failure).redacted(under: key, mayQuoteResponse: route.sender.isExternal))
         }
     }
 

@@ -8,22 +8,19 @@ import ServiceKit
 extension PartnerRequest {
     /// The response if guardrails refuse the entries; nil if they do not.
     ///
-    /// They see PutEvents of the partner's root on the customer's bus. The cell of each account asks about its own kind.
+    /// They see Busbar put the events to the customer's bus for the partner. The cell of each account asks about its own kind.
     func refusal(by kind: Guardrail.Kind, in router: EventRouter) -> EventsResponse? {
         let partner: AccountID = key.account
         guard !entries.isEmpty, router.decider.isGuarded(kind == .serviceControl ? partner : offer.customer) else {
             return nil
         }
-        let root: String = "arn:aws:iam::\(partner):root"
-        let organization: RemoteOrganization = router.context.statedOrganizations[partner]
+        let subject: AccessRequest.Subject = router.context.root(of: partner)
         let sender: EventSender = EventSender(
-            subject: router.catalog.state.accounts.contains(partner)
-                ? .principal(arn: root, account: partner)
-                : .remote(arn: root, session: "", account: partner, organization: organization),
-            name: root,
+            subject: subject,
+            name: subject.name,
             isRule: false,
             isRoot: true,
-            origin: .node(in: key.region)
+            origin: .ownWork(in: key.region)
         )
         let failure: DeliveryFailure? = router.intake.rules.guardrailFailure(
             of: IntakePath(to: bus, by: sender),

@@ -71,6 +71,8 @@ struct GuardrailCommand: ParsableCommand {
         /// A dry run asks all cells itself.
         func run(in group: LocalGroup) async throws {
             if dryRun { return try await run() }
+            // Standard input can be read only once.
+            if file != "-" { GuardrailDryRun.warnOfOpenings(by: try input(), in: group) }
             try await run(on: cells(in: group), of: group)
         }
 
@@ -126,6 +128,13 @@ struct GuardrailCommand: ParsableCommand {
                 [$0.name, $0.unmatched.joined(separator: " ")]
             }
             if !unmatched.isEmpty { lines += [""] + TextTable.lines([["NAME", "BINDS NO KNOWN ACCOUNT"]] + unmatched) }
+            let earlier: [String] = listing.guardrails.filter { $0.bindsOwnWorkAsRoot == true }.map(\.name)
+            if !earlier.isEmpty {
+                lines += [
+                    "", "Stored by version 0.4.0, so forwarding and replays count as the root user until put again:",
+                ]
+                lines += earlier
+            }
             if !listing.places.isEmpty {
                 lines +=
                     [""]

@@ -33,7 +33,8 @@ enum GuardrailDryRun {
         // An incomplete list must not look like the whole one.
         let isComplete: Bool = failures?.failed.isEmpty ?? true
         // The first cell issues the guardrails, and so knows most about their attachments.
-        for warning in answers.first?.view.warnings ?? [] { StandardStreams.say("Warning: \(warning)") }
+        let warnings: [String] = (answers.first?.view.warnings ?? []) + answers.flatMap { $0.view.opened ?? [] }
+        for warning in warnings { StandardStreams.say("Warning: \(warning)") }
         if json {
             print(JSONValue.object(object(answers)).text)
         } else {
@@ -41,6 +42,19 @@ enum GuardrailDryRun {
         }
         StandardStreams.say("Nothing was changed. If there are further cells or edges, examine each with --admin.")
         try failures?.reportFailures()
+    }
+
+    /// Lists the routes that open in the other cells of a group. Only a guardrail of version 0.4.0 has any, and only before it is replaced.
+    static func warnOfOpenings(by input: GuardrailInput, in group: LocalGroup) {
+        let answers: GroupAnswers<[String]> = group.ask { (cell: GroupCell) throws -> [String] in
+            let listing: GuardrailListing = try cell.client().call(\.guardrails)
+            let isAffected: Bool = listing.guardrails.contains {
+                $0.name == input.name && $0.bindsOwnWorkAsRoot == true
+            }
+            guard isAffected, listing.source != nil else { return [] }
+            return try cell.client().call(\.guardrailDryRun, input).opened ?? []
+        }
+        for line in answers.found.flatMap(\.value) { StandardStreams.say("Warning: \(line)") }
     }
 
     private static func object(_ answers: [Answer]) -> JSONObject {

@@ -30,7 +30,7 @@ struct FleetCaller {
         }
         if let excess = usage.beginCall(bytes: 0) { return finish(.failure(AWSError(.throttling, excess.description))) }
         let call = APICall(
-            caller: Caller.root(of: piece.account).named(in: piece.region),
+            caller: Caller.ownWork(for: piece.account).named(in: piece.region),
             region: piece.region,
             requestID: EventID.make(using: &front.generator),
             now: front.clock.now,

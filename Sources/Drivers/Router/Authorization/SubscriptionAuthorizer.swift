@@ -110,18 +110,9 @@ package struct SubscriptionAuthorizer {
         -> Refusal?
     {
         guard context.decider.isGuarded(bus.account) else { return nil }
-        var request: AccessRequest = AccessRequest(
-            subject: .principal(arn: "arn:aws:iam::\(bus.account):root", account: bus.account),
-            action: IntakePath.action,
-            resource: context.resources.bus(target).resource,
-            origin: .service(sourceARN: bus.ruleARN(name), account: bus.account),
-            keys: [("events:eventBusInvocation", ["true"])]
-        )
-        request.isInRemoteCell = context.isRemote(target.account)
-        guard !context.decider.guardrailsUse(["events:source", "events:detail-type"], for: request) else { return nil }
-        return context.decider.guardrailRefusal(of: request, only: .serviceControl, work: work).map {
-            Refusal(.guardrail, $0)
-        }
+        let hop: BusHop = BusHop(rule: bus.ruleARN(name), of: bus.account, to: target)
+        guard !hop.dependsOnEvent(in: context) else { return nil }
+        return hop.refusalToLeave(in: context, work: work).map { Refusal(.guardrail, $0) }
     }
 
     /// Checks all that this cell knows, except the permissions of the role.

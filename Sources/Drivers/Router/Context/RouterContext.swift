@@ -39,6 +39,12 @@ package final class RouterContext {
         letterRetention: settings.keptLetters.retention
     )
     private(set) lazy var suspensions: Suspensions = Suspensions(resourceStorage, catalog: catalog, clock: clock)
+    /// The state and the organization of each account.
+    package private(set) lazy var accounts: AccountRecords = AccountRecords(
+        resourceStorage,
+        catalog: catalog,
+        decider: decider
+    ) { [weak self] in self?.notice(.storeFailed($0)) }
     package private(set) lazy var roleBindings: RoleBindings = RoleBindings(resourceStorage)
     package let knownAccounts: KnownAccounts
     package let formerTargets: FormerTargets
@@ -158,6 +164,9 @@ package final class RouterContext {
         (secretGenerator, tracer) = (environment.secrets, environment.tracer)
         history = environment.history.map { EventHistory($0, clock: clock, memory: ledger.memory) }
         forwarder?.organization = { decider.organization(of: $0) }
+        decider.isHostedElsewhere = { [weak forwarder, weak catalog] in
+            catalog?.state.accounts.contains($0) == false && forwarder?.cell(hosting: $0) != nil
+        }
         catalog.charge = { [weak ledger] account, steps in ledger?[account].work.charge(steps) }
         ledger.capacity.unwrittenBytes = settings.appendingBytes
         ledger.capacity.queues = 10 * settings.quotas.queuesPerAccount
@@ -219,11 +228,8 @@ package final class RouterContext {
         return tracer == nil || header.isEmpty ? header : Tracer.header(header, by: attempt)
     }
 
-    /// Whether an account is suspended, is moving to or from another cell, or is not hosted here.
-    package func isPaused(_ account: AccountID) -> Bool {
-        let state = catalog.state
-        return !state.accounts.contains(account) || state.paused.contains(account)
-    }
+    /// Whether no work may begin for an account here.
+    package func isPaused(_ account: AccountID) -> Bool { accounts[account] != .active }
 
     package func isRemote(_ account: AccountID) -> Bool {
         forwarder != nil && !catalog.state.accounts.contains(account)

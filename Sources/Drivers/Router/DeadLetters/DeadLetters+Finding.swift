@@ -1,8 +1,10 @@
 import Authorization
 import Cluster
 import Delivery
+import Encryption
 import EventModel
 import EventTransform
+import KeyManagement
 import PeerProtocol
 import Queues
 import SansIO
@@ -20,6 +22,7 @@ extension DeadLetters {
             return refuse("another cell hosts account \(account): run the command there, with the ARN of this queue")
         }
         if letter.isScheduled { return occurrence(of: letter, &work) }
+        if let text = lostKey(of: letter, in: work.queue) { return refuse(text) }
         guard letter.kind == .rule else { return handover(of: letter, work).map(RepeatedDelivery.handover) }
         let state = context.catalog.state
         guard let (bus, name) = BusAddress.rule(arn: letter.rule), state.accounts.contains(bus.account) else {
@@ -53,6 +56,17 @@ extension DeadLetters {
             return refuse("an earlier version wrote the letter without its event: send the payload yourself")
         }
         return .success(.event(event, target: found.key, bus: bus))
+    }
+
+    /// Why a kept letter of a deleted bus cannot return to a new bus of that name: it would leave its key.
+    private func lostKey(of letter: StoredLetter, in queue: QueueKey) -> String? {
+        guard queue.isKept, letter.kind != .invocation, let bus = letter.bus,
+            let key = context.keys.key(of: KeyedResource(queue)), context.catalog.state.bus(bus) != nil,
+            context.keys.key(of: bus.keyed) != key
+        else { return nil }
+        return
+            "the letter is under the key \(key), which the new bus \(bus.name) does not have: give the bus that key, "
+            + "or send the letter elsewhere with --to"
     }
 
     private func route(to target: RuleTarget, schedule: String?) -> LetterRoute {

@@ -174,7 +174,13 @@ public final class DeadLetters {
         guard !isRemote(queue) else {
             return RemoteLetters(context: context).look(request) { completion($0.map(\.messages), try? $0.get().end) }
         }
-        context.queues.look(into: queue, after: request.after, limit: request.mostRead, bytes: Self.pageBytes) {
+        context.queues.look(
+            into: queue,
+            after: request.after,
+            limit: request.mostRead,
+            bytes: Self.pageBytes,
+            needsKey: request.action.usesEvents
+        ) {
             completion($0.mapError { LetterFault($0, queue) }, nil)
         }
     }
@@ -232,7 +238,7 @@ public final class DeadLetters {
         _ page: inout LetterPage,
         _ work: inout LetterWork
     ) -> Bool {
-        if work.withholds(letter) {
+        if work.withholds(letter) || action.usesEvents && letter.sourceKey?.fault(in: context.keys) != nil {
             page.skipped[letter.key] = .withheld
             return true
         }

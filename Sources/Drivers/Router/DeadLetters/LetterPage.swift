@@ -26,6 +26,9 @@ public struct LetterRequest: Sendable {
 
         /// Whether letters leave their queue.
         package var isChange: Bool { self == .redrive || self == .purge || self == .send }
+        /// Whether the events are shown or sent, which needs their key. Counting and purging do not.
+        package var usesEvents: Bool { self != .count && self != .purge }
+
         /// Whether the letters are only looked at.
         var isView: Bool { self == .count || self == .peek || self == .export }
     }

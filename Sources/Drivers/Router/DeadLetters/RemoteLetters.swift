@@ -106,12 +106,14 @@ extension RemoteLetters {
     }
 
     private func allows(_ actions: [String], on queue: QueueKey, to account: AccountID) -> Bool {
-        let root = RemotePrincipal(account: account, name: "arn:aws:iam::\(account):root", session: "", sourceARN: "")
+        let name: String = AccessRequest.Subject.root(of: account).name
+        let root: AccessRequest.Subject = .remote(arn: name, session: "", account: account, organization: .unstated)
         let resource = Resolved(queue, in: context.queues).resource
         let work = context.work(of: queue.account)
         return actions.allSatisfy {
-            context.decider.decide(root.request($0, on: resource, organization: .unstated, host: context), work: work)
-                .isAllowed
+            let origin: RequestOrigin = .ownWork(in: queue.region)
+            let request: AccessRequest = AccessRequest(subject: root, action: $0, resource: resource, origin: origin)
+            return context.decider.decide(request, work: work).isAllowed
         }
     }
 }

@@ -92,6 +92,12 @@ public struct StoredLetter: Sendable {
     package var targetID: String? { kept?.targetID }
     package var hops: [String] { kept?.event.hops ?? [] }
 
+    /// The key of the event that a function's invocation or result contains.
+    package var sourceKey: SourceKey? {
+        guard kind == .invocation, let account = AccountID(owning: rule) else { return nil }
+        return SourceKey(hops: hops, of: account)
+    }
+
     /// Whether the letter is of a schedule and not of a rule.
     var isScheduled: Bool { kind == .schedule }
 

@@ -27,6 +27,8 @@ package final class PipedRecord {
     package var source: String = ""
     package var detailType: String = ""
     package var resources: [String] = []
+    /// The key of a function's result, which an invocation of another function of the account keeps.
+    package var sourceKey: SourceKey?
     /// Whether the target is called synchronously, and must set ``response``.
     package var wantsResponse: Bool = false
     package var response: [UInt8]?

@@ -98,7 +98,7 @@ package final class RuleTarget {
         isScheduled = revision.scheduleGroup != nil
         isPiped = revision.pipe != nil || revision.sendingFunction != nil
         scheduleKey = isScheduled ? ScheduleKey(definition[ScheduleKey.field]) : nil
-        keyedBus = revision.rule.utf8.contains(UInt8(ascii: ":")) ? nil : revision.bus.keyed
+        keyedBus = revision.keyedBus
         session = revision.scheduleGroup ?? revision.pipe ?? revision.sendingFunction ?? revision.rule
         principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"
     }

@@ -36,8 +36,8 @@ package final class Clearance {
     }
 
     private static func isRunning(_ kind: any TargetKind, in dispatcher: TargetDispatcher) -> Bool {
-        !dispatcher.context.catalog.state.paused.contains(kind.target.account)
-            && dispatcher.suspendedAccount(of: kind) == nil && dispatcher.keyFault(of: kind) == nil
+        !dispatcher.context.isPaused(kind.target.account) && dispatcher.standstill(of: kind) == nil
+            && dispatcher.keyFault(of: kind) == nil
     }
 }
 

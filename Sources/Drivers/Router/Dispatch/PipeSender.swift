@@ -78,7 +78,7 @@ package final class PipeSender {
     /// Why the key or the account of the destination cannot be used for the time being.
     package var keyPause: DeliveryFailure? {
         let kind: any TargetKind = self.kind
-        if let account = dispatcher.suspendedAccount(of: kind) { return .suspended(account) }
+        if let failure = dispatcher.standstill(of: kind) { return failure }
         return kind.destinationKey?.fault.flatMap { $0.isFinal ? nil : DeliveryFailure($0) }
     }
 
@@ -94,9 +94,7 @@ package final class PipeSender {
     package func send(_ records: [PipedRecord], completion: @escaping ([DeliveryFailure?]) -> Void) {
         let (kind, context) = (kind, dispatcher.context)
         guard !records.isEmpty else { return completion([]) }
-        if let account = dispatcher.suspendedAccount(of: kind) {
-            return completion(records.map { _ in .suspended(account) })
-        }
+        if let failure = dispatcher.standstill(of: kind) { return completion(records.map { _ in failure }) }
         if let fault = kind.destinationKey?.fault { return completion(records.map { _ in DeliveryFailure(fault) }) }
         let (key, now) = (type(of: kind).isLocal ? 0 : remoteKey, context.clock.now)
         let attempts = records.map { record in

@@ -81,15 +81,12 @@ extension TargetDispatcher {
     private func refusal(toPut events: [CausedEvents], by target: RuleTarget) -> String? {
         let work: WorkBudget = context.work(of: target.account)
         let bus: PolicyResource = resource(target.revision.target.arn, of: target, isExternal: false)
-        if target.sender.role?.boundUse != nil {
-            // The rule's own account is still bound. What the subscriber's role may do is the route of its binding.
-            let root: String = "arn:aws:iam::\(target.account):root"
-            let own: AccessRequest = Self.putting(
-                to: bus,
-                as: .principal(arn: root, account: target.account),
-                target.origin
+        if target.sender.role?.boundUse != nil, let destination = BusAddress(arn: target.revision.target.arn) {
+            // What the subscriber's role may do is the route of its binding.
+            return BusHop(rule: target.rule, of: target.account, to: destination).refusalToLeave(
+                in: context,
+                work: work
             )
-            return context.decider.guardrailRefusal(of: own, only: .serviceControl, work: work)
         }
         if let role = target.sender.role, let failure = context.authorizer.refusalToAssume(role, work: work) {
             return failure.message.withoutQuotes
@@ -117,29 +114,9 @@ extension TargetDispatcher {
                 work: work
             )
             if case .denied(let text) = verdict { return text }
-            var request: AccessRequest = Self.putting(
-                to: context.resources.bus(bus).resource,
-                as: .role(arn: binding.role, session: rule.rule, account: account),
-                .service(sourceARN: binding.rule, account: owner)
-            )
-            request.sourceOrganization = organization
-            return context.decider.guardrailRefusal(of: request, work: work)
+            return BusHop(rule: binding.rule, of: owner, to: bus)
+                .refusalToEnter(as: binding.role, in: context, work: work)
         }
         return [route]
-    }
-
-    /// The request of a rule for any event.
-    private static func putting(to bus: PolicyResource, as subject: AccessRequest.Subject, _ origin: RequestOrigin)
-        -> AccessRequest
-    {
-        var request: AccessRequest = AccessRequest(
-            subject: subject,
-            action: Initiator.action,
-            resource: bus,
-            origin: origin,
-            keys: [("events:eventBusInvocation", ["true"])]
-        )
-        request.isForAnyEvent = true
-        return request
     }
 }

@@ -1,18 +1,29 @@
+import Authorization
 import Delivery
 import EventModel
 import SansIO
 
-/// Deliveries wait, without using up attempts, while their account moves, and while their sender or receiver is suspended.
+/// Deliveries wait, without using up attempts, while their account moves, and while their sender or receiver is suspended or removed.
 extension TargetDispatcher {
     /// Why nothing is attempted for a target; nil if its accounts are running.
     @inline(__always) func standstill(of key: UInt64) -> DeliveryFailure? {
-        context.catalog.state.paused.isEmpty ? nil : reasonOfStandstill(of: key)
+        context.catalog.state.paused.isEmpty && context.accounts.removed.isEmpty ? nil : reasonOfStandstill(of: key)
     }
 
     private func reasonOfStandstill(of key: UInt64) -> DeliveryFailure? {
-        if let account = suspendedAccount(of: key) { return .suspended(account) }
+        if let failure = target(key).flatMap({ standstill(of: $0) }) { return failure }
         guard isMoving(key) else { return nil }
         let text: String = "The account of the rule is moving to another cell."
+        return DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
+    }
+
+    /// The same for the accounts at both ends of a target. Deliveries for a removed account wait for a route if the cell has peers.
+    func standstill(of kind: any TargetKind) -> DeliveryFailure? {
+        if let account = suspendedAccount(of: kind) { return .suspended(account) }
+        guard let receiver = kind.target.receiver, receiver != kind.target.account, !type(of: kind).isExternal,
+            context.accounts[receiver] == .removed, !context.isRemote(receiver)
+        else { return nil }
+        let text: String = PolicyDecider.removalText(receiver)
         return DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
     }
 

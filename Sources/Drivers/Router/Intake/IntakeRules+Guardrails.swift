@@ -34,18 +34,6 @@ extension IntakeRules {
         let kind: EventKind = EnvelopeRewriting.kind(envelope)
         return guardrailFailure(of: path, sources: [kind.source], detailTypes: [kind.detailType])
     }
-
-    /// A rule that delivers with the role of a subscriber still sends its own account's events, so that account's guardrails hold.
-    func guardrailFailure(ofRuleOf account: AccountID, on path: IntakePath, sources: [String], detailTypes: [String])
-        -> DeliveryFailure?
-    {
-        guard context.decider.isGuarded(account) else { return nil }
-        var sender: EventSender = path.sender
-        sender.subject = .principal(arn: "arn:aws:iam::\(account):root", account: account)
-        sender.role = nil
-        let own: IntakePath = IntakePath(from: path.origin, to: path.destination, by: sender)
-        return guardrailFailure(of: own, sources: sources, detailTypes: detailTypes, only: .serviceControl)
-    }
 }
 
 extension RouterContext {

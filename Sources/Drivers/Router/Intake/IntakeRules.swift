@@ -166,15 +166,12 @@ package struct IntakeRules {
         }
         if let role = path.sender.role {
             if let use = role.boundUse {
-                if use.subscription != nil,
-                    let failure = guardrailFailure(
-                        ofRuleOf: use.ruleAccount,
-                        on: path,
-                        sources: sources,
-                        detailTypes: detailTypes
-                    )
+                if use.subscription != nil, context.decider.isGuarded(use.ruleAccount),
+                    let text = BusHop(rule: role.rule, of: use.ruleAccount, to: path.destination)
+                        .carrying(sources: sources, detailTypes: detailTypes)
+                        .refusalToLeave(in: context, work: context.work(of: use.ruleAccount))
                 {
-                    return failure
+                    return .refusal(text)
                 }
                 if let failure = context.subscriptions.failure(of: role, use, by: path) { return failure }
                 // Only the cell of the bus knows the role.

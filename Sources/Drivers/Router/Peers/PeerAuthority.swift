@@ -93,7 +93,9 @@ struct PeerAuthority {
             name: entry.principal,
             isRule: !entry.isDirect,
             isRoot: false,
-            origin: entry.isDirect ? .node(in: destination.region) : .service(sourceARN: entry.rule, account: account)
+            origin: entry.isDirect
+                ? RequestOrigin(entry.arrival, in: destination.region)
+                : .service(sourceARN: entry.rule, account: account)
         )
     }
 

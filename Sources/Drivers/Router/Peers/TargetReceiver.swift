@@ -41,6 +41,14 @@ final class TargetReceiver {
         var refusal: PeerVerdict?
         /// Set if the resource or a policy that allows the delivery is missing, and the account is new on this edge.
         var setup: EdgeSetup?
+        /// See ``RemoteQueueKey/text``.
+        var key: String = ""
+
+        /// Names the key to a sender that checks keys, and has not checked this one.
+        func keyToCheck(for message: TargetMessage) -> PeerVerdict? {
+            guard !key.isEmpty, let checked = message.checkedKey, TextKey(checked) != TextKey(key) else { return nil }
+            return .target(.resend, key)
+        }
     }
 
     private static let failuresPerGeneration: Int = 8_192
@@ -77,9 +85,19 @@ final class TargetReceiver {
             switch destination(of: first, batch, steps: &steps) {
             case .failure(let refusal): for one in run { batch.give(refusal.verdict, one.index) }
             case .success(let found) where batch.isQuestion:
-                for one in run { batch.give(found.refusal ?? found.inbox.foresee(found.arn), one.index) }
+                for one in run { batch.give(foresee(one.entry, at: found), one.index) }
             case .success(let found): deliver(run, to: found, batch)
             }
+        }
+    }
+
+    private func foresee(_ entry: ForwardEntry, at destination: Destination) -> PeerVerdict {
+        if let refusal = destination.refusal { return refusal }
+        do throws(FrameError) {
+            return destination.keyToCheck(for: try TargetMessage(decoding: Array(entry.content)))
+                ?? destination.inbox.foresee(destination.arn)
+        } catch {
+            return .malformed(error.message)
         }
     }
 
@@ -135,6 +153,7 @@ final class TargetReceiver {
                 user.sourceOrganization = request.sourceOrganization
                 let fault = context.keys.fault(of: queue, .send, by: user)
                 destination.refusal = fault.map { PeerVerdict($0) }
+                destination.key = RemoteQueueKey.text(of: queue, in: context.keys)
             }
         }
         if destination.refusal != nil, let queue = QueueKey(arn), context.unfinished.queues.contains(queue) {
@@ -174,7 +193,7 @@ final class TargetReceiver {
                 context.duplicates.note(key.id, from: key.sender, on: key.arn)
             }
             if let verdict = state(of: key, message) ?? refusal(of: message, destination)
-                ?? delay(key, message, entry, batch)
+                ?? destination.keyToCheck(for: message) ?? delay(key, message, entry, batch)
             {
                 batch.give(verdict, index)
                 continue

@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import PeerProtocol
 
 /// Who acts on a resource of another cell, as the sending cell names it. A certificate proves only the account, so every name
 /// must lie within that account.
@@ -90,6 +91,23 @@ extension RequestOrigin {
     /// What another cell sends for a source, or for a caller if the ARN is empty. The caller's connection is unknown here.
     package init(remoteSource arn: String, of account: AccountID, in region: String) {
         self = arn.isEmpty ? .node(in: region) : .service(sourceARN: arn, account: account)
+    }
+
+    /// What another cell states about an event that is put directly. The rest of the connection is unknown here.
+    init(_ arrival: ForwardEntry.Arrival, in region: String) {
+        switch arrival {
+        case .secure: self = .node(in: region)
+        case .ownWork: self = .ownWork(in: region)
+        case .insecure:
+            self = .client(Connection(address: "", isSecure: false, userAgent: "", referer: "", region: region))
+        }
+    }
+
+    /// What this cell states about such an event.
+    var arrival: ForwardEntry.Arrival {
+        guard case .client(let connection) = self else { return .secure }
+        if connection.isOwnWork { return .ownWork }
+        return connection.isSecure ? .secure : .insecure
     }
 }
 

@@ -2,6 +2,7 @@ import Authorization
 import Cluster
 import Delivery
 import EventModel
+import KeyManagement
 import PeerProtocol
 import RetryControl
 import SansIO
@@ -58,6 +59,7 @@ package final class TargetSender {
     /// The messages that wait for earlier ones. The delivery driver bounds them.
     private var ordered: [Item] = []
     private var isSendingOrdered: Bool = false
+    private let key: RemoteQueueKey = RemoteQueueKey()
 
     package init(
         _ target: RuleTarget,
@@ -96,9 +98,24 @@ package final class TargetSender {
         context.authorizer.guardrailFailure(of: action, on: resource, from: target, isDeadLetter: isDeadLetter)
     }
 
+    /// Whether a policy of this cell may deny the use of a queue's key.
+    private var checksKey: Bool {
+        action == DeliveryAuthorizer.sendMessage && (usesRole || context.decider.isGuarded(target.account))
+    }
+
+    /// Deliveries wait for a denied key, as they do within one cell.
+    private var keyFailure: DeliveryFailure? {
+        guard !key.text.isEmpty,
+            let fault = key.denial(for: target.keyUser(isDeadLetter: isDeadLetter), on: resource, in: context.keys)
+        else { return nil }
+        key.refresh(with: template, at: resource.account, in: context)
+        return DeliveryFailure(.success(PeerVerdict(fault)), fromTarget: resource.arn)
+    }
+
     /// The question whether the receiver would accept a delivery.
     package var forecast: TargetForecast {
         if let refusal { return .failed(refusal) }
+        if let keyFailure { return .waiting([keyFailure.message.withoutQuotes]) }
         let entry = ForwardEntry(id: .hypothetical, like: template, message: TargetMessage(payload: []))
         return .remoteTarget(resource.account, entry)
     }
@@ -195,12 +212,15 @@ package final class TargetSender {
             return then([], failure)
         }
         // A message may have waited here since it was allowed. A poll only asks about one that has left.
-        if messages.first?.payload != nil, let failure = guardrailFailure {
+        if messages.first?.payload != nil, let failure = guardrailFailure ?? keyFailure {
             for item in items { item.completion(.failed(failure)) }
             return then([], failure)
         }
         let isOrdered = target.order != nil && !isDeadLetter
-        let entries = zip(items, messages).map { item, message in
+        let checkedKey: String? = checksKey ? key.text : nil
+        let entries = zip(items, messages).map { item, given in
+            var message: TargetMessage = given
+            if message.payload != nil { message.checkedKey = checkedKey }
             var entry = ForwardEntry(id: item.id, like: template, traceHeader: item.traceHeader, message: message)
             entry.epoch = isOrdered ? context.epoch(of: target) : 0
             entry.formerIDs = context.formerIDs(of: item.id, moved: item.formerIDs[...])
@@ -211,6 +231,7 @@ package final class TargetSender {
         forwarder.forward(entries, to: resource.account, isBacklog: isBacklog) { [self] index, result in
             var item = items[index]
             item.rounds += 1
+            key.learn(from: result)
             if isOrdered, case .success(.target(.resend, _)) = result {
                 let isFirst: Bool = messages[index].payload != nil && messages[index].predecessor == nil
                 item.completion(.failed(context.failure(ofResent: entries[index], isFirst: isFirst, to: target)))

@@ -43,7 +43,7 @@ extension KeyCatalog {
 }
 
 extension RuleTarget {
-    fileprivate func keyUser(isDeadLetter: Bool) -> KeyUser {
+    func keyUser(isDeadLetter: Bool) -> KeyUser {
         KeyUser(subject(forDeadLetter: isDeadLetter), from: origin)
     }
 }

@@ -133,8 +133,9 @@ package final class PayloadViewer {
     }
 
     private func busesWithPolicies(of reader: PayloadReader) -> [BusAddress] {
-        context.catalog.state.busNames(of: reader.account, region: reader.region)
+        let isGuarded: Bool = context.decider.isGuarded(reader.account)
+        return context.catalog.state.busNames(of: reader.account, region: reader.region)
             .map { BusAddress(region: reader.region, account: reader.account, name: $0) }
-            .filter { context.catalog.state.bus($0)?.policy != nil }
+            .filter { isGuarded || context.catalog.state.bus($0)?.policy != nil }
     }
 }

@@ -50,6 +50,7 @@ package struct GuardrailBook: Sendable {
                     attachments: attachments,
                     document: record.policy
                 )
+                guardrail?.bindsOwnWorkAsRoot = record.version == nil
             } else {
                 guard let list = PlaceList(untrustedJSON: Array(body.utf8)) else { throw malformed }
                 places = list.places
@@ -210,10 +211,13 @@ package struct GuardrailBook: Sendable {
 struct GuardrailRecord: JSONRecord, Sendable {
     let attachments: [String]
     let policy: String
+    /// Absent in the records of version 0.4.0, which ignores it.
+    let version: Int?
 
     init(_ guardrail: Guardrail) {
         attachments = guardrail.attachments.map(\.description)
         policy = guardrail.document
+        version = guardrail.bindsOwnWorkAsRoot ? nil : 2
     }
 
     var body: String { String(decoding: jsonBytes, as: UTF8.self) }

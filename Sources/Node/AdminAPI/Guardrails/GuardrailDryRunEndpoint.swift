@@ -23,7 +23,8 @@ struct GuardrailDryRunEndpoint {
                         GuardrailDryRunView(
                             routes: report.findings.map(Self.route),
                             others: report.others,
-                            warnings: warnings
+                            warnings: warnings,
+                            opened: report.opened.isEmpty ? nil : report.openings
                         )
                     )
                 case .failure(let error): reply.refuse("the schedules cannot be read: \(error.message)", status: 503)

@@ -23,8 +23,17 @@ package struct GuardrailEndpoints {
         routes.serve(\.guardrails) { _, reply in reply.send(listing) }
         routes.serve(\.putGuardrail) { input, reply in
             let guardrail: Guardrail = try input.guardrail()
-            keeper.put(guardrail) { result in
-                reply.conclude(result.map { Self.view($0, warnings: warnings(about: guardrail)) })
+            let put: ([String]) -> Void = { openings in
+                keeper.put(guardrail) { result in
+                    reply.conclude(result.map { Self.view($0, warnings: warnings(about: guardrail) + openings) })
+                }
+            }
+            guard GuardrailSurvey.replaced(by: guardrail, in: node) != nil else { return put([]) }
+            GuardrailSurvey(of: guardrail, in: node).run { result in
+                switch result {
+                case .success(let report): put(report.openings)
+                case .failure(let error): reply.refuse("the schedules cannot be read: \(error.message)", status: 503)
+                }
             }
         }
         GuardrailDryRunEndpoint(node: node, advise: warnings(about:)).serve(routes)
@@ -61,7 +70,8 @@ package struct GuardrailEndpoints {
                     types: guardrail.kinds.map(\.rawValue),
                     attachments: guardrail.attachments.map(\.description),
                     unmatched: Self.unmatched(guardrail, among: binding),
-                    policy: guardrail.document
+                    policy: guardrail.document,
+                    bindsOwnWorkAsRoot: guardrail.bindsOwnWorkAsRoot ? true : nil
                 )
             },
             places: keeper.book.declared.sorted { $0.key < $1.key }.map { account, place in

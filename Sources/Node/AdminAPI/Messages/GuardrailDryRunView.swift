@@ -17,4 +17,6 @@ package struct GuardrailDryRunView: AdminView {
     package var others: Int
     /// The likely mistakes of the guardrail, as putting it reports them.
     package var warnings: [String]
+    /// The routes that putting it would open, one line each. Absent if there are none.
+    package var opened: [String]?
 }

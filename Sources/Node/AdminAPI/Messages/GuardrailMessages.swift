@@ -98,6 +98,8 @@ package struct GuardrailListing: AdminOutput, JSONRecord {
         /// The attachments that bind no account that the cell knows. An edge names none.
         package var unmatched: [String]
         package var policy: String
+        /// True for a guardrail that version 0.4.0 has stored. It takes forwarding and replays for calls of the account's root.
+        package var bindsOwnWorkAsRoot: Bool?
     }
 
     /// An account whose organization the operator has declared.

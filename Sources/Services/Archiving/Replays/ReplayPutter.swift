@@ -139,7 +139,7 @@ final class ReplayPutter {
             name: arn,
             isRule: false,
             isRoot: true,
-            origin: .node(in: request.archive.region)
+            origin: .ownWork(in: request.archive.region)
         )
         let path = IntakePath(to: request.bus, by: sender)
         path.rules = ruleNames

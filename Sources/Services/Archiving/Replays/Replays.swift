@@ -75,8 +75,11 @@ public final class Replays {
     public var runningCount: Int { runs.count }
 
     /// The number of an account's replays that are starting or running.
-    public func activeCount(of account: AccountID) -> Int {
-        runs.keys.count { $0.account == account && replays[$0]?.state.isActive == true }
+    public func activeCount(of account: AccountID) -> Int { active(of: account).count }
+
+    /// Those replays, by their ARNs.
+    func active(of account: AccountID) -> [ReplayAddress] {
+        runs.keys.filter { $0.account == account && replays[$0]?.state.isActive == true }.sorted { $0.arn < $1.arn }
     }
 
     /// Reads the replays from the store; completes with the keys of entries that cannot be read.

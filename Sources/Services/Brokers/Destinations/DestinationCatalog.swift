@@ -126,8 +126,7 @@ package final class DestinationCatalog {
         outlet.record = record
         // A node that drains, or whose account moves, connects only while it still has something to deliver.
         outlet.staysConnected =
-            isRunning && !context.isDraining && context.hosts(key.account)
-            && !context.catalog.state.paused.contains(key.account)
+            isRunning && !context.isDraining && !context.isPaused(key.account)
     }
 
     private func makeOutlet(_ key: ResourceKey, _ record: BrokerDestination) -> Outlet {

@@ -1,3 +1,5 @@
+import Router
+
 /// One event for a function, on its way to a worker.
 public struct Invocation: Sendable, Equatable {
     /// The function as the target or the caller names it.
@@ -16,6 +18,8 @@ public struct Invocation: Sendable, Equatable {
     package var version: String?
     /// Whether the payload comes from a bus, a queue, a schedule or a pipe with a tenant's key.
     package var isUnderKey: Bool = false
+    /// The key that goes on governing the results of an asynchronous invocation.
+    var sourceKey: SourceKey?
 
     /// Creates an invocation that nobody waits for.
     public init(_ function: FunctionReference, requestID: String, payload: ArraySlice<UInt8>) {

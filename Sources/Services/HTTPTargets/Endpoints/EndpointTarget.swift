@@ -221,7 +221,7 @@ final class EndpointTarget: HTTPTarget {
 
     /// The wait for a slot can be long, so the destination, its secrets and the permissions are looked up again.
     private func beginInSlot(_ attempt: DeliveryAttempt, completion: @escaping (DeliveryOutcome) -> Void) {
-        guard !endpoints.context.catalog.state.paused.contains(target.account) else {
+        guard !endpoints.context.isPaused(target.account) else {
             let text: String = "The account is frozen."
             return completion(
                 .failed(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))

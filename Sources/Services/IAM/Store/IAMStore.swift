@@ -52,6 +52,7 @@ package final class IAMStore {
             guard let self else { return }
             indexes[key.account, default: AccountIndex()].replace(old, with: new)
             if new == nil { openKeys[key.name] = nil } else { openKeys[key.name]?.generation = 0 }
+            if old?.status == .active, new?.status != .active { self.router.decider.noteChange(of: key.account) }
         }
         router.decider.store = self
         router.durableServices.add(placeholders.table, policies, identities, keys, providers)

@@ -49,6 +49,8 @@ final class ActivePipe: BatchHandler {
         }
     }
 
+    var refusalAfterWait: DeliveryFailure? { source.refusalToReceive }
+
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
         guard let router, let (enrichment, target) = preparedStages(router) else {
             return completion(.failed(.unreadableParameters))

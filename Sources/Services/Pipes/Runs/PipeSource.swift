@@ -34,6 +34,9 @@ final class PipeSource: QueueSource {
         }
     }
 
+    /// Why the role could not receive from a queue of the cluster now; nil if it could.
+    var refusalToReceive: DeliveryFailure? { current === hosted ? hosted.refusalToReceive : nil }
+
     private var current: any QueueSource {
         guard let targets = router?.targets, PipeSender.isExternal(row.record.source, dispatcher: targets) else {
             return hosted
