@@ -15,12 +15,15 @@ package final class StackCatalog {
     let context: RouterContext
     /// The highest version that each account has deleted since the start.
     var deletedVersions: [AccountID: Int] = [:]
+    /// The sum of ``StackRecord/overdraftBytes`` of each account that has any.
+    private var overdrafts: [AccountID: Int] = [:]
 
     package init(_ router: EventRouter) {
         context = router.context
         table = ResourceTable(context.resourceStorage, quota: StackRecord.perRegion)
-        table.onReplace = { [ledger = context.ledger] key, old, new in
+        table.onReplace = { [weak self, ledger = context.ledger] key, old, new in
             ledger[key.account].store((new?.bodyBytes ?? 0) - (old?.bodyBytes ?? 0))
+            self?.addOverdraft((new?.overdraftBytes ?? 0) - (old?.overdraftBytes ?? 0), of: key.account)
         }
         router.durableServices.add(self)
     }
@@ -96,16 +99,8 @@ package final class StackCatalog {
     ) {
         var record: StackRecord = former ?? StackRecord()
         let body: String? = former == nil ? write.body ?? "" : write.body
-        if let size = body?.utf8.count {
-            if let excess = context.ledger[key.account].excess(storing: size - record.bodyBytes) {
-                guard size <= record.assuredBytes else {
-                    return completion(.failure(.resource(.tooLarge(excess.description))))
-                }
-            } else if size > record.bodyBytes {
-                // An account whose queues have filled its quota must still be able to finish a deployment, and to delete a stack.
-                record.assuredBytes = size + size / 4 + (16 << 10)
-            }
-            record.bodyBytes = size
+        if let size = body?.utf8.count, let excess = resize(&record, to: size, of: key.account) {
+            return completion(.failure(.resource(.tooLarge(excess.description))))
         }
         if body != nil || write.summary != nil { record.updatedAt = max(.zero, context.clock.wall) }
         record.summary = write.summary ?? record.summary
@@ -113,6 +108,31 @@ package final class StackCatalog {
         record.formerVersion = record.version
         record.version = version(after: former?.version ?? deletedVersions[key.account] ?? 0)
         commit(record, leasedBy: write, body: body, at: key, completion: completion)
+    }
+
+    /// Gives a record's body a new size, or returns why it may not have it.
+    ///
+    /// An account whose queues have filled its quota must still be able to finish a deployment, and to delete a stack. So a body may grow
+    /// a little beyond the least size that it has had since the quota last admitted its growth.
+    private func resize(_ record: inout StackRecord, to size: Int, of account: AccountID) -> QuotaExcess? {
+        let usage: AccountUsage = context.ledger[account]
+        let growth: Int = size - record.bodyBytes
+        let others: Int = (overdrafts[account] ?? 0) - record.overdraftBytes
+        record.assuredBytes = min(record.assuredBytes, StackRecord.assuredBytes(after: min(size, record.bodyBytes)))
+        record.bodyBytes = size
+        guard let excess = usage.excess(storing: growth) else {
+            if growth > 0 { record.assuredBytes = StackRecord.assuredBytes(after: size) }
+            return nil
+        }
+        // What other bodies have overdrawn may have come within the quota since.
+        let overdraft: Int = min(others + record.overdraftBytes, usage.storedBytes + growth - (excess.limit << 20))
+        return size <= record.assuredBytes && overdraft <= StackRecord.maximumOverdraftBytes ? nil : excess
+    }
+
+    private func addOverdraft(_ change: Int, of account: AccountID) {
+        let sum: Int = (overdrafts[account] ?? 0) + change
+        assert(sum >= 0, "more is repaid than was overdrawn")
+        overdrafts[account] = sum > 0 ? sum : nil
     }
 
     /// A counter would repeat itself after a restore, or after a deletion and a restart. So versions follow the steady clock, in

@@ -16,6 +16,9 @@ package struct StackRecord: ResourceRecord {
     package static let maximumBodyBytes: Int = 2 << 20
     package static let maximumSummaryBytes: Int = 64 << 10
     package static let maximumLeaseSeconds: Int = 300
+    /// How far all bodies of an account together may grow while it is over its quota. It is enough for the largest one.
+    static let maximumOverdraftBytes: Int = 1 << 20
+    private static let assuredGrowth: Int = 16 << 10
     static let bodyPrefix: String = Catalog.bulkPrefix + "stack/"
     /// Bounds the numbers of a row that another cell has sent, so that sums of them cannot overflow.
     private static let largestNumber: Int = 1 << 60
@@ -48,6 +51,12 @@ package struct StackRecord: ResourceRecord {
         object["updatedAt"] = .integer(updatedAt.milliseconds)
         return object
     }
+
+    /// How far the body has grown while the account was over its quota of storage.
+    var overdraftBytes: Int { max(0, bodyBytes - (4 * max(0, assuredBytes - Self.assuredGrowth) + 4) / 5) }
+
+    /// The size that a body may reach from this one, while the account is over its quota of storage.
+    static func assuredBytes(after size: Int) -> Int { size + size / 4 + assuredGrowth }
 
     /// How long the lease lasts from a steady time, rounded up; nil if it has ended.
     package func leaseSeconds(at now: Timestamp) -> Int? {

@@ -211,6 +211,43 @@ import Testing
         #expect(error("DeleteStack", claim(version)) == "" && scene.node.router.ledger[account].storedBytes == 1 << 20)
     }
 
+    /// Writes a body if the quota allows it, and returns the version of the record.
+    private func resize(_ name: String, _ version: Int, to size: Int) -> Int {
+        let stacks = scene.node.stacks
+        let key = stacks.table.key(name, of: account, region: StackScene.region)
+        var write = StackWrite(StackClaim(expectedVersion: version, token: "a"), leaseSeconds: 0)
+        write.body = String(repeating: "x", count: size)
+        stacks.put(write, at: key) { _ in }
+        scene.advance(by: .milliseconds(10))
+        return stacks.table[key]?.version ?? 0
+    }
+
+    @Test func aBodyThatWasEmptiedCannotRegrowBeyondTheQuota() throws {
+        scene.node.router.ledger.apply([account: [.storedMegabytes: 1]])
+        let names = (0..<8).map { "s\($0)" }
+        let versions = names.map { resize($0, resize($0, 0, to: 500_000), to: 0) }
+        for (name, version) in zip(names, versions) { _ = resize(name, version, to: 500_000) }
+        #expect(scene.node.router.ledger[account].storedBytes == 1_000_000)
+    }
+
+    @Test func manyBodiesTogetherExceedTheQuotaOnlyALittle() throws {
+        let names = (0..<80).map { "s\($0)" }
+        var versions = names.map { resize($0, 0, to: 1) }
+        for index in 0..<80 {
+            if index % 40 == 0 {
+                try scene.restart()
+                scene.node.router.ledger.apply([account: [.storedMegabytes: 1]])
+                scene.node.router.ledger[account].store(1 << 20)
+            }
+            versions[index] = resize(names[index], versions[index], to: 16_001)
+        }
+        let usage = scene.node.router.ledger[account]
+        #expect(usage.storedBytes == (1 << 20) + 80 + 65 * 16_000)
+        // What one body gives back, another one may take.
+        _ = resize(names[0], versions[0], to: 1)
+        #expect(resize(names[79], versions[79], to: 16_001) != versions[79])
+    }
+
     @Test func theListHasPagesAndTheNumberOfStacksIsLimited() throws {
         let stacks = scene.node.stacks
         for number in 0..<StackRecord.perRegion {
