@@ -353,6 +353,7 @@ extension HTTP2Session {
                 return
             }
             slot.pointee.headersDone = true
+            countHeader(slot)
             if slot.pointee.headersRefused {
                 refuseHeaders(slot)
             } else if role == .client, !isLast, !holdResponse(slot, adding: 0) {
@@ -382,6 +383,7 @@ extension HTTP2Session {
         slot.pointee.body = []
         releaseBuffered(slot)
         let id = slot.pointee.id
+        if slot.pointee.lacksRoom { return actions.append(.reset(stream: id, code: NGHTTP2_REFUSED_STREAM.rawValue)) }
         actions.append(
             role == .server ? .refuseHeaders(stream: id) : .reset(stream: id, code: NGHTTP2_CANCEL.rawValue)
         )
@@ -429,6 +431,8 @@ extension HTTP2Session {
             connection: connection,
             fault: fault
         )
+        // The stream can outlast the reservation of its header.
+        slot.pointee.dropHeader()
         emit(.request(stream: slot.pointee.id, request))
     }
 

@@ -58,6 +58,7 @@ public final class HTTP2Session {
 
     /// Counts the body of a request with these fields in a budget that other connections share; nil when there is none.
     var holdBody: ((_ headers: [HTTPField]) -> HeldBytes)?
+    var holdHeader: HeaderHolder?
     /// As a client, counts the responses that are arriving.
     package var responseBudget: ByteBudget?
     /// The limit and the budget of a request whose body exceeds ``HTTP2Settings/maximumBodyBytes``.
@@ -186,6 +187,7 @@ public final class HTTP2Session {
         if let error { return error }
         guard bytes.count > 0 else { return nil }
         take(bytes)
+        countUnfinishedHeader()
         runActions()
         return error
     }

@@ -61,6 +61,11 @@ struct HTTP2Stream {
     /// The object that the session's user has attached.
     var context: AnyObject?
 
+    /// The memory of a request's header, until a handler takes the request over.
+    var heldHeader: HeldBytes?
+    /// The header was refused for lack of memory, so the client may send it again.
+    var lacksRoom: Bool = false
+
     /// The next slot that is free, while this one is.
     var nextFree: UnsafeMutablePointer<HTTP2Stream>?
 

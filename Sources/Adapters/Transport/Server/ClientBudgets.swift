@@ -44,6 +44,9 @@ struct ClientBudgets {
         return address.part(account, limit: limit, assured: assured)
     }
 
+    /// The budget of the headers from an address whose senders are not proven. It leaves room for the bodies from there.
+    func headers(at address: ByteBudget) -> ByteBudget { address.part(.max - 1, limit: limit / 2, assured: 0) }
+
     /// The budget of a sender at an address; that of the address where clients are not accounts.
     func budget(of sender: HTTPSender?, at address: ByteBudget) -> ByteBudget {
         switch sender {

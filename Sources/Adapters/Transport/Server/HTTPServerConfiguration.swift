@@ -26,10 +26,10 @@ public struct HTTPServerConfiguration: Sendable, Hashable {
     package var uploadBufferBytes: Int = 2 * Upload.bufferBytes
     /// Unread responses may take ``maximumLoopBufferedBytes``, or this if it is more, so that the largest ones have room.
     package var minimumUnreadBytes: Int = 128 << 20
-    /// Bytes of bodies that the server holds for all connections of one client: an account whose certificate or signature
+    /// Bytes of bodies and headers that the server holds for all connections of one client: an account whose certificate or signature
     /// the connection has shown, else an address. A request that exceeds it is refused with REFUSED_STREAM or 503.
     public var maximumClientBufferedBytes: Int = 64 << 20
-    /// Bytes of bodies that the server holds for all clients.
+    /// Bytes of bodies and headers that the server holds for all clients.
     public var maximumLoopBufferedBytes: Int = 256 << 20
     /// Bytes of a chunked HTTP/1.1 body that are no content: chunk sizes, extensions and trailers. Each byte of content allows
     /// one more.

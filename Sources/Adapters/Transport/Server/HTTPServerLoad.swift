@@ -8,7 +8,8 @@ public struct HTTPServerLoad: Sendable, Hashable {
     public var connections = 0
     /// Open HTTP/2 streams.
     public var streams = 0
-    /// Bytes of request bodies that are not answered yet. Includes those that handlers hold after their client has left.
+    /// Bytes of request bodies that are not answered yet, and of headers beyond the connections' own memory. Includes those that
+    /// handlers hold after their client has left.
     public var bufferedBytes = 0
     /// Bytes of HTTP/2 answers that are not in frames yet.
     public var unsentBytes = 0

@@ -9,6 +9,7 @@ extension ServerConnection {
             session = try HTTP2Session(role: .server, settings: shard.http2Settings, connection: info)
             joinClient(info)
             session?.countBodies { [unowned self] in holdBody($0) }
+            if let session { countHeaders(of: session) }
             session?.uploads = { [unowned self] in (shard.configuration.bodyLimit($0, $1), uploadBudget($2)) }
             if let streamHandler = shard.streamHandler {
                 session?.takesInParts = { streamHandler.takesInParts(method: $0, target: $1) }
@@ -75,6 +76,7 @@ extension ServerConnection {
         inFlight += 1
         reply.isCounted = true
         (reply.heldBytes, reply.sharedBytes) = session.leaveBuffered(of: stream)
+        reply.heldHeader = session.leaveHeader(of: stream)
         shard.counters.http2Requests.increment()
         shard.handler.handle(request, reply)
     }
@@ -122,6 +124,8 @@ final class HTTP2Reply: HTTPReply, WatchableReply {
     var heldBytes = 0
     /// The same bytes in the budget of the sender. Handlers can hold a body after the end of the session.
     var sharedBytes: HeldBytes?
+    /// The memory of the request's header, for as long.
+    var heldHeader: HeldBytes?
 
     init(connection: ServerConnection, stream: Int32) {
         self.connection = connection
@@ -136,6 +140,7 @@ final class HTTP2Reply: HTTPReply, WatchableReply {
     func send(_ response: HTTPResponse) {
         guard state.answer(), let connection else { return }
         self.connection = nil
+        heldHeader = nil
         if isCounted {
             isCounted = false
             connection.inFlight -= 1

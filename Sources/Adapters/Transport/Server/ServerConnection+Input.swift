@@ -121,9 +121,10 @@ extension ServerConnection {
     private func http1Received(_ bytes: ByteBuffer) {
         guard let http1 else { return }
         http1.bytesReceived(bytes.readableBytes)
+        defer { http1.bytesHandled() }
         var rest = bytes
         if phase == .http1, !http1.hasDecoder { http1.readCommonRequests(&rest) }
-        guard phase == .http1, rest.readableBytes > 0, let context else { return }
+        guard phase == .http1, http1.takesInput, rest.readableBytes > 0, let context else { return }
         if !http1.hasDecoder {
             var limits = NIOHTTPDecoderLimitConfiguration()
             limits.maxHeaderFieldSize = shard.configuration.maximumHeaderBytes
@@ -133,9 +134,9 @@ extension ServerConnection {
             do { try context.pipeline.syncOperations.addHandler(decoder, position: .after(self)) } catch {
                 return closeNow()
             }
-            http1.hasDecoder = true
+            http1.use(decoder)
         }
-        while phase == .http1, rest.readableBytes > 0 {
+        while phase == .http1, http1.takesInput, rest.readableBytes > 0 {
             context.fireChannelRead(wrapInboundOut(http1.pieceForDecoder(from: &rest)))
             http1.pieceDecoded()
         }

@@ -13,9 +13,8 @@ extension ServerConnection {
     /// The budget of a body beyond the ordinary limit. Uploads therefore take no memory from other requests.
     func uploadBudget(_ fields: [HTTPField]) -> ByteBudget {
         let name: String? = headerProxies?.clientName(in: fields)
-        var owner = UInt64(truncatingIfNeeded: (name ?? client?.key)?.hashValue ?? 0)
-        let sender = link?.lastSender(of: fields, from: name) ?? shard.senders?.sender(of: fields, claim: claim)
-        if case .known(let account)? = sender { owner = account }
+        let owner: UInt64 =
+            provenAccount(of: fields, from: name) ?? UInt64(truncatingIfNeeded: (name ?? client?.key)?.hashValue ?? 0)
         return shard.limits.budgets.withLock { $0.uploads }.part(
             owner,
             limit: Upload.bufferBytes,

@@ -23,7 +23,10 @@ import Transport
             #expect(held.targets.count <= handled)
             let load = try await attack.server.load()
             #expect(load.streams <= 300)
-            #expect(load.bufferedBytes == 0)
+            // Only the short headers that the handler still holds.
+            #expect(load.bufferedBytes <= held.targets.count << 10)
+            try await held.answerAll()
+            #expect(try await attack.server.load().bufferedBytes == 0)
         }
     }
 

@@ -15,6 +15,8 @@ struct DecoderInput {
     /// False during the empty lines that may precede a request.
     private var hasBegun: Bool = false
     private var allowance: HeaderAllowance
+    /// The bytes that the decoder has got of the header or the trailers that it is reading.
+    private(set) var fieldBytes: Int = 0
 
     private static let lineFeed: UInt8 = 0x0A
     private static let carriageReturn: UInt8 = 0x0D
@@ -40,6 +42,7 @@ struct DecoderInput {
     mutating func beginBody(declaredBytes: Int, isChunked: Bool) {
         part = isChunked ? .chunkSize : .body
         remaining = declaredBytes
+        fieldBytes = 0
     }
 
     /// Takes the next piece, which the decoder must read before this is called again.
@@ -57,9 +60,11 @@ struct DecoderInput {
             case .rest: return bytes.count
             case .header, .trailers:
                 let byte: UInt8 = bytes[index]
+                let length: Int = part == .header && byte >= 0x80 ? 2 : 1
                 index += 1
+                fieldBytes += length
                 if endsFields(byte) { return index }
-                if allowance.mayBeExceeded(by: byte, length: part == .header && byte >= 0x80 ? 2 : 1) { return index }
+                if allowance.mayBeExceeded(by: byte, length: length) { return index }
             case .chunkSize, .chunkExtension:
                 readChunkLine(bytes[index])
                 index += 1

@@ -7,6 +7,8 @@ final class HTTP1Exchange: HTTPReply {
     var request: HTTPRequest?
     /// The bytes of the request's body in its client's budget, until the request is answered or released.
     var heldBytes: HeldBytes?
+    /// The memory of the request's header, for as long; nil if the connection's own is enough.
+    var heldHeader: HeldBytes?
     /// The answer, once there is one.
     private(set) var response: HTTPResponse?
     /// How much of a long answer's body is sent; nil before its header is.
@@ -42,6 +44,7 @@ final class HTTP1Exchange: HTTPReply {
         guard state.answer() else { return }
         self.response = response
         heldBytes = nil
+        heldHeader = nil
         endAction = nil
         connection.take()?.http1?.answered()
     }

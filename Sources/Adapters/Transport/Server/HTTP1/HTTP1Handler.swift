@@ -1,3 +1,4 @@
+import HTTP2
 import NIOCore
 import NIOHTTP1
 import SansIO
@@ -41,8 +42,15 @@ final class HTTP1Handler: ChannelInboundHandler {
     private var wireBytes = 0
 
     /// Whether SwiftNIO's decoder reads the connection, instead of ``readCommonRequests(_:)``.
-    var hasDecoder: Bool = false
+    private(set) var hasDecoder: Bool = false
+    /// Nil again once no further request is read.
+    private var decoder: (any RemovableChannelHandler)?
     private var decoderInput: DecoderInput
+    /// The memory of the unfinished header or trailers in the decoder; nil if the connection's own is enough.
+    private var heldFields: HeldBytes?
+
+    /// What a field takes beside its bytes, as in HTTP/2 (RFC 7541 §4.1).
+    private static let bytesPerField: Int = 32
 
     private let shard: ServerShard
     private var configuration: HTTPServerConfiguration { _read { yield shard.configuration } }
@@ -93,7 +101,10 @@ final class HTTP1Handler: ChannelInboundHandler {
                 guard let head = CommonHead(bytes.readableBytesUInt8Span, maximumBytes: size, maximumFields: count)
                 else { return }
                 bytes.moveReaderIndex(forwardBy: head.length)
-                headReceived(PartialRequest("POST", head.target, head.fields, isVersion10: false, info))
+                headReceived(
+                    PartialRequest("POST", head.target, head.fields, isVersion10: false, info),
+                    length: head.length
+                )
             }
             if let part = bytes.readSlice(length: min(missingBytes, bytes.readableBytes)), part.readableBytes > 0 {
                 bodyReceived(part)
@@ -106,10 +117,33 @@ final class HTTP1Handler: ChannelInboundHandler {
     /// What the body of ``partial`` lacks of its declared length.
     private var missingBytes: Int { (partial?.declaredBytes ?? 0) - (partial?.body.count ?? 0) }
 
+    /// False once no further request is read. The decoder must get nothing then, because it would keep what it cannot use.
+    var takesInput: Bool { stage != .ended }
+
+    /// Notes that a decoder has been added to the pipeline.
+    func use(_ decoder: any RemovableChannelHandler) {
+        assert(!hasDecoder)
+        self.decoder = decoder
+        hasDecoder = true
+    }
+
     /// Takes the bytes that the decoder reads next.
     func pieceForDecoder(from bytes: inout ByteBuffer) -> ByteBuffer {
-        guard stage == .ended else { return decoderInput.next(from: &bytes) }
-        return bytes.readSlice(length: bytes.readableBytes) ?? ByteBuffer()
+        assert(takesInput)
+        return decoderInput.next(from: &bytes)
+    }
+
+    /// Reserves memory for what the decoder keeps of the received bytes, or frees it if no further request is read.
+    func bytesHandled() {
+        guard let decoder, connection.phase != .closed else { return }
+        heldFields = nil
+        if takesInput, decoderInput.fieldBytes > ServerConnection.ownHeaderBytes {
+            heldFields = connection.holdHeader(decoderInput.fieldBytes, nil)
+            if heldFields == nil { refuseForMemory() }
+        }
+        guard !takesInput, connection.phase != .closed else { return }
+        self.decoder = nil
+        connection.context?.pipeline.syncOperations.removeHandler(decoder, promise: nil)
     }
 
     /// Notes that the decoder has read a piece.
@@ -122,7 +156,8 @@ final class HTTP1Handler: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch (unwrapInboundIn(data), stage) {
         case (.head(let head), .betweenRequests):
-            headReceived(PartialRequest(head, info))
+            heldFields = nil
+            headReceived(PartialRequest(head, info), length: decoderInput.fieldBytes)
             decoderInput.beginBody(declaredBytes: partial?.declaredBytes ?? 0, isChunked: partial?.isChunked ?? false)
         case (.body(let bytes), .body): bodyReceived(bytes)
         case (.end(let trailers), .body):
@@ -153,9 +188,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         case .taken?, nil: break
         case .tooLong?:
             if let refused = partial.take() { refuseBody(refused) }
-        case .noRoom?:
-            shard.counters.hit(.sharedBufferedBytes)
-            refuse(503)
+        case .noRoom?: refuseForMemory()
         case .tooManyChunks?:
             shard.counters.hit(.smallChunks)
             refuse(400)
@@ -182,7 +215,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         advance()
     }
 
-    private func headReceived(_ received: consuming PartialRequest?) {
+    private func headReceived(_ received: consuming PartialRequest?, length: Int) {
         waitFor(.body)
         wireBytes = 0
         guard let received = consume received else {
@@ -190,13 +223,20 @@ final class HTTP1Handler: ChannelInboundHandler {
             refuse(400)
             return
         }
+        let bytes: Int = length + ServerConnection.bytesPerRequest + Self.bytesPerField * received.request.headers.count
+        let isShared: Bool = bytes > ServerConnection.ownHeaderBytes || !queue.isEmpty
+        let held: HeldBytes? = isShared ? connection.holdHeader(bytes, received.request.headers) : nil
+        if isShared, held == nil { return refuseForMemory() }
         if received.declaredBytes > configuration.maximumBodyBytes,
             received.declaredBytes > configuration.bodyLimit(received.request.method, received.request.target)
         {
-            refuseBody(received)
+            var refused: PartialRequest = received
+            refused.heldHeader = held
+            refuseBody(refused)
         } else {
             stage = .body
             partial = consume received
+            partial?.heldHeader = held
             sendContinueIfDue()
         }
     }
@@ -215,6 +255,11 @@ final class HTTP1Handler: ChannelInboundHandler {
         partial = nil
         queue.append(HTTP1Exchange(refusal: status))
         advance()
+    }
+
+    private func refuseForMemory() {
+        shard.counters.hit(.sharedBufferedBytes)
+        refuse(503)
     }
 
     private func refuseBody(_ partial: PartialRequest) {
@@ -238,6 +283,7 @@ final class HTTP1Handler: ChannelInboundHandler {
             handler: self
         )
         exchange.heldBytes = partial.heldBytes
+        exchange.heldHeader = partial.heldHeader
         if queue.count >= configuration.maximumPipelinedRequests {
             shard.counters.hit(.pipelinedRequests)
             exchange.closesAfter = true
@@ -406,6 +452,7 @@ final class HTTP1Handler: ChannelInboundHandler {
 
     /// The socket is gone.
     func connectionClosed() {
+        heldFields = nil
         cancelAll()
     }
 

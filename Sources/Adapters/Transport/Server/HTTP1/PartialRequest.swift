@@ -16,6 +16,8 @@ struct PartialRequest {
     var expectsContinue: Bool
     /// The body's bytes in the client's budget.
     private(set) var heldBytes: HeldBytes?
+    /// The header's bytes there; nil if the connection's own memory is enough.
+    var heldHeader: HeldBytes?
     /// The body's length when it was declared, else 0.
     let declaredBytes: Int
     /// Whether the body comes in chunks.
