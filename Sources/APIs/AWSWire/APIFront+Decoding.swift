@@ -11,26 +11,28 @@ extension APIFront {
         _ usage: AccountUsage,
         then run: @escaping (AWSError?) -> Void
     ) {
-        var result: Result<BodyDecoder.Body, BodyDecoder.Fault> = .failure(.invalid)
-        let rest: () -> Void = unlessCancelled(exchange, usage) { [self] in
-            let excess: QuotaExcess? = countGrowth(of: exchange.request, result, usage)
-            switch result {
-            case .failure(let fault): run(AWSError(fault, service))
-            case .success(let body):
-                // The call reserves memory for its values, and its own body must not make that impossible.
-                body.memory = nil
-                if let excess { return run(AWSError(service.model.throttling, excess.description)) }
-                exchange.request.replaceBody(withDecoded: body.bytes)
-                run(nil)
-                exchange.bodyMemory = ledger.memory[usage.account].charge(body.bytes.count, for: .requests)
-            }
-        }
         // Large uploads of code have a parser of their own, which runs before the call. A zip gains nothing from gzip.
         let limit: Int = exchange.request.isCodeUpload ? UploadInput.ordinaryBytes : .max
-        bodies.decode(exchange.request, limit: limit, payer: usage) {
-            result = $0
-            rest()
-        }
+        let isTaken: Bool = bodyTurns.run(
+            for: .proven(usage.account),
+            exchange.reply,
+            onCancel: usage.endCall,
+            work: { [bodies] end in bodies.decode(exchange.request, limit: limit, payer: usage, then: end) },
+            then: { [self] (result: Result<BodyDecoder.Body, BodyDecoder.Fault>) in
+                let excess: QuotaExcess? = countGrowth(of: exchange.request, result, usage)
+                switch result {
+                case .failure(let fault): run(AWSError(fault, service))
+                case .success(let body):
+                    // The call reserves memory for its values, and its own body must not make that impossible.
+                    body.memory = nil
+                    if let excess { return run(AWSError(service.model.throttling, excess.description)) }
+                    exchange.request.replaceBody(withDecoded: body.bytes)
+                    run(nil)
+                    exchange.bodyMemory = ledger.memory[usage.account].charge(body.bytes.count, for: .requests)
+                }
+            }
+        )
+        if !isTaken { run(AWSError(service.model.throttling, BodyTurns.excessText)) }
     }
 
     /// The call has counted with its compressed size. The rate of bytes must also see what that became.

@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import SansIO
 import SigV4
@@ -47,7 +48,6 @@ extension CustomRoute {
     package static func codeUploads(side: any SidePort, digest: any SigV4Digest & Sendable) -> CustomRoute {
         CustomRoute { request in
             request.body.count > UploadInput.ordinaryBytes && request.isCodeUpload
-                && !(request.prepared?.parsed is UploadInput)
         } handle: { front, request, reply, requestID in
             front.prepare(upload: request, reply, requestID, side, digest)
         } refusal: { error, requestID in
@@ -67,30 +67,51 @@ extension APIFront {
         let parsed = SigV4Request.parse(request)
         let signed = try? parsed.get()
         let route = services.route(request, target: request.header("x-amz-target"), signingName: signed?.service)
-        let verify = { [self] (parsed: Result<SignedRequest, SigV4Failure>) in
-            do throws(AWSError) {
-                if let refusal = route.refusal { throw refusal }
-                _ = try authenticate(parsed, route)
-                // Other protocols ignore the path, and would parse the whole body on the shard.
-                guard case .restJSON = route.wire, let signed = try? parsed.get() else {
-                    throw AWSError(.requestTooLarge, "Only the code of functions can be uploaded to this path.")
-                }
-                side.run({ UploadInput(request.body) }) { [self] input in
-                    var request = request
-                    request.preparation = PreparedCall(signed, parsed: input)
-                    handle(request, reply)
-                }
-            } catch {
-                refuse(
-                    Exchange(request: request, reply: reply, requestID: requestID, route: route),
-                    operation: "",
-                    error
-                )
-            }
-        }
+        let exchange: Exchange = Exchange(request: request, reply: reply, requestID: requestID, route: route)
         // An unknown key is refused without the hash.
-        guard let signed, key(of: signed) != nil else { return verify(parsed) }
-        side.run({ signed.hashed(with: digest) }) { verify(.success($0)) }
+        guard let signed, let service = route.service, let account = key(of: signed)?.caller.account else {
+            return verify(upload: exchange, parsed, side)
+        }
+        let isTaken: Bool = bodyTurns.run(
+            for: .claimed(account),
+            reply,
+            work: { end in side.run({ signed.hashed(with: digest) }, then: end) },
+            then: { [self] (hashed: SignedRequest) in verify(upload: exchange, .success(hashed), side) }
+        )
+        if !isTaken { refuse(exchange, operation: "", AWSError(service.model.throttling, BodyTurns.excessText)) }
+    }
+
+    /// Parses an upload only if its signature is valid and the quotas of its account admit the call.
+    private func verify(upload exchange: Exchange, _ parsed: Result<SignedRequest, SigV4Failure>, _ side: any SidePort)
+    {
+        do throws(AWSError) {
+            if let refusal = exchange.route.refusal { throw refusal }
+            let (service, caller, region) = try authenticate(parsed, exchange.route)
+            // Other protocols ignore the path, and would parse the whole body on the shard.
+            guard case .restJSON = exchange.route.wire, case .success(let signed) = parsed else {
+                throw AWSError(.requestTooLarge, "Only the code of functions can be uploaded to this path.")
+            }
+            let usage: AccountUsage = try admit(exchange, service, by: caller)
+            let body: [UInt8] = exchange.request.body
+            let isTaken: Bool = bodyTurns.run(
+                for: .proven(usage.account),
+                exchange.reply,
+                onCancel: usage.endCall,
+                work: { (end: @escaping (UploadInput) -> Void) in
+                    usage.work.charge(body.count)
+                    side.run({ UploadInput(body) }, then: end)
+                },
+                then: { [self] (input: UploadInput) in
+                    exchange.request.preparation = PreparedCall(signed, parsed: input)
+                    begin(exchange, service, by: caller, region: region, usage)
+                }
+            )
+            guard !isTaken else { return }
+            usage.endCall()
+            throw AWSError(service.model.throttling, BodyTurns.excessText)
+        } catch {
+            refuse(exchange, operation: "", error)
+        }
     }
 }
 

@@ -77,6 +77,7 @@ public final class APIFront: HTTPRequestHandler {
     package private(set) var services = ServiceDirectory()
     package let ignoredFields: IgnoredFieldWarnings = IgnoredFieldWarnings()
     private let turns: CallTurns
+    package let bodyTurns: BodyTurns
     package var inputs: ParsedInputs { ParsedInputs(memory: ledger.memory) }
     /// Whether calls wait for those of other accounts, or for the disk.
     public var hasWaitingCalls: Bool { turns.hasWaiting }
@@ -116,6 +117,7 @@ public final class APIFront: HTTPRequestHandler {
         self.bodies = bodies
         generator = SeededGenerator(seed: seed)
         turns = CallTurns(clock: clock, digest: digest)
+        bodyTurns = BodyTurns(clock: clock)
     }
 
     /// Adds a service, or replaces the one of the same name.
@@ -249,7 +251,7 @@ public final class APIFront: HTTPRequestHandler {
     }
 
     /// Runs a call whose signature is verified.
-    private func begin(
+    func begin(
         _ exchange: Exchange,
         _ service: ServedService,
         by caller: Caller,

@@ -6,14 +6,19 @@ import ServiceKit
 import WebhookSources
 import Webhooks
 
-/// One request to a source. It counts for the account's quotas only once it is known to bring a new, valid event.
+/// One request to a source. It is read in a turn of the account, and counts for its quotas only once it is known to bring a new, valid
+/// event.
 final class WebhookExchange {
     private let front: APIFront
     private let service: ServedService
     private let sources: SourceCatalog
+    private let pauses: RatePauses
     private let exchange: APIFront.Exchange
     private var source: ActiveSource?
     private var needsEmptyResponse: Bool = false
+
+    /// The content of a compressed body; nil for one that is read as it came.
+    private typealias Content = Result<BodyDecoder.Body?, WebhookRefusal>
 
     /// The name in the audit log.
     private static let operation: String = "ReceiveWebhook"
@@ -25,6 +30,7 @@ final class WebhookExchange {
         _ front: APIFront,
         _ service: ServedService,
         _ sources: SourceCatalog,
+        _ pauses: RatePauses,
         _ request: HTTPRequest,
         _ reply: any HTTPReply,
         requestID: String
@@ -32,6 +38,7 @@ final class WebhookExchange {
         self.front = front
         self.service = service
         self.sources = sources
+        self.pauses = pauses
         let route = ServiceRoute(service: service, wire: service.model.protocols[0])
         exchange = APIFront.Exchange(request: request, reply: reply, requestID: requestID, route: route)
     }
@@ -42,9 +49,12 @@ final class WebhookExchange {
             self.source = source
             // Some senders test a URL before they save it, and have no secret yet.
             guard exchange.request.method != "HEAD" else { return exchange.reply.send(HTTPResponse(status: 200)) }
-            guard !exchange.request.hasGzipBody else { return try decode(for: source) }
             if let fault: BodyDecoder.Fault = exchange.request.encodingFault { throw WebhookRefusal(fault) }
-            try take(for: source, isAuthentic: false)
+            try front.clock.turns.run(for: .account(source.key.account), as: "webhook") { () throws(WebhookRefusal) in
+                guard !exchange.request.hasGzipBody else { return try decode(for: source) }
+                try sources.authenticate(exchange.request, for: source, digest: front.digest)
+                try read(for: source, isAuthentic: true) { end in end(.success(nil)) }
+            }
         } catch {
             // A gateway does not relay an oversized request, so its source may well exist in another cell.
             if error.cause == .unknownSource, case .bodyTooLarge(let limit)? = exchange.request.fault {
@@ -54,30 +64,57 @@ final class WebhookExchange {
         }
     }
 
-    /// Goes on with a body that is not encoded.
-    private func take(for source: ActiveSource, isAuthentic: Bool) throws(WebhookRefusal) {
-        let webhook = try front.clock.turns.run(for: .account(source.key.account), as: "webhook") {
-            () throws(WebhookRefusal) -> VerifiedWebhook in
-            if !isAuthentic { try sources.authenticate(exchange.request, for: source, digest: front.digest) }
-            return try sources.webhook(in: exchange.request, for: source, digest: front.digest)
+    /// Gets the content of the body in a turn of the account, and goes on with it.
+    private func read(
+        for source: ActiveSource,
+        isAuthentic: Bool,
+        content: @escaping (_ end: @escaping (Content) -> Void) -> Void
+    ) throws(WebhookRefusal) {
+        let sender: BodyTurns.Sender = isAuthentic ? .proven(source.key.account) : .claimed(source.key.account)
+        let isTaken: Bool = front.bodyTurns.run(for: sender, exchange.reply, work: content) { [self] result in
+            do throws(WebhookRefusal) { try take(result.get(), for: source, isAuthentic: isAuthentic) } catch {
+                respond(.failure(error))
+            }
         }
+        guard isTaken else { throw WebhookRefusal(.throttled, BodyTurns.excessText) }
+    }
+
+    private func take(_ decoded: BodyDecoder.Body?, for source: ActiveSource, isAuthentic: Bool) throws(WebhookRefusal)
+    {
+        front.clock.turns.name("webhook")
+        // The source may have been deleted, or its account may have begun to move.
+        guard try sources.source(at: exchange.request.target) === source else { throw .noSource }
+        if let decoded { exchange.request.replaceBody(withDecoded: decoded.bytes) }
+        if !isAuthentic { try sources.authenticate(exchange.request, for: source, digest: front.digest) }
+        let webhook: VerifiedWebhook = try sources.webhook(in: exchange.request, for: source, digest: front.digest)
         needsEmptyResponse = source.record.definition.needsEmptyResponse(to: exchange.request)
         if let result = sources.settledResult(of: webhook) { return respond(result, challenge: webhook.challenge) }
-        let usage = try admit(source)
+        let usage: AccountUsage = try admit(source)
         front.takeTurn(exchange, usage, putsEvents: true) { [self] in accept(webhook, usage) }
+        guard let decoded else { return }
+        exchange.bodyMemory =
+            decoded.memory ?? front.ledger.memory[usage.account].charge(decoded.bytes.count, for: .requests)
     }
 
     /// Some senders sign the compressed bytes, and others their content. The latter is decoded for someone who may be anybody, so
     /// it may grow less, and takes no memory of the account.
     private func decode(for source: ActiveSource) throws(WebhookRefusal) {
-        try front.clock.turns.run(for: .account(source.key.account), as: "webhook") { () throws(WebhookRefusal) in
-            let isAuthentic: Bool = try isAuthenticAsSent(for: source)
-            let unproven: Int = max(Self.leastUnprovenBytes, Self.unprovenGrowth * exchange.request.body.count)
-            let limit: Int = min(sources.bodyLimit(of: source), isAuthentic ? .max : unproven)
-            let payer: AccountUsage? = isAuthentic ? front.ledger[source.key.account] : nil
-            front.bodies.decode(exchange.request, limit: limit, payer: payer) { [self] result in
-                do throws(WebhookRefusal) { try resume(with: result, for: source, isAuthentic: isAuthentic) } catch {
-                    respond(.failure(error))
+        let isAuthentic: Bool = try isAuthenticAsSent(for: source)
+        let unproven: Int = max(Self.leastUnprovenBytes, Self.unprovenGrowth * exchange.request.body.count)
+        let fullLimit: Int = sources.bodyLimit(of: source)
+        let limit: Int = min(fullLimit, isAuthentic ? .max : unproven)
+        let payer: AccountUsage? = isAuthentic ? front.ledger[source.key.account] : nil
+        try read(for: source, isAuthentic: isAuthentic) { [self] end in
+            if let refusal = pauses.refusal(of: source.key.account, clock: front.clock) {
+                return end(.failure(refusal))
+            }
+            front.bodies.decode(exchange.request, limit: limit, payer: payer) { result in
+                switch result {
+                case .success(let body): end(.success(body))
+                case .failure(.tooLarge(let reached)) where !isAuthentic && reached < fullLimit:
+                    let text: String = "The signature does not match the compressed body, so its content may have"
+                    end(.failure(WebhookRefusal(.tooLarge, "\(text) at most \(reached) bytes.")))
+                case .failure(let fault): end(.failure(WebhookRefusal(fault)))
                 }
             }
         }
@@ -93,30 +130,12 @@ final class WebhookExchange {
         return true
     }
 
-    private func resume(
-        with result: Result<BodyDecoder.Body, BodyDecoder.Fault>,
-        for source: ActiveSource,
-        isAuthentic: Bool
-    ) throws(WebhookRefusal) {
-        switch result {
-        case .failure(.tooLarge(let limit)) where !isAuthentic && limit < sources.bodyLimit(of: source):
-            let text: String = "The signature does not match the compressed body, so its content may have at most"
-            throw WebhookRefusal(.tooLarge, "\(text) \(limit) bytes.")
-        case .failure(let fault): throw WebhookRefusal(fault)
-        case .success(let body):
-            // The source may have been deleted, or its account may have begun to move.
-            guard try sources.source(at: exchange.request.target) === source else { throw .noSource }
-            exchange.request.replaceBody(withDecoded: body.bytes)
-            try take(for: source, isAuthentic: isAuthentic)
-            exchange.bodyMemory =
-                body.memory ?? front.ledger.memory[source.key.account].charge(body.bytes.count, for: .requests)
-        }
-    }
-
     private func admit(_ source: ActiveSource) throws(WebhookRefusal) -> AccountUsage {
         let caller = Caller(account: source.key.account, arn: source.arn, userID: source.key.name)
         do { return try front.admit(exchange, service, by: caller) } catch {
-            throw WebhookRefusal(.throttled, error.message)
+            let refusal: WebhookRefusal = WebhookRefusal(.throttled, error.message)
+            pauses.note(refusal, of: front.ledger[source.key.account], clock: front.clock)
+            throw refusal
         }
     }
 

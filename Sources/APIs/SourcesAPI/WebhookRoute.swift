@@ -10,13 +10,14 @@ enum WebhookRoute {
 
     /// Without `sources`, the route only refuses.
     static func route(to sources: SourceCatalog?) -> CustomRoute {
-        CustomRoute {
+        let pauses: RatePauses = RatePauses()
+        return CustomRoute {
             SourcePath.covers($0.target)
         } handle: { front, request, reply, requestID in
             guard let sources, let service = front.services[SourceService.name] else {
                 return reply.send(response(.failure(.noSource), to: request.method))
             }
-            WebhookExchange(front, service, sources, request, reply, requestID: requestID).run()
+            WebhookExchange(front, service, sources, pauses, request, reply, requestID: requestID).run()
         } refusal: { error, _ in
             let cause: WebhookRefusal.Cause = error.kind == .requestTooLarge ? .tooLarge : .unavailable
             return response(.failure(WebhookRefusal(cause, error.message)), to: "POST")

@@ -1,6 +1,7 @@
 import AWSWire
 import Accounting
 import EventModel
+import Functions
 import MemoryNode
 import MemoryPorts
 import Router
@@ -117,5 +118,58 @@ import Testing
         // A connection releases this when its client leaves.
         replies[1].onCancel = nil
         #expect(isAtRest(held))
+    }
+
+    @Test func anAccountHasFewBodiesOnOtherThreads() {
+        let side = HeldWork()
+        let held = APIScene {
+            $0.gunzip = RunLength.decode
+            $0.side = side
+        }
+        let large = request(RunLength.encode(entries + [UInt8](repeating: 32, count: 140_000)))
+        let replies = (0..<7).map { _ in CapturedReply() }
+        for reply in replies.dropLast() { held.front.handle(held.signed(large, service: "events"), reply) }
+        held.front.handle(held.signed(large, service: "events", as: "b"), replies[6])
+        held.shard.run()
+        #expect(side.jobs.count == 3)
+        replies[5].onCancel.take()?()
+        #expect(finish(side, in: held) == 6)
+        #expect(replies.map { $0.response?.status } == [200, 200, 200, 200, 200, nil, 200] && isAtRest(held))
+    }
+
+    @Test func anUploadIsParsedOnlyAfterItsAdmission() {
+        let side = HeldWork()
+        let held = APIScene { $0.codeInspector = CodeInspector(side: side, digest: WeakDigest()) { _ in nil } }
+        held.router.ledger.apply([held.accounts[0]: [.callsUnderWay: 1]])
+        var upload = held.plain("", #"{"ZipFile":"\#(String(repeating: "A", count: 270_000))"}"#)
+        upload.method = "PUT"
+        upload.target = "/2015-03-31/functions/f/code"
+        upload.headers.removeAll { $0.name == "x-amz-target" }
+        let signed = held.signed(upload, service: "lambda")
+        let usage = held.router.ledger[held.accounts[0]]
+        #expect(usage.beginCall(bytes: 0) == nil)
+        let replies = (0..<4).map { _ in CapturedReply() }
+        for reply in replies { held.front.handle(signed, reply) }
+        held.shard.run()
+        #expect(side.jobs.count == 2)
+        // Each one is hashed, and none is parsed.
+        #expect(finish(side, in: held) == 4 && replies.allSatisfy { $0.response?.status == 429 })
+        usage.endCall()
+        let admitted = CapturedReply()
+        held.front.handle(signed, admitted)
+        held.shard.run()
+        #expect(finish(side, in: held) >= 2 && admitted.response?.status == 404)
+        #expect(usage.callCount == 2 && isAtRest(held))
+    }
+
+    /// Runs the work of other threads until there is none, and counts it.
+    private func finish(_ side: HeldWork, in scene: APIScene) -> Int {
+        var count = 0
+        while let job = side.jobs.popLast() {
+            job()
+            scene.shard.run()
+            count += 1
+        }
+        return count
     }
 }
