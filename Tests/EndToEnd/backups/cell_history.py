@@ -81,9 +81,7 @@ source = data[cell.members.index(active)]
 check("belongs to a node that runs" in restore(1, "--data", os.path.join(harness.WORK, "x"), "--log", source))
 
 part("all nodes stop, and one is restored until just before the mistake")
-for member in cell.members:
-    member.process.terminate()
-equal([member.process.wait(40) for member in cell.members], [0, 0, 0], "statuses of the nodes")
+cluster.stop_all(cell.members, 40)
 for place in data:
     os.rename(place, place + ".former")
 first = cell.members[0]

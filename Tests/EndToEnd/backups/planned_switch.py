@@ -70,13 +70,8 @@ def await_service(host):
     until("the original serves again", lambda: time.sleep(1) or is_acknowledged(sqs), 180)
 
 
-def stop_first():
-    first.process.terminate()
-    equal(first.process.wait(60), 0, first.log.read_text()[-3000:])
-
-
 def start_without_the_bucket():
-    stop_first()
+    first.stop()
     file = first.etc / "busbar/hub.yaml"
     text = file.read_text()
     file.write_text(text + "\noffsite: {suspended: true}\n")
@@ -89,7 +84,7 @@ def start_without_the_bucket():
 
 def lose_the_leader():
     check("stopped serving for a planned switch" in first.attempt("busbar backup --status")[1])
-    stop_first()
+    first.stop()
     await_service(second)
     first.run("systemctl start busbar@hub")
 

@@ -12,6 +12,7 @@ import threading
 
 from cell_load import ONCE, Load
 from cell_members import Cell
+from cluster import stop_all
 from harness import check, equal, part, rounds, until
 
 parser = argparse.ArgumentParser(description=__doc__)
@@ -199,9 +200,7 @@ part("everything that was acknowledged arrives")
 figures = load.finish()
 until("one member is active", lambda: sum(m.is_active for m in cell.members) == 1)
 part("all members stop at the same time, in an orderly way")
-for one in cell.members:
-    one.process.terminate()
-equal([one.process.wait(40) for one in cell.members], [0, 0, 0], "statuses of the members")
+stop_all(cell.members, 40)
 print(
     f"figures kills={options.rounds} gap: median={statistics.median(gaps):.2f} longest={max(gaps):.2f} s, "
     f"paused={pause_gap:.2f} s, standby killed={standby_gap:.2f} s, hand-over={hand_over_gap:.2f} s, "

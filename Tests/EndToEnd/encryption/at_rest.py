@@ -3,7 +3,6 @@
 Arguments: `node` or `cell`, then `new` or `converted`. Before a conversion, the same search must find every payload.
 """
 
-import signal
 import sys
 from pathlib import Path
 
@@ -33,10 +32,7 @@ def start():
 
 
 def stop():
-    until("the nodes trap SIGTERM", lambda: all(node.handles(signal.SIGTERM) for node in nodes), 60)
-    for node in nodes:
-        node.process.terminate()
-    equal({node.process.wait(60) for node in nodes}, {0})
+    cluster.stop_all(nodes, 60)
 
 
 def crash(victim):

@@ -4,11 +4,8 @@ This script causes the failures. `backups/recovery_runbook.py` executes the bloc
 """
 
 import shutil
-import signal
 import time
 
-import cluster
-import harness
 import installed_hosts
 import namespaces
 import pages
@@ -25,10 +22,7 @@ class Machine(Host):
 
     def _stop_unit(self):
         if self.is_running:
-            # A leader without a quorum restarts in place, and SIGTERM would kill it until it traps the signal again.
-            until(f"{self.name} traps SIGTERM", lambda: not self.is_running or cluster.Node.handles(self, signal.SIGTERM), 60)
-            self.process.terminate()
-            equal(self.process.wait(60 * harness.SLOWDOWN), 0, f"the exit status of {self.name}")
+            self.stop()
 
 
 class Manual(Runbook):

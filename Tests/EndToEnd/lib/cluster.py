@@ -37,6 +37,26 @@ def is_first_release(program):
     return program != BUSBAR and subprocess.check_output([program, "--version"], timeout=60).startswith(b"0.1.")
 
 
+def has_handler(process: subprocess.Popen, number: int) -> bool:
+    """Whether a process traps a signal."""
+    with open(f"/proc/{process.pid}/status") as file:
+        caught = next(line for line in file if line.startswith("SigCgt:"))
+    return bool(int(caught.split()[1], 16) >> (number - 1) & 1)
+
+
+def stop_all(nodes, seconds: int = 120) -> None:
+    """Asks nodes or installed hosts to end at the same time, and requires status 0 of each.
+
+    SIGTERM kills a node until it traps the signal: shortly after it first answers requests, and again after each restart in place.
+    """
+    processes = [node.process for node in nodes]
+    harness.until("the nodes trap SIGTERM", lambda: all(one.poll() is not None or has_handler(one, signal.SIGTERM) for one in processes), 60)
+    for process in processes:
+        process.terminate()
+    for process in processes:
+        harness.equal(process.wait(seconds * harness.SLOWDOWN), 0, f"status of {process.args}")
+
+
 class Node:
     """One node; `directory` holds its configuration, data and log."""
 
@@ -172,16 +192,10 @@ class Node:
         self.process.wait()
 
     def handles(self, number: int) -> bool:
-        """Whether the process has a handler for a signal."""
-        with open(f"/proc/{self.process.pid}/status") as file:
-            caught = next(line for line in file if line.startswith("SigCgt:"))
-        return bool(int(caught.split()[1], 16) >> (number - 1) & 1)
+        return has_handler(self.process, number)
 
     def stop(self):
-        """Asks the process to end. A node answers requests shortly before it traps SIGTERM, which would kill it until then."""
-        harness.until(f"{self.name} traps SIGTERM", lambda: self.process.poll() is not None or self.handles(signal.SIGTERM), 60)
-        self.process.terminate()
-        harness.equal(self.process.wait(120 * harness.SLOWDOWN), 0, f"status of {self.name}")
+        stop_all([self])
 
     def signal(self, number):
         self.process.send_signal(number)

@@ -110,6 +110,14 @@ class Host:
         """What `systemctl stop` does. A crash is quicker, and the harder case."""
         self.kill()
 
+    def stop(self):
+        """Asks the node to end, which must succeed."""
+        try:
+            cluster.stop_all([self], 60)
+        except AssertionError as failure:
+            failure.add_note(self.log.read_text()[-3000:])
+            raise
+
     def kill(self):
         if self.is_running:
             self.process.kill()

@@ -94,8 +94,7 @@ class Site:
             return False
 
     def stop(self):
-        self.process.terminate()
-        equal(self.process.wait(120 * harness.SLOWDOWN), 0)
+        cluster.stop_all([self])
 
     def kill(self):
         self.process.kill()

@@ -2,12 +2,10 @@
 
 import re
 import shutil
-import signal
 import time
 from datetime import datetime
 
 import buckets
-import cluster
 import namespaces
 from harness import check, equal, part
 from installed_hosts import USER, WORK
@@ -30,10 +28,7 @@ def back_up(machine):
 
 def upgrade(machine):
     part(f"{machine.name} is upgraded")
-    # A member that has handed over restarts in place, and SIGTERM would kill it until it traps the signal again.
-    world.wait(f"{machine.name} traps SIGTERM", lambda: cluster.Node.handles(machine, signal.SIGTERM))
-    machine.process.send_signal(signal.SIGTERM)
-    equal(machine.process.wait(), 0)
+    machine.stop()
     machine.is_former = False
     machine.run(f"systemctl start busbar@{machine.cell}")
     world.await_health()
