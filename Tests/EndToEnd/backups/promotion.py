@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 from typing import Any
 
@@ -90,14 +91,19 @@ MESSAGE = {
 sqs.send_message(QueueUrl="own.fifo", **MESSAGE)
 
 part("after the promotion, every member refuses")
+# No member may learn of the promotion before the leader is dead.
+others = cell.others(leader)
+for member in (leader, *others):
+    member.signal(signal.SIGSTOP)
 # A copy that catches up would leave nothing to export.
 found = re.search(r"recovery point is (\S+)\.", busbar(0, heir, "promote", "--as-is"))
 assert found
 # A new leader looks at the bucket at once. The former one has no quorum when it returns, so only the others can tell it.
 leader.kill()
+for member in others:
+    member.signal(signal.SIGCONT)
 check("is promoted already, to incarnation 1-" in busbar(0, heir, "promote"))
 heir.start()
-others = cell.others(leader)
 until("the running members are superseded", lambda: all(map(is_superseded, others)), 120)
 others[0].kill()
 others[0].launch()
