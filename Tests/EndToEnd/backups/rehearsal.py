@@ -1,6 +1,6 @@
 """The cell of `busbar init` is lost. Its first kit rehearses without any effect, and then recovers it.
 
-With the argument `former`, the last release has written the kit, the bucket and a directory. Otherwise its secrets have changed since the kit.
+With the argument `former`, version 0.3.0 has written the kit, the bucket and a directory. Otherwise its secrets have changed since the kit.
 """
 
 import atexit
@@ -153,7 +153,7 @@ check("last passed: never" in (printed := busbar("doctor", "--config", CONFIG, s
 until("hub-1 is revoked", lambda: re.search(r"hub-1 .*revoked", busbar("cell", "registry", "--config", CONFIG)))
 check(name in printed, printed)
 if IS_FORMER:
-    part("the last release reads a new kit")
+    part("version 0.3.0 reads a new kit")
     busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
     check(name in busbar("kit", "show", WORK / "second.kit", program=FIRST))
 

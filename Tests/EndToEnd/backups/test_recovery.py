@@ -2,7 +2,7 @@
 
 
 import pytest
-from prerequisites import need
+from prerequisites import need, release
 from workspace import members
 
 
@@ -22,8 +22,8 @@ def test_a_replaced_kit_and_a_forgotten_node_are_shut_out(workspace):
 
 @pytest.mark.long
 @pytest.mark.former_release
-def test_a_kit_and_a_bucket_of_the_last_release_are_recovered(workspace):
-    workspace.script("rehearsal.py", "former")
+def test_a_kit_and_a_bucket_of_version_0_3_are_recovered(workspace):
+    workspace.script("rehearsal.py", "former", BUSBAR_FORMER_BINARY=release("0.3.0"))
 
 
 @pytest.mark.long

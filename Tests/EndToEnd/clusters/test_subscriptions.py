@@ -13,7 +13,7 @@ from cluster import BUSBAR, issue
 from console_scene import Tenant, policy, start_node
 from harness import A, B, bus_arn, receive, until
 from operator_commands import busbar
-from prerequisites import earlier_releases
+from prerequisites import release
 from upgrade_scene import store_format, upgrade
 
 CENTRAL = bus_arn(B, "central")
@@ -116,7 +116,7 @@ def test_chromium_shows_the_subscribers_of_a_bus():
 def test_a_subscription_needs_every_member_upgraded():
     cell = Cell()
     for member in cell.members:
-        member.accounts, member.program = [A, B], earlier_releases()[0]
+        member.accounts, member.program = [A, B], release("0.3.0")
     issue(cell.members)
     last = cell.start().await_active()
     first, second = cell.others(last)

@@ -94,7 +94,7 @@ def typo():
 def releases():
     cluster.route(events, A, "default", "down", harness.bus_arn(B, "default"))
     for name, older in (("edge", shop), ("centre", hub)):
-        part(f"a template and a backlog arrive while the {name} runs the last release")
+        part(f"a template and a backlog arrive while the {name} runs the earlier release")
         for node in (shop, hub):
             node.stop()
             node.program = sys.argv[2] if node is older else cluster.BUSBAR

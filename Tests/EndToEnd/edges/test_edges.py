@@ -4,7 +4,7 @@ import os
 
 import pytest
 from harness import LONG
-from prerequisites import earlier_releases
+from prerequisites import earlier_releases, release
 from workspace import members
 
 CHAIN = ["edge/edge-1=111122223333", "central/central-1=444455556666", "partner/partner-1=777788889999"]
@@ -60,7 +60,7 @@ def test_a_template_loses_no_waiting_event(workspace, scenario):
 
 @pytest.mark.former_release
 def test_templates_pass_between_releases(workspace):
-    workspace.script("fleet_losses.py", "releases", earlier_releases()[0], nodes=members())
+    workspace.script("fleet_losses.py", "releases", release("0.3.0"), nodes=members())
 
 
 @pytest.mark.long

@@ -2,7 +2,7 @@
 
 
 import pytest
-from prerequisites import earlier_releases
+from prerequisites import release
 
 WEST = ["west/west-1=111122223333"]
 
@@ -27,8 +27,8 @@ def test_a_call_at_a_standby_takes_one_hop(workspace):
 @pytest.mark.long
 @pytest.mark.former_release
 @pytest.mark.deadline(960)
-def test_a_gateway_has_members_of_the_last_release(workspace):
-    workspace.script("standby_gateway_releases.py", earlier_releases()[0], nodes=WEST)
+def test_a_gateway_has_members_of_version_0_3(workspace):
+    workspace.script("standby_gateway_releases.py", release("0.3.0"), nodes=WEST)
 
 
 def test_a_call_whose_response_is_lost_takes_effect_once(workspace):

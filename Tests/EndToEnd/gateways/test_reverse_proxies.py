@@ -19,7 +19,7 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from harness import A, until
-from prerequisites import earlier_releases, need
+from prerequisites import RECENT, need, release
 
 pytestmark = pytest.mark.long
 
@@ -171,12 +171,13 @@ def prepare(node):
 
 
 @pytest.mark.former_release
-def test_a_standby_relays_the_client_to_the_last_release_and_then_leads(workspace):
+@pytest.mark.parametrize("version", RECENT)
+def test_a_standby_relays_the_client_to_an_earlier_release_and_then_leads(workspace, version):
     scene = Scene(workspace)
     cell = cell_members.Cell()
     cluster.issue(cell.members)
     for member in cell.members:
-        member.program = earlier_releases()[0]
+        member.program = release(version)
     leader = cell.start().await_active()
     guard_queue(leader)
     standby = cell.others(leader)[0]
@@ -199,12 +200,12 @@ def test_a_standby_relays_the_client_to_the_last_release_and_then_leads(workspac
     cell.kill()
 
 
-@pytest.mark.parametrize("is_former", [False, pytest.param(True, marks=pytest.mark.former_release)])
-def test_a_gateway_relays_the_client(workspace, is_former):
+@pytest.mark.parametrize("version", [None, *(pytest.param(version, marks=pytest.mark.former_release) for version in RECENT)])
+def test_a_gateway_relays_the_client(workspace, version):
     scene = Scene(workspace)
     west = cluster.Node("west", "west-1", [A], gossip={})
-    if is_former:
-        west.program = earlier_releases()[0]
+    if version:
+        west.program = release(version)
     else:
         # The hosting cell trusts the gateway's address, and the client's. It must still not read a relayed request's headers.
         trusted = HEADERS | {"addresses": ["127.0.0.0/8"]}

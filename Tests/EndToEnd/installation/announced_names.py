@@ -1,7 +1,7 @@
-"""An edge of the last release stores the names of its cell, and looks for the cell there."""
+"""An edge of the release in the argument stores the names of its cell, and looks for the cell there."""
 
-import os
 import socket
+import sys
 
 import installed_hosts
 import namespaces
@@ -18,7 +18,7 @@ class FormerHost(Host):
 
 installed_hosts.prepare(f"{namespaces.HUB} {NAME}\n")
 (WORK / "former").mkdir()
-(WORK / "former/busbar").symlink_to(os.environ["BUSBAR_FORMER_BINARY"])
+(WORK / "former/busbar").symlink_to(sys.argv[1])
 hub, edge = Host(namespaces.Place(1)), FormerHost(namespaces.Place(2))
 hub.run(f"busbar init --address 10.99.0.1 --name {NAME} --start")
 edge.run(f"busbar join {hub.run('busbar edge invite --account 777788889999 --name shop').strip()} --start")

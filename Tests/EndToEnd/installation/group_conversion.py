@@ -1,4 +1,4 @@
-"""Turns an installation of the last release, with an edge, into a group. Then it removes a cell, and repairs a machine."""
+"""Turns an installation of version 0.3.0, with an edge, into a group. Then it removes a cell, and repairs a machine."""
 
 import json
 import os
@@ -44,7 +44,7 @@ second.run(f"busbar join {first.run('busbar cell invite').strip()} --start")
 tenants = installed_group.tenants(first.run(f"busbar tenant add {A} --json"))
 use(cluster.BUSBAR)
 
-part("a member of the last release prevents it")
+part("a member of version 0.3.0 prevents it")
 upgrade(first)
 if installed_group.leader(first, "hub") != "hub-1":
     first.run("busbar cell hand-over hub-1")

@@ -1,4 +1,4 @@
-"""A cell and an edge of the last release cannot enforce guardrails. They are named, and get no account that one binds."""
+"""A cell and an edge of version 0.3.0 cannot enforce guardrails. They are named, and get no account that one binds."""
 
 import json
 import os

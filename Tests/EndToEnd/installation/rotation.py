@@ -1,6 +1,6 @@
 """Every command of docs/operations/rotation.md on an installation of `init` and `join`, while events flow and members are down.
 
-The argument is the program of the last release, for one of the edges that are offline meanwhile.
+The argument is the program of version 0.3.0, for one of the edges that are offline meanwhile.
 """
 
 import itertools

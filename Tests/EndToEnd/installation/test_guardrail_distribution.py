@@ -9,6 +9,7 @@ import harness
 import pytest
 from guardrail_scene import NO_QUEUES, ORGANIZATION, is_bound, policy
 from harness import A, B
+from prerequisites import release
 
 
 def document(text):
@@ -64,5 +65,5 @@ def test_they_bind_a_second_cell_and_an_edge(workspace):
 @pytest.mark.former_release
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_200)
-def test_the_last_release_is_named_and_gets_no_bound_account(workspace):
-    workspace.script("guardrails_and_former_release.py")
+def test_version_0_3_is_named_and_gets_no_bound_account(workspace):
+    workspace.script("guardrails_and_former_release.py", BUSBAR_FORMER_BINARY=release("0.3.0"))

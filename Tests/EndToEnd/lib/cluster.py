@@ -32,9 +32,18 @@ def _end_with_parent():
 
 
 @functools.cache
+def version_of(program: str) -> str:
+    return subprocess.check_output([program, "--version"], text=True, timeout=60).strip()
+
+
+def is_before(version: str, program: str) -> bool:
+    """Whether a program is of an earlier release than this one."""
+    return program != BUSBAR and list(map(int, version_of(program).split("."))) < list(map(int, version.split(".")))
+
+
 def is_first_release(program):
     """Whether a program is of version 0.1.0, which has no encryption, admin tokens, gateways, tunnels or remote targets."""
-    return program != BUSBAR and subprocess.check_output([program, "--version"], timeout=60).startswith(b"0.1.")
+    return is_before("0.2.0", program)
 
 
 def has_handler(process: subprocess.Popen, number: int) -> bool:

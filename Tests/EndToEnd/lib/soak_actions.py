@@ -148,8 +148,7 @@ def restore(operator, step):
     for member in world.site(cell):
         member.wipe(ring)
     machine.run("restore", BACKUP)
-    if world.offsite.is_on:
-        machine.run("promote")
+    machine.run("promote")
     if has_move:
         machine.run("tenant", "remove", ROVER, "--yes")
     else:

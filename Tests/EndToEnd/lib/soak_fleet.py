@@ -16,13 +16,8 @@ class Fleet:
         return f"spare-{self.revisions}"
 
     def begin(self):
-        """Edges that the last release has enrolled opt in first."""
         west = self._world.at("west")
         for edge in map(self._world.at, EDGES):
-            if "fleet:" not in edge.file.read_text():
-                edge.stop()
-                edge.file.write_text(edge.file.read_text().replace("\nuplink:\n", "\nuplink:\n  fleet: {manage: [buses, rules, queues, policies, sources]}\n"))
-                edge.start()
             west.run("edge", "label", edge.name, "kind=edge")
         west.run(*self.next_revision(), "--no-wait")
         self.await_current()

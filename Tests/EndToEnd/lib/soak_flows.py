@@ -87,8 +87,6 @@ class Flow:
     # Whether its events wait outside of all cells on their way.
     has_broker = False
     seconds_between = 3
-    # Whether the last release lacks the service, or a setting that the flow uses.
-    is_new = False
 
     def __init__(self, world, origin, destination=None):
         self.world, self.origin, self.destination = world, ACCOUNTS[origin], ACCOUNTS[destination or origin]
@@ -152,7 +150,7 @@ class Fifo(Flow):
 class Ordered(Flow):
     """boto3 with its default retries, some of whose responses are lost, and an ordered rule on each hop to a FIFO queue."""
 
-    sink, seconds_between, is_new = "ordered.fifo", 1, True
+    sink, seconds_between = "ordered.fifo", 1
     is_ordered, is_exact, devices = True, True, 3
 
     def __init__(self, world, origin, destination, hub=None, path="detail.device"):
@@ -255,8 +253,6 @@ class Function(Flow):
 
 class Success(Flow):
     """An alias of the function of the flow `Function`. Only the record of its result reaches the destination's bus."""
-
-    is_new = True
 
     def settings(self):
         return {"DestinationConfig": {"OnSuccess": {"Destination": bus_arn(self.destination, "in")}}}
@@ -362,15 +358,13 @@ class Poisoned(Bare):
 
     def send(self, text):
         number = int(MARK.match(text)[2])
-        is_poison = number % 5 == 4 and self.world.keeps_letters(self.origin)
+        is_poison = number % 5 == 4
         poison = {"poison": (400, 500, 504)[number % 3]} if is_poison else {}
         harness.put(self.client("events"), harness.entry(0, None, self.name, device=number % 2, text=text, **poison))
 
 
 class PoisonedInOrder(Poisoned):
     """A redriven event follows newer ones, so the order is not checked."""
-
-    is_new = True
 
     def create(self):
         super().create()
@@ -379,7 +373,7 @@ class PoisonedInOrder(Poisoned):
 
 
 class Source(Flow):
-    """An incoming webhook. After the upgrade, every other one is compressed."""
+    """An incoming webhook. Every other one is compressed."""
 
     arguments = ("hook",)
 
@@ -393,7 +387,7 @@ class Source(Flow):
 
     def post(self, detail, headers):
         body = json.dumps(detail).encode()
-        if next(self.requests) % 2 and self.world.is_upgraded():
+        if next(self.requests) % 2:
             body, headers = gzip.compress(body), headers | {"Content-Encoding": "gzip"}
         with self.world.entrance(self.origin).place:
             urllib.request.urlopen(urllib.request.Request(self.url, body, headers), timeout=40).close()
@@ -402,7 +396,7 @@ class Source(Flow):
 class KeptHeader(Source):
     """The text is only in a header, which the source keeps."""
 
-    is_new, arguments = True, ("headed", "--keep-header", "X-Text")
+    arguments = ("headed", "--keep-header", "X-Text")
 
     def send(self, text):
         self.post({}, {"Authorization": f"Bearer {self.secret}", "X-Text": text})
@@ -411,12 +405,11 @@ class KeptHeader(Source):
 class Mqtt(Flow):
     """A destination publishes each event to Mosquitto, from where a source takes it to another bus."""
 
-    has_broker, is_new, protocol = True, True, "5"
+    has_broker, protocol = True, "5"
     # The rule behind the source takes only messages of this format.
     payload_format, path = "text", "$.detail.text"
 
     def create(self):
-        self.world.grant_broker()
         broker, password, events = self.world.broker, WORK / "broker.password", self.client("events")
         password.write_text(broker.users["busbar"])
         options = ["--url", broker.url, "--protocol", self.protocol, "--username", "busbar", "--password-file", password, "--topic", self.name]
@@ -477,7 +470,7 @@ class Partner(Flow):
 class Log(Flow):
     """A rule with a log group under the key of another flow. Events arrive late and cannot be consumed, so each is looked up by its time."""
 
-    sink, has_queue, is_new = "log", False, True
+    sink, has_queue = "log", False
 
     def __init__(self, world, origin, encrypted):
         super().__init__(world, origin)
@@ -510,7 +503,7 @@ class Log(Flow):
 class Stack(Flow):
     """The rule comes from a stack. Each event waits for an empty plan, which needs the record of the stack."""
 
-    is_new, seconds_between = True, 15
+    seconds_between = 15
 
     def create(self):
         target = {"Id": "t", "Arn": self.inbox, "DeadLetterConfig": {"Arn": queue_arn(self.origin, "dead")}}
@@ -527,8 +520,6 @@ class Stack(Flow):
 class FromTemplate(Flow):
     """The bus and the rule on the edge come from a template, also after the edge is replaced."""
 
-    is_new = True
-
     def create(self):
         fleet = self.world.fleet
         if not fleet.revisions:
@@ -542,7 +533,7 @@ class FromTemplate(Flow):
 class ToTemplate(Flow):
     """The queue on the edge comes from the template, so its events must wait until a new edge has that."""
 
-    sink, is_new = "fleet", True
+    sink = "fleet"
 
 
 def all_flows(world):

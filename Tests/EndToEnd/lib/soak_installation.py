@@ -29,7 +29,7 @@ TENANTS = {"hub": ACCOUNTS["west"], "east": ACCOUNTS["east"], "shop": ACCOUNTS["
 
 
 class Machine(Host):
-    """A host for a node of `cell`. While `is_former` is set, its package is that of the last release."""
+    """A host for a node of `cell`. While `is_former` is set, its package is BUSBAR_FORMER_BINARY."""
 
     def __init__(self, number, cell, is_former):
         self.cell, self.is_former, self._killed = cell, is_former, None

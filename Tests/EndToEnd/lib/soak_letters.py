@@ -3,8 +3,6 @@
 import json
 import time
 
-from soak_world import is_last_release
-
 # Most events that are missing are merely on their way.
 SECONDS_BETWEEN_REDRIVES = 5
 
@@ -17,8 +15,7 @@ class Letters:
     def read(self, machine):
         """Shows the ledger the letters of a machine's cell. Returns their queues."""
         queues, listing = [], machine.run("dlq", "list", "--json")
-        if not is_last_release(machine.program):
-            listing += machine.run("dlq", "list", "--kept", "--json")
+        listing += machine.run("dlq", "list", "--kept", "--json")
         for listed in map(json.loads, listing.splitlines()):
             *_, account, name = listed["queue"].split(":", 5)
             # A restored cell still has the queues of an account that has left it.

@@ -49,8 +49,6 @@ class Machine(cluster.Node):
         self.file, self.data = Path(self.directory, "busbar.yaml"), Path(self.directory, "data")
         self.identities, self.ring = self.data / "identities.json", self.data / "gossip.keys"
         self.sealing_key = defaults._secret_file(f"{cell}.sealing")
-        # `program` changes before the process of an upgrade does.
-        self.launched_program = program
         self.is_meant_to_run = False
 
     @property
@@ -79,7 +77,6 @@ class Machine(cluster.Node):
         # The clock's library makes each reading a system call, which provokes a crash of version 0.2.0.
         variables = ENVIRONMENT | (self.clock.variables if self.program == cluster.BUSBAR else {})
         self.starts += 1
-        self.launched_program = self.program
         self.log_file = Path(self.directory, f"log-{self.starts}")
         with self.place, self.log_file.open("w") as log:
             self.process = webhook.spawn(command, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

@@ -57,7 +57,7 @@ class Offsite:
     """`west` backs up to an S3 store, and `east` to a directory. Each disaster takes a cell to its other site."""
 
     def __init__(self, world, kind, program=None):
-        self._world, self.is_on = world, False
+        self._world = world
         store = buckets.Fake(1_000, namespaces.HUB) if kind == "fake" else buckets.KINDS[kind](program, namespaces.HUB)
         self.buckets = {"west": store, "east": buckets.Directory()}
         self._front = Front(store)
@@ -71,16 +71,6 @@ class Offsite:
             for machine in self._world.site(cell):
                 machine.extra["offsite"] = bucket.section(standby=[first.place.host, self._spare[first].host])
                 machine.extra["offsite"] |= self._front.settings if cell == "west" else {}
-        self.is_on = True
-
-    def turn_on(self):
-        """Restarts one machine at a time. The last member of a cell is unfit to lead until it has the section too."""
-        self.configure()
-        for machine in (machine for cell in self.buckets for machine in self._world.site(cell)):
-            machine.stop()
-            machine.start()
-            wait("any member of west may fail", lambda: self._world.leader().view().get("spareMembers"))
-        self._world.await_health()
 
     def recovery_point(self, cell):
         """What the cell reports once its backup is current, in seconds since 1970."""

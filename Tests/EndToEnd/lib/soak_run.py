@@ -25,15 +25,8 @@ CALM_SHARE, SHORTEST_CALM = 0.2, 660
 
 def take_steps(options, operator, done):
     world, load, audit = operator.world, operator.load, operator.audit
-    flows, member = soak_flows.all_flows(world), soak_plan.MEMBERS[0]
-
-    def add_flows():
-        is_upgraded = world.is_upgraded()
-        if is_upgraded and not world.offsite.is_on:
-            world.offsite.turn_on()
-        load.add([flow for flow in flows if flow not in load.flows and (is_upgraded or not flow.is_new)])
-
-    add_flows()
+    member = soak_plan.MEMBERS[0]
+    load.add(soak_flows.all_flows(world))
     audit.settle(member)
     began = time.monotonic()
     seconds = 60 * options.minutes if options.minutes else float("inf")
@@ -44,7 +37,6 @@ def take_steps(options, operator, done):
         done.append(step)
         print(f"{time.strftime('%T')} step {len(done)}: {step}")
         soak_actions.perform(operator, step)
-        add_flows()
         audit.settle(step.member)
     end = time.monotonic() + calm
     while time.monotonic() < end:

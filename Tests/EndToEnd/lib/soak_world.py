@@ -1,6 +1,5 @@
 """The deployment of the soak test, and what its operator believes about it."""
 
-import filecmp
 import functools
 import os
 import secrets
@@ -17,7 +16,7 @@ from mosquitto import Broker
 from soak_fleet import Fleet
 from soak_machines import API, CERTS, ENROLLMENT, WORK, Edge, Machine, wait
 from soak_offsite import Offsite
-from soak_plan import CELLS, EDGES, MEMBERS
+from soak_plan import EDGES, MEMBERS
 
 ROOT = Path(__file__).resolve().parents[3]
 # Accounts that are named after their site stay there. `rover` and `nomad` move.
@@ -71,15 +70,6 @@ class World:
     def at(self, site, member=MEMBERS[0]):
         return self.machines[member if site == "west" else site]
 
-    def keeps_letters(self, account):
-        """The last release keeps none, and an account that moves may return to it."""
-        sites = CELLS if account in (ACCOUNTS["rover"], ACCOUNTS["nomad"]) else [self.hosts[account]]
-        return not any(is_last_release(machine.launched_program) for site in sites for machine in self.site(site))
-
-    def is_upgraded(self):
-        """From then on, every cell and edge accepts what the last release lacks, and no account can move to that release."""
-        return not any(is_last_release(machine.launched_program) for machine in self.machines.values())
-
     def entrance(self, account):
         """Where the clients of an account run."""
         return self.machines[self.hosts[account] if self.hosts[account] in EDGES else "door"]
@@ -98,9 +88,8 @@ class World:
             "endpoints": {"allowedNetworks": [f"{namespaces.HUB}/32"]},
             "partners": [{"domain": "example.com", "account": ACCOUNTS["west"]}],
             "archives": {"gatherSeconds": 1},
+            "mqtt": {"brokers": [{"url": self.broker.url, "accounts": [ACCOUNTS["rover"]]}]},
         }
-        if not is_last_release(machine.program):
-            value["mqtt"] = {"brokers": [{"url": self.broker.url, "accounts": [ACCOUNTS["rover"]]}]}
         if machine.cell == "door":
             value |= {"gateway": {"enabled": True}, "identities": None}
         if machine.cell == "west":
@@ -108,15 +97,6 @@ class World:
             value["enrollment"] = {"port": ENROLLMENT, "certificate": str(CERTS / "edge-ca.pem"), "key": str(CERTS / "edge-ca.key")}
             value["relay"] = {"enabled": True}
         return value
-
-    def grant_broker(self):
-        """For the cells that began with the last release, which has no such section."""
-        machines = [machine for cell in ("west", "east") for machine in self.site(cell) if "mqtt" not in machine.extra]
-        for machine in machines:
-            machine.extra["mqtt"] = self.settings(machine)["mqtt"]
-            machine._write_configuration()
-        for machine in machines:
-            machine.run("config", "reload")
 
     def seeds(self, machine):
         return [other for other in (*self.members, self.machines["east"]) if other.cell != machine.cell]
@@ -127,8 +107,7 @@ class World:
             self.issue(machine)
             machine.extra = self.settings(machine)
             machine.wipe(ring)
-        if not is_last_release(self.members[0].program):
-            self.offsite.configure()
+        self.offsite.configure()
         for machine in cores:
             machine._write_configuration()
         script = [ROOT / "certs/make-edge-authority", "ca.pem", "ca.key", cluster.DOMAIN, ".", *(ACCOUNTS[name] for name in EDGES)]
@@ -160,11 +139,6 @@ class World:
         for machine in self.machines.values():
             if machine.process:
                 machine.kill()
-
-
-def is_last_release(program):
-    former = os.environ.get("BUSBAR_FORMER_BINARY")
-    return bool(former) and filecmp.cmp(program, former)
 
 
 def first_program(kinds):

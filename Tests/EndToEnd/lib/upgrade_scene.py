@@ -1,4 +1,4 @@
-"""What the tests share that set the current program beside the last release."""
+"""What the tests share that set the current program beside version 0.3.0."""
 
 import json
 from pathlib import Path
@@ -8,7 +8,7 @@ import cluster
 from cell_members import Cell
 from harness import REGION, A, B, until
 from operator_commands import busbar, run
-from prerequisites import earlier_releases
+from prerequisites import release
 
 
 def store_format(node):
@@ -23,11 +23,11 @@ def upgrade(member):
 
 
 def mixed_cell(**settings):
-    """Returns a cell, its upgraded leader, and the two members that run the last release."""
+    """Returns a cell, its upgraded leader, and the two members that run version 0.3.0."""
     cell = Cell()
     cluster.issue(cell.members)
     for member in cell.members:
-        member.program = earlier_releases()[0]
+        member.program = release("0.3.0")
         member.extra |= settings
     last = cell.start().await_active()
     first, second = cell.others(last)

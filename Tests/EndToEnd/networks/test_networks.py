@@ -1,7 +1,7 @@
 """Private networks, CAs and limits of public hosts for single accounts."""
 
 import pytest
-from prerequisites import earlier_releases
+from prerequisites import release
 from workspace import members
 
 WEST = ["west/west-1=111122223333,444455556666"]
@@ -27,4 +27,4 @@ def test_entries_survive_a_failover_and_a_restore(workspace):
 @pytest.mark.former_release
 @pytest.mark.deadline(720)
 def test_entries_wait_for_the_upgrade_of_all_members(workspace):
-    workspace.script("cell_networks.py", earlier_releases()[0], nodes=members())
+    workspace.script("cell_networks.py", release("0.3.0"), nodes=members())

@@ -17,7 +17,8 @@ from harness import check, equal, part, until
 from kubernetes_cluster import WORK, ControlPlane
 
 ROOT, PROGRAMS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(sys.argv[2]).parent
-RELEASE = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
+# Version 0.3.0, whose chart has no updater.
+RELEASE = "c16b7808"
 PODS = [f"busbar-{number}" for number in range(3)]
 equal(namespaces.enter(), None)
 os.environ.update(PATH=f"{pathlib.Path(sys.argv[1]).parent}:{PROGRAMS}:{os.environ['PATH']}", HOME=str(WORK))
@@ -106,7 +107,7 @@ release.fail(PODS[0])
 release.run(f"{CHART} --set updater.enabled=false,image.tag=next")
 until("the quorum is gone", lambda: release.step() and release.replaced[:1] == [PODS[2]], 60)
 
-part("the first upgrade from the last release keeps the quorum")
+part("the first upgrade from version 0.3.0 keeps the quorum")
 release = Release("guarded", FORMER)
 release.fail(PODS[0])
 release.run(f"{CHART} --set image.tag=next")
@@ -126,7 +127,7 @@ release.run("kubectl delete pods --all --force")
 until("all pods exist", lambda: len(release.pods()) == 3, 60)
 equal({pod["spec"]["containers"][0]["image"] for pod in release.pods().values()}, {"busbar:corrected"})
 
-part("a rollback to the last release gives the updates back to the controller")
+part("a rollback to version 0.3.0 gives the updates back to the controller")
 release.down.clear()
 until("all pods are ready", lambda: release.step() and all(pod["status"]["phase"] == "Running" for pod in release.pods().values()), 60)
 release.run("helm rollback busbar 1")

@@ -1,7 +1,7 @@
 """Commands that change shared settings and the offsite backup."""
 
 import pytest
-from prerequisites import earlier_releases
+from prerequisites import release
 from workspace import members
 
 
@@ -17,4 +17,4 @@ def test_a_cell_is_configured_by_commands_and_restored_with_an_old_file(workspac
 
 @pytest.mark.former_release
 def test_a_backup_continues_through_an_upgrade_and_commands_wait_for_it(workspace):
-    workspace.script("settings_between_releases.py", earlier_releases()[0], nodes=members())
+    workspace.script("settings_between_releases.py", release("0.3.0"), nodes=members())

@@ -14,7 +14,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from harness import REGION, A, until
 from operator_commands import busbar, run
-from prerequisites import earlier_releases
+from prerequisites import release
 from stack_commands import Stacks
 from upgrade_scene import mixed_cell, store_format, two_cells, upgrade
 
@@ -152,8 +152,8 @@ def test_stacks_are_refused_until_the_last_member_is_upgraded():
 
 
 @pytest.mark.former_release
-def test_the_last_release_refuses_an_account_with_a_stack():
-    west, _, session = two_cells(earlier_releases()[0], {}, {})
+def test_version_0_3_refuses_an_account_with_a_stack():
+    west, _, session = two_cells(release("0.3.0"), {}, {})
     tenant = Tenant(west, session)
     version = tenant.furnish()
     move = ("account", "move", A, "--to", "east")

@@ -20,7 +20,7 @@ from harness import (
     until,
 )
 from operator_commands import busbar, diagnose, run
-from prerequisites import earlier_releases
+from prerequisites import release
 from upgrade_scene import mixed_cell, store_format, two_cells, upgrade
 
 REASON = "Invoice 4711 is overdue"
@@ -96,8 +96,8 @@ def test_a_cell_suspends_once_its_last_member_is_upgraded():
 
 @pytest.mark.long
 @pytest.mark.former_release
-def test_the_last_release_refuses_a_suspended_account():
-    west, _, _ = two_cells(earlier_releases()[0], {}, {})
+def test_version_0_3_refuses_a_suspended_account():
+    west, _, _ = two_cells(release("0.3.0"), {}, {})
     busbar(west, *SUSPEND)
     result = run(west, "account", "move", A, "--to", "east", "--force")
     assert result.returncode == 1 and "lacks the service suspension" in result.stdout + result.stderr, result

@@ -1,11 +1,13 @@
-"""An installation that `init` and `join` of the last release have made is upgraded under load, apart from its edge, and is then recovered."""
+"""An installation that `init` and `join` of the earlier release have made is upgraded under load, apart from its edge, and is then recovered."""
 
+import os
 import re
 import shutil
 import time
 from datetime import datetime
 
 import buckets
+import cluster
 import namespaces
 from harness import check, equal, part
 from installed_hosts import USER, WORK
@@ -17,7 +19,7 @@ SECONDS = 120
 
 
 def back_up(machine):
-    """As the manual of the last release says."""
+    """In the file, because version 0.3.0 has no command for it."""
     secret = machine.etc / "busbar/bucket.secret"
     shutil.copy(bucket.folder / "bucket.secret", secret)
     shutil.chown(secret, USER)
@@ -70,7 +72,7 @@ def operate(leader, invitation):
 
 
 def lose_and_recover(site):
-    part(f"{site} is lost, and recovered with the kit of the last release")
+    part(f"{site} is lost, and recovered with the kit of the earlier release")
     sqs = world.client(TENANTS[site], "sqs")
     sqs.send_message(QueueUrl=sqs.create_queue(QueueName="kept")["QueueUrl"], MessageBody="before the loss")
     world.await_upload(site)
@@ -86,7 +88,7 @@ def lose_and_recover(site):
     audit.traffic()
 
 
-part("the last release makes a hub of three, a further cell and an edge")
+part("the earlier release makes a hub of three, a further cell and an edge")
 world = Installation(is_former=True)
 audit, bucket = world.audit, buckets.MinIO(host=namespaces.HUB)
 world.install(f"--certificate-seconds {SECONDS}", back_up)
@@ -101,19 +103,20 @@ invitation, cell_token = world.invite_edge(), third.run("busbar cell invite --ne
 upgrade(first)
 invitation = operate(first, invitation)
 
-part("the upgraded leader redeems a cell's token of the last release, and revokes that node")
+part("the upgraded leader redeems a cell's token of the earlier release, and revokes that node")
 north = world.new_machine("north")
 north.run(f"busbar join {cell_token}")
 first.run("busbar cell revoke north/north-1 --yes")
 world.is_revoked(north)
 
-# Once a majority is upgraded, the last member is unfit to lead.
+# Once a majority is upgraded, the last member may be unfit to lead.
 invitation = operate(third, invitation)
 refused(world.new_machine("north"), f"busbar join {cell_token}", "token")
 
 upgrade(second)
-part("the last member of the last release hands over by itself")
-world.wait(f"{third.name} has handed over", lambda: world.leader() is not third)
+if cluster.is_before("0.4.0", os.environ["BUSBAR_FORMER_BINARY"]):
+    part("the last member, which lacks the newest format, hands over by itself")
+    world.wait(f"{third.name} has handed over", lambda: world.leader() is not third)
 world.await_health()
 for machine in (third, world.at("east")):
     upgrade(machine)
@@ -126,7 +129,7 @@ equal(audit.wrong_registry(), [])
 
 lose_and_recover("east")
 lose_and_recover("hub")
-part("the recovered hub renews the edge of the last release, and what was revoked stays so")
+part("the recovered hub renews the edge of the earlier release, and what was revoked stays so")
 await_renewals(certificates())
 audit.traffic()
 audit.check_hosts(None)

@@ -16,7 +16,9 @@ from operator_commands import busbar
 
 TENANT = "222233334444"
 # Version 0.3.0 added the check of settings, MQTT and log groups.
-IS_BEFORE_0_3 = subprocess.check_output([sys.argv[1], "--version"], timeout=60).startswith((b"0.1.", b"0.2."))
+IS_BEFORE_0_3 = cluster.is_before("0.3.0", sys.argv[1])
+# Version 0.4.0 added further checks.
+IS_BEFORE_0_4 = cluster.is_before("0.4.0", sys.argv[1])
 
 
 def add_tenant(node, account):
@@ -91,7 +93,7 @@ for count, (source, destination) in enumerate([(former, current), (current, form
     part(f"from {source.cell} to {destination.cell}")
     harness.put(clients(source)[0], entry(count))
     printed = source.run("account", "move", TENANT, "--to", destination.cell)
-    equal("could not be checked" in printed, IS_BEFORE_0_3 or destination is former, printed)
+    equal("could not be checked" in printed, IS_BEFORE_0_3 or (IS_BEFORE_0_4 and destination is former), printed)
     equal(resources(destination), expected)
     equal(clients(destination)[0].describe_archive(ArchiveName="a")["EventCount"], count, "archived events")
 queues = clients(current)[1]

@@ -65,7 +65,7 @@ if not IS_FIRST_RELEASE:
     current.client("sqs", A).send_message(QueueUrl=direct, MessageBody="m")
     equal(receive(their_sqs, direct)["Body"], "m")
 
-    part("calls on a bus are refused in both directions, and work after the upgrade")
+    part("calls on a bus work in both directions; before version 0.4.0, only after the upgrade")
     shared = {}
     for node, owner, guest in ((former, B, A), (current, A, B)):
         shared[guest] = {"Name": "guest", "EventBusName": bus_arn(owner, "shared"), "EventPattern": '{"source": ["shop"]}'}
@@ -75,16 +75,17 @@ if not IS_FIRST_RELEASE:
         node.client("events", owner).put_permission(EventBusName="shared", Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
     role = session_tools.make_role(current.client("iam", A), "receive", {"Principal": {"Service": "events.amazonaws.com"}})
     targets = {"Rule": "guest", "EventBusName": bus_arn(B, "shared"), "Targets": [{"Id": "t", "Arn": bus_arn(A, "default"), "RoleArn": role}]}
-    fails("UnsupportedOperationException", "without events:PutRule", events.put_rule, **shared[A])
-    fails("UnsupportedOperationException", "without events:PutTargets", events.put_targets, **targets)
-    fails("AccessDeniedException", "no resource-based policy allows", former.client("events", B).put_rule, **shared[B])
-    for node, owner in ((former, B), (current, A)):
-        equal(node.client("events", owner).list_rules(EventBusName="shared")["Rules"], [])
-    former.stop()
-    former.program = cluster.BUSBAR
-    former.start()
-    until("the upgraded cell has a route", lambda: A in json.dumps(former.get("/cluster")))
-    until("the other has one too", lambda: current.states().get("east-1") == "alive")
+    if cluster.is_before("0.4.0", sys.argv[1]):
+        fails("UnsupportedOperationException", "without events:PutRule", events.put_rule, **shared[A])
+        fails("UnsupportedOperationException", "without events:PutTargets", events.put_targets, **targets)
+        fails("AccessDeniedException", "no resource-based policy allows", former.client("events", B).put_rule, **shared[B])
+        for node, owner in ((former, B), (current, A)):
+            equal(node.client("events", owner).list_rules(EventBusName="shared")["Rules"], [])
+        former.stop()
+        former.program = cluster.BUSBAR
+        former.start()
+        until("the upgraded cell has a route", lambda: A in json.dumps(former.get("/cluster")))
+        until("the other has one too", lambda: current.states().get("east-1") == "alive")
     former.client("events", B).put_rule(**shared[B])
     events.put_rule(**shared[A])
     equal(events.put_targets(**targets)["FailedEntries"], [])

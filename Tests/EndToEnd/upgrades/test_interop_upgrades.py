@@ -11,7 +11,7 @@ from harness import A, entry, fails, put, receive, until
 from interop_settings import QUEUE, SETTINGS, Tenant, node_settings, read_all
 from mosquitto import Broker
 from operator_commands import run
-from prerequisites import earlier_releases
+from prerequisites import release
 from upgrade_scene import mixed_cell, store_format, two_cells, upgrade
 
 pytestmark = pytest.mark.former_release
@@ -81,9 +81,9 @@ def test_new_settings_are_refused_until_the_last_member_is_upgraded(broker):
     expect_traffic(tenant)
 
 
-def test_the_last_release_refuses_an_account_with_any_new_setting(broker):
+def test_version_0_3_refuses_an_account_with_any_new_setting(broker):
     settings = node_settings(broker)
-    west, east, session = two_cells(earlier_releases()[0], settings, settings)
+    west, east, session = two_cells(release("0.3.0"), settings, settings)
     tenant = furnish(Tenant(west, broker, session))
     tenant.write_log("log-key", "before the key")
     move = ("account", "move", A, "--to", "east")

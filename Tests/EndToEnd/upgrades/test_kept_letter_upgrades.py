@@ -7,7 +7,7 @@ import cluster
 import pytest
 from harness import A, drain, entry, make_queue, put, queue_arn, until
 from operator_commands import run
-from prerequisites import earlier_releases
+from prerequisites import release
 from upgrade_scene import mixed_cell, store_format, two_cells, upgrade
 
 
@@ -61,8 +61,8 @@ def refusal(west, *flags):
 
 
 @pytest.mark.former_release
-def test_the_last_release_refuses_an_account_with_kept_letters():
-    west = cell_with_letters(earlier_releases()[0])
+def test_version_0_3_refuses_an_account_with_kept_letters():
+    west = cell_with_letters(release("0.3.0"))
     text = refusal(west, "--force")
     assert "kept-letters" in text
     assert "upgrade" in text.lower()

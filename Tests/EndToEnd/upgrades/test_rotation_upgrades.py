@@ -1,4 +1,4 @@
-"""A member of the last release would go on with the replaced secrets."""
+"""A member of version 0.3.0 would go on with the replaced secrets."""
 
 import pytest
 from harness import until

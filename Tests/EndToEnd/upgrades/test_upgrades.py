@@ -4,7 +4,7 @@ import filecmp
 
 import pytest
 from cluster import BUSBAR
-from prerequisites import earlier_releases
+from prerequisites import RECENT, earlier_releases, release
 from workspace import members
 
 WEST = ["west/west-1=111122223333"]
@@ -68,5 +68,6 @@ def test_a_cell_is_upgraded_from_the_last_release_under_load(workspace):
 @pytest.mark.former_release
 @pytest.mark.needs("mounts", "networks", "minio")
 @pytest.mark.deadline(1_800)
-def test_an_installation_of_the_last_release_is_upgraded_and_recovered(workspace):
-    workspace.script("installation_upgrade.py")
+@pytest.mark.parametrize("version", RECENT)
+def test_an_installation_of_an_earlier_release_is_upgraded_and_recovered(workspace, version):
+    workspace.script("installation_upgrade.py", BUSBAR_FORMER_BINARY=release(version))
