@@ -21,7 +21,14 @@ from options import Options, parse
 from passes import Passes
 from results import Report, Result
 from scenarios import Pytest
-from selection import END_TO_END, batches_of, matching, swift_targets, target_of
+from selection import (
+    END_TO_END,
+    batches_of,
+    matching,
+    name_of,
+    swift_targets,
+    target_of,
+)
 from tiers import CORE_TARGETS, Tier, left_out_by_core
 
 ROOT: Path = Path(__file__).resolve().parents[2]
@@ -57,7 +64,9 @@ class Run:
         is_slow = options.long or options.filter or options.swift_arguments or options.sanitize
         self.timeout: int = options.timeout or (3600 if is_slow else 600)
         self.is_building: bool = False
-        self.passes: Passes | None = None
+        self.passes: Passes | None = Passes(options.passes, ROOT) if options.passes else None
+        # The names of the results on which no test depends.
+        self.independent: set[str] = set()
 
     @contextlib.contextmanager
     def phase(self, name: str) -> Iterator[None]:
@@ -98,7 +107,38 @@ class Run:
         """Calls a function of steps.sh."""
         return self.command(" ".join(words), STEPS, *words)
 
+    def pending(self, tests: list[str]) -> list[str]:
+        """Leaves out the scenarios, fuzzers or runs of the soak test that have passed with the same files."""
+        return self.passes.pending({test: [test] for test in tests}) if self.passes else tests
+
+    def pending_swift_tests(self, tests: list[str]) -> list[str]:
+        """Swift tests pass by target."""
+        if not self.passes:
+            return tests
+        targets: dict[str, list[str]] = {}
+        for test in tests:
+            targets.setdefault(target_of(test), []).append(name_of(test))
+        pending: list[str] = self.passes.pending(targets)
+        return [test for test in tests if target_of(test) in pending]
+
+    @contextlib.contextmanager
+    def independently(self) -> Iterator[None]:
+        """For checks whose failure does not void the tests beside them."""
+        count: int = len(self.report.results)
+        try:
+            yield
+        finally:
+            self.independent |= {result.name for result in self.report.results[count:]}
+
+    def require_selection(self) -> None:
+        if not self.report.results and not (self.passes and self.passes.reused):
+            self.fail("selection", "no test matches")
+
     def run(self) -> None:
+        self.run_phases()
+        self.conclude()
+
+    def run_phases(self) -> None:
         options = self.options
         if options.lint:
             with self.phase("script checks"):
@@ -121,20 +161,20 @@ class Run:
             else:
                 self.run_tests()
         if options.long and options.selects_everything and not options.sanitize:
-            with self.phase("benchmark and fuzz builds"):
+            with self.independently(), self.phase("benchmark and fuzz builds"):
                 self.step("build", "debug", "--package-path", "Tests/Benchmarks")
                 self.step(*fuzzing.BUILD)
-        self.conclude()
 
     def conclude(self) -> None:
         """Also follows an interruption, which keeps the results so far."""
         options = self.options
-        if os.environ.get("CI", "").lower() in ("true", "1"):
+        if os.environ.get("CI", "").lower() in ("true", "1") and not options.lint:
             expected = ["BUSBAR_CLOCK_AHEAD_DAYS"] if options.long else ["--long"]
             self.report.fail_skips(expected + options.allow_skip)
-        # After a failed step, such as the build of a former release, scenarios may have tested less.
-        if self.passes and all(result.name in self.passes.pending for result in self.report.with_status("failed")):
-            self.passes.record(self.report.results)
+        if self.passes:
+            self.passes.record(self.report.results, self.independent)
+            if self.passes.reused:
+                self.report.left_out.append(f"{len(self.passes.reused)} that have passed with the same files: see {options.passes}/results.txt")
 
     def check_scripts(self) -> None:
         with self.attempt("script checks"):
@@ -191,7 +231,7 @@ class Run:
         with contextlib.ExitStack() as running:
             running.enter_context(self.pytest(self.environment).running(scenarios, SCENARIO_WORKERS, self.report))
             if options.selects_everything and options.tier is not Tier.CORE:
-                with self.phase("linters"):
+                with self.independently(), self.phase("linters"):
                     self.check_scripts()
             if is_built and options.has_swift_tests:
                 self.run_swift_tests()
@@ -201,8 +241,7 @@ class Run:
         if exclusive:
             with self.phase("scenarios that run alone"), self.pytest(self.environment).running(exclusive, 1, self.report):
                 pass
-        if not self.report.results:
-            self.fail("selection", "no test matches")
+        self.require_selection()
 
     def take_exclusive(self, scenarios: list[str]) -> list[str]:
         """Removes the scenarios that need the machine for themselves, and returns them."""
@@ -225,7 +264,7 @@ class Run:
             wanted: set[str] = set(filter(options.tier.includes, options.targets or [*swift_targets(ROOT), *map(target_of, built)]))
             if missing := wanted - {END_TO_END, *map(target_of, built)}:
                 self.fail("selection", f"the build has no tests of {', '.join(sorted(missing))}")
-            tests = matching([test for test in built if target_of(test) in wanted], options.filter, options.skip)
+            tests = self.pending_swift_tests(matching([test for test in built if target_of(test) in wanted], options.filter, options.skip))
         with self.phase("Swift tests"):
             self.report.results += executor.run_batches(batches_of(tests), CORES + 1)
 
@@ -240,10 +279,10 @@ class Run:
             rest: list[str] = pytest.collect(Tier.REST.value)
             if options.selects_everything and not scenarios:
                 self.fail("selection", "no scenario matches")
-            if options.passes:
-                self.passes = Passes(options.passes, SCENARIOS, scenarios)
-                scenarios = list(self.passes.pending)
-                self.report.left_out = [f"{subject}: passed before" for subject in self.passes.reused]
+            if options.exclusive:
+                exclusive: list[str] = pytest.collect("exclusive")
+                scenarios = [scenario for scenario in scenarios if (scenario in exclusive) == (options.exclusive == "only")]
+            scenarios = self.pending(scenarios)
             if marker == Tier.CORE.value:
                 self.report.left_out = left_out_by_core(sorted(swift_targets(ROOT)), len(rest))
             if set(scenarios) & set(rest):
@@ -268,8 +307,7 @@ class Run:
                     self.run_sanitized_modules(kind, environment)
                 if options.has_scenarios:
                     self.run_sanitized_nodes(kind, environment)
-        if not self.report.results:
-            self.fail("selection", "no test matches")
+        self.require_selection()
 
     def run_sanitized_modules(self, kind: str, environment: dict[str, str]) -> None:
         options = self.options
@@ -295,6 +333,9 @@ class Run:
         if not names:
             self.fail("selection", "no fuzzer matches")
             return
+        names = self.pending(names)
+        if not names:
+            return
         with self.phase("build"):
             if not (options.skip_build or self.step(*fuzzing.BUILD)):
                 return
@@ -317,11 +358,14 @@ class Run:
             self.soak("soak test of recoveries", f"--minutes={minutes}", "--actions=recovery", "--bucket=minio")
 
     def soak(self, name: str, *arguments: str) -> None:
+        if not self.pending([name]):
+            return
+        started: float = time.monotonic()
         words: list[str] = [f"{TOOLS}/python/bin/python3", "-B", "-u", f"{SCENARIOS}/soak/soak.py", *arguments]
         words += [] if self.options.seed is None else [f"--seed={self.options.seed}"]
         with self.phase(name):
             if self.succeeded(name, subprocess.call(words, env=self.environment)):
-                self.report.results.append(Result(name, "passed"))
+                self.report.results.append(Result(name, "passed", seconds=time.monotonic() - started))
 
     def install_tools_of_swift_tests(self) -> None:
         self.step("install_packages", "git")
@@ -359,7 +403,8 @@ class Run:
     def build_for_long_scenarios(self, scenarios: list[str]) -> None:
         pytest: Pytest = self.pytest(self.environment)
         with self.attempt("programs of the long scenarios"):
-            if set(scenarios) & set(pytest.collect("former_release")):
+            # Some scenarios without the marker do more if they get these programs, and a recorded pass must include that.
+            if (self.passes and self.options.exclusive != "only") or set(scenarios) & set(pytest.collect("former_release")):
                 self.build_former_releases()
             if set(scenarios) & set(pytest.collect("release_build")):
                 self.build_for_budgets()

@@ -22,6 +22,7 @@ class Options(argparse.Namespace):
     allow_skip: list[str]
     timeout: int | None
     passes: Path | None
+    exclusive: str | None
     soak: int | None
     seed: int | None
     actions: str | None
@@ -90,7 +91,8 @@ def parse(arguments: list[str], root: Path) -> Options:
     }.items():
         parser.add_argument(flag, action="append", default=[], type=pattern, metavar="REGEX", help=text)
     parser.add_argument("--timeout", type=int, metavar="SECONDS", help="after how long a test counts as hung")
-    parser.add_argument("--passes", type=Path, metavar="DIRECTORY", help="with EndToEnd, record the subjects that pass, and reuse them")
+    parser.add_argument("--passes", type=Path, metavar="DIRECTORY", help="record the tests that pass, and leave out those that did")
+    parser.add_argument("--exclusive", choices=["only", "skip"], help="with --long, select by whether a scenario needs the machine for itself")
     parser.add_argument("--soak", type=int, metavar="MINUTES", help="only run operator actions and faults against real processes")
     parser.add_argument("--seed", type=int, metavar="NUMBER", help="with --soak, decides the actions; by default a random one")
     parser.add_argument("--actions", metavar="KIND,...", help="with --soak, draw only these kinds of action")
@@ -133,8 +135,12 @@ def parse(arguments: list[str], root: Path) -> Options:
     is_other_mode: bool = bool(options.lint or options.soak or options.fuzz or options.sanitize)
     if options.no_scenarios and (is_other_mode or options.tier is Tier.CORE or not options.selects_everything):
         parser.error("--no-scenarios needs --all, --rest or --long, and takes no selection of tests")
-    if options.passes and (is_other_mode or options.targets != [END_TO_END] or options.filter or options.skip or options.rest):
-        parser.error("--passes needs EndToEnd, and takes no further selection of tests")
+    if options.passes and (options.lint or options.filter or options.skip or options.swift_arguments or options.skip_build or options.actions):
+        parser.error("--passes goes with none of --lint, --filter, --skip, --skip-build, --actions and the options of swift test")
+    if options.passes and options.sanitize and (len(options.sanitize) > 1 or options.targets):
+        parser.error("--passes takes one sanitizer, and no module with it")
+    if options.exclusive and (is_other_mode or not options.long or options.targets != [END_TO_END]):
+        parser.error("--exclusive needs EndToEnd and --long")
     options.passes = options.passes and options.passes.resolve()
     if options.swift_arguments and END_TO_END in options.targets:
         parser.error(f"the scenarios do not take {options.swift_arguments[0]}; BUSBAR_BINARY selects their program")

@@ -1,50 +1,90 @@
-"""Remembers the subjects whose scenarios have all passed, so that a release can resume within its longest check.
+"""Remembers which tests have passed, so that a release repeats only those that a change can affect.
 
-A subject is a folder of Tests/EndToEnd. Only its own files are watched here; deploy/release deletes the records when anything else changes.
+Only the repository's files are watched here. deploy/release deletes the records when the program or a tool changes.
 """
 
-import hashlib
+import dataclasses
+import json
+import subprocess
+from collections import Counter
+from dataclasses import dataclass
 from pathlib import Path
 
-from results import Result
+from dependencies import digests_of
+from results import Result, shortened
 
 
-def subject_of(scenario: str) -> str:
-    """Empty for a scenario outside the subjects, which always runs."""
-    path: str = scenario.partition("::")[0]
-    return path.partition("/")[0] if "/" in path else ""
+@dataclass
+class Record:
+    """What is known about a test with the files that have this digest."""
 
+    digest: str
+    # Where it has passed; empty if it has not.
+    commit: str = ""
+    seconds: float = 0
+    failures: int = 0
 
-def digest_of(folder: Path) -> str:
-    digest = hashlib.sha256()
-    for file in sorted(folder.rglob("*")):
-        if file.is_file() and "__pycache__" not in file.parts:
-            digest.update(f"{file.relative_to(folder)}\0{file.stat().st_size}\0".encode())
-            digest.update(file.read_bytes())
-    return digest.hexdigest()
+    @property
+    def outcome(self) -> str:
+        if not self.commit:
+            return "FAILED" if self.failures else "NOT RUN"
+        return f"passed at commit {self.commit} in {self.seconds:.0f} s" + (", after it had FAILED" if self.failures else "")
 
 
 class Passes:
-    """The records are `SUBJECT-DIGEST.passed`, and `SUBJECT-DIGEST.failed` with the scenarios that have failed with these files."""
+    """A test is here a scenario, a Swift test target, a fuzzer or a run of the soak test.
 
-    def __init__(self, folder: Path, scenarios_folder: Path, scenarios: list[str]) -> None:
-        subjects: set[str] = set(map(subject_of, scenarios)) - {""}
+    Besides the records, the folder gets two reports on the last run: `results.txt` and `failures.txt`.
+    """
+
+    def __init__(self, folder: Path, root: Path) -> None:
         self._folder: Path = folder
-        self._stems: dict[str, str] = {subject: f"{subject}-{digest_of(scenarios_folder / subject)}" for subject in subjects}
-        self.reused: list[str] = sorted(subject for subject in subjects if self._file(subject, "passed").exists())
-        self.pending: list[str] = [scenario for scenario in scenarios if subject_of(scenario) not in self.reused]
+        self._root: Path = root
+        self._commit: str = subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=root, text=True).strip()
+        file: Path = folder / "records.json"
+        stored = json.loads(file.read_text()) if file.exists() else {}
+        self._records: dict[str, Record] = {name: Record(**fields) for name, fields in stored.items()}
+        self._selected: list[str] = []
+        # The names of the results that each test of this run must have.
+        self._expected: dict[str, list[str]] = {}
+        self.reused: list[str] = []
 
-    def _file(self, subject: str, outcome: str) -> Path:
-        return self._folder / f"{self._stems[subject]}.{outcome}"
+    def pending(self, tests: dict[str, list[str]]) -> list[str]:
+        """The tests that must run. Each is given with the names of its results."""
+        for name, digest in digests_of(self._root, tests).items():
+            if name not in self._records or self._records[name].digest != digest:
+                self._records[name] = Record(digest)
+            if self._records[name].commit:
+                self.reused.append(name)
+            else:
+                self._expected[name] = tests[name]
+        self._selected += tests
+        return [name for name in tests if name in self._expected]
 
-    def record(self, results: list[Result]) -> None:
-        """A scenario without a result keeps its subject pending. Unexpected skips must already be failures."""
-        statuses: dict[str, str] = {result.name: result.status for result in results}
+    def record(self, results: list[Result], independent: set[str]) -> None:
+        """Unexpected skips must already be failures. A failure outside the tests records no pass, unless it is `independent`.
+
+        After a failed installation tests may have checked less, and the report of a sanitizer names no test.
+        """
+        failed: list[Result] = [result for result in results if result.status == "failed"]
+        known: set[str] = independent.union(*self._expected.values())
+        is_sound: bool = all(result.name in known for result in failed)
+        present: dict[str, str] = digests_of(self._root, self._expected)
+        for name, expected in self._expected.items():
+            record: Record = self._records[name]
+            names: set[str] = set(expected)
+            own: list[Result] = [result for result in results if result.name in names]
+            if any(result.status == "failed" for result in own):
+                record.failures += 1
+            elif is_sound and present[name] == record.digest and Counter(result.name for result in own) == Counter(expected):
+                record.commit = self._commit
+                record.seconds = sum(result.seconds for result in own)
+        self._write("records.json", json.dumps({name: dataclasses.asdict(record) for name, record in self._records.items()}))
+        self._write("results.txt", "".join(f"{name}: {self._records[name].outcome}\n" for name in sorted(self._selected)))
+        self._write("failures.txt", "".join(f"{result.name}: {shortened(result.reason)}\n" for result in failed))
+
+    def _write(self, name: str, text: str) -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
-        for subject in set(map(subject_of, self.pending)) - {""}:
-            own: list[str] = [scenario for scenario in self.pending if subject_of(scenario) == subject]
-            if failed := [scenario for scenario in own if statuses.get(scenario) == "failed"]:
-                with self._file(subject, "failed").open("a", encoding="utf-8") as file:
-                    file.writelines(f"{scenario}\n" for scenario in failed)
-            elif all(scenario in statuses for scenario in own):
-                self._file(subject, "passed").touch()
+        new: Path = self._folder / f"{name}.new"
+        new.write_text(text, encoding="utf-8")
+        new.replace(self._folder / name)

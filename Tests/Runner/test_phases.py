@@ -79,15 +79,42 @@ class PhaseTests(unittest.TestCase):
         self.assertLessEqual({*TESTS, "ruff"}, {result.name for result in self.report.with_status("passed")})
         self.assertIn("scenarios", self.report.left_out[0])
 
+    def with_passes(self):
+        """Returns the option. No file changes."""
+        self.enterContext(mock.patch("passes.digests_of", side_effect=lambda root, names: dict.fromkeys(names, "1")))
+        return ["--passes", str(self.folder / "passes")]
+
     def test_passes_are_recorded_unless_a_step_has_failed(self):
-        arguments = ["EndToEnd", "--passes", str(self.folder / "passes")]
-        self.enterContext(mock.patch.dict(SCENARIOS, {"": ["test_a.py::journey", "cells/test_a.py::detail"]}))
-        self.assertEqual(self.failures('[ "$1" != build ]', *arguments), ["build"])
-        self.assertFalse((self.folder / "passes").exists())
-        for left_out in ([], ["cells: passed before"]):
-            self.assertEqual(self.failures("", *arguments), [])
-            self.assertEqual(self.report.left_out, left_out)
-        self.assertEqual(self.calls().count("cells/test_a.py::detail"), 1)
+        arguments = ["EndToEnd", *self.with_passes()]
+        self.assertEqual(self.failures('[ "$1" != install_tinyproxy ]', *arguments), ["install_tinyproxy"])
+        self.assertEqual(self.passed(*arguments), SCENARIOS[""])
+        self.assertEqual(self.passed(*arguments), [])
+        self.assertRegex(self.report.left_out[0], "^2 that have passed")
+
+    def test_the_swift_tests_keep_their_passes_beside_a_failed_linter(self):
+        arguments = ["--all", "--no-scenarios", *self.with_passes()]
+        self.script("lint/bin/ruff", "exit 1")
+        self.assertEqual(self.failures("", *arguments), ["ruff"])
+        self.script("lint/bin/ruff", "")
+        self.assertCountEqual(self.passed(*arguments), ["ruff", "swift format", "runner tests"])
+
+    def test_a_sanitizer_builds_nothing_if_its_scenarios_have_passed(self):
+        self.enterContext(mock.patch.dict(SCENARIOS, sanitized=["test_a.py::journey"]))
+        arguments = ["--sanitize", "address", *self.with_passes()]
+        self.assertEqual([self.passed(*arguments), self.passed(*arguments)], [["test_a.py::journey"], []])
+        self.assertEqual(sum(call.startswith("build") for call in self.calls()), 1)
+
+    def test_the_soak_test_repeats_only_its_failed_part(self):
+        arguments = ["--soak", "3", *self.with_passes()]
+        self.script("python/bin/python3", 'case "$*" in *recovery*) exit 1 ;; esac')
+        self.assertEqual(self.failures("", *arguments), ["soak test of recoveries"])
+        self.script("python/bin/python3", "")
+        self.assertEqual(self.passed(*arguments), ["soak test of recoveries"])
+
+    def test_exclusive_scenarios_can_be_run_apart_from_the_others(self):
+        self.enterContext(mock.patch.dict(SCENARIOS, exclusive=["test_a.py::journey"], former_release=[], release_build=[]))
+        self.assertEqual(self.passed("EndToEnd", "--long", "--exclusive", "only"), ["test_a.py::journey"])
+        self.assertEqual(self.passed("EndToEnd", "--long", "--exclusive", "skip"), ["test_a.py::detail"])
 
     def test_an_exclusive_scenario_runs_last_and_once(self):
         self.enterContext(mock.patch.dict(SCENARIOS, exclusive=["test_a.py::journey"], former_release=[], release_build=[]))

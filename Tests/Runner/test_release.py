@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -36,7 +37,7 @@ FILES = {
     "deploy/manifests": STEP + "step chart",
     "deploy/package": STEP + '[ "$1" != --check ] || step packages',
     "deploy/test": STEP + """case $1 in
-        EndToEnd) [ -x "$BUSBAR_BINARY" ]; step scenarios ;;
+        EndToEnd) [ -x "$BUSBAR_BINARY" ]; if [ $4 = only ]; then step exclusive; else step scenarios; fi ;;
         --long) step tests ;;
         --sanitize) step $2-sanitizer ;;
         *) step ${1#--} ;;
@@ -44,7 +45,9 @@ FILES = {
     "docs/changelog.md": "## 1.0.0\n",
     **{f".build/bin/{name}": "#!/bin/sh\necho 1" for name in ("swift", "clang", "python3", "node", "helm", "promtool", "terraform")},
 }
-STEPS = ["chart", "build", "speed", "scenarios", "tests", "fuzz", "thread-sanitizer", "address-sanitizer", "soak", "packages"]
+STEPS = ["chart", "build", "speed", "exclusive", "scenarios", "tests", "fuzz", "thread-sanitizer", "address-sanitizer", "soak", "packages"]
+OF_PROGRAM = ["speed", "exclusive", "scenarios", "soak", "packages"]
+RECORDS = ".build-tools/release-records"
 
 
 class ReleaseTests(unittest.TestCase):
@@ -68,7 +71,7 @@ class ReleaseTests(unittest.TestCase):
         path.chmod(0o755)
 
     def call(self, *words, succeeds=True, **variables):
-        command = ["env", "--default-signal", *words]
+        command = ["setsid", "--wait", "env", "--default-signal", *words]
         done = subprocess.run(command, cwd=self.tree, env=self.environment | variables, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode == 0, succeeds, done.stdout + done.stderr)
         return done.stdout + done.stderr
@@ -93,7 +96,7 @@ class ReleaseTests(unittest.TestCase):
         self.assertFalse((self.tree / ".build-tools/release-records").exists())
 
     def test_a_slower_build_is_no_release(self):
-        self.assertEqual(self.release(AT="speed", ACTION="false", succeeds=False), STEPS[:3])
+        self.assertEqual(self.release(AT="speed", ACTION="false", succeeds=False), STEPS)
         self.assertFalse((self.tree / "dist").exists())
 
     def test_speed_is_compared_again_with_another_program_of_the_last_release(self):
@@ -121,60 +124,103 @@ class ReleaseTests(unittest.TestCase):
         self.assertIn("optimizing", self.call("Tests/Runner/steps.sh", "keep_release", "HEAD"))
         self.assertEqual(self.call(f".build-tools/releases/{self.call('git', 'rev-parse', 'HEAD').strip()}/busbar"), "1.0.0\n")
 
-    def test_a_run_resumes_at_the_failed_check(self):
-        self.assertEqual(self.release(AT="address-sanitizer", ACTION="false", succeeds=False), STEPS[:8])
-        self.assertIn("Not passed: address-sanitizer soak packages\n", self.output)
+    def test_a_run_goes_on_after_failures_lists_them_and_resumes_with_them(self):
+        self.write("docs/changelog.md", "## 0.9.0\n")
+        self.commit()
+        folder = f"{RECORDS}/scenarios.passes"
+        action = f"mkdir {folder}; printf 'a: lost\\nb: late\\n' >{folder}/failures.txt; false"
+        self.assertEqual(self.release(AT="scenarios", ACTION=action, succeeds=False), STEPS)
+        self.assertRegex(self.output, r"scenarios: FAILED on \S+ at commit \w{8} in \d+ s\n    a: lost\n    b: late\n")
+        self.assertIn("these checks failed: version scenarios\n", self.output)
         self.assertFalse((self.tree / "dist").exists())
+        self.assertEqual(self.release("--skip", "version", "--status"), [])
+        self.assertIn("scenarios: NOT RUN (it failed on ", self.output)
         (self.tree / ".build/busbar").unlink()
-        self.assertEqual(self.release(), STEPS[7:])
-        self.assertRegex((self.tree / "dist/release/checks.txt").read_text(), r"fuzz: passed on \S+ at commit \w{8}\n")
+        self.assertEqual(self.release("--skip", "version"), ["scenarios"])
+        times = (self.tree / RECORDS / "times.txt").read_text()
+        self.assertEqual(re.findall(r"^scenarios: (\w+) .* in \d+ s$", times, re.MULTILINE), ["FAILED", "passed"])
+
+    def test_a_check_ends_at_its_first_failed_command(self):
+        self.release("--only", "chart", AT="chart", ACTION="false", succeeds=False)
+        self.assertIn("chart: FAILED", self.output)
+
+    def test_the_list_of_checks_names_the_commit_and_time_of_each_result(self):
+        self.release(AT="soak", ACTION=f"mkdir {RECORDS}/soak.passes; echo 'soak test: passed at commit 1' >{RECORDS}/soak.passes/results.txt")
+        first = self.call("git", "rev-parse", "--short=8", "HEAD").strip()
+        self.write("README.md", "new")
+        self.commit()
+        second = self.call("git", "rev-parse", "--short=8", "HEAD").strip()
+        self.release()
+        text = (self.tree / "dist/release/checks.txt").read_text()
+        commits = dict(re.findall(r"^(\S+): passed on \S+ at commit (\w+) in \d+ s$", text, re.MULTILINE))
+        self.assertEqual(commits, dict.fromkeys(["version", *STEPS[:3]], first) | dict.fromkeys(STEPS[3:], second))
+        self.assertIn("\n[soak]\nsoak test: passed at commit 1\n", text)
+
+    def test_a_kept_pass_is_named_and_a_failure_cannot_be_kept(self):
+        self.release(AT="fuzz", ACTION="false", succeeds=False)
+        self.write("Sources/program", FILES["Sources/program"] + "# fixed")
+        self.commit()
+        self.assertEqual(self.release("--keep", "fuzz,sanitizers,soak"), [*STEPS[1:7], "packages"])
+        self.assertRegex((self.tree / "dist/release/checks.txt").read_text(), r"soak: passed .*, and KEPT although program changed\n")
+
+    def test_speed_and_exclusive_have_the_machine_for_themselves(self):
+        for step in ("speed", "exclusive", "scenarios"):
+            probes = f"for mode in shared exclusive; do flock -n --$mode {RECORDS}/machine.lock echo free for $mode || :; done"
+            self.release("--only", step, AT=step, ACTION=probes)
+            self.assertEqual(re.findall(r"free for (\w+)", self.output), ["shared"] if step == "scenarios" else [])
+
+    def test_a_check_waits_for_the_machine(self):
+        self.write(f"{RECORDS}/machine.lock", "")
+        command = ["deploy/release", "--only", "fuzz"]
+        lock = self.enterContext((self.tree / RECORDS / "machine.lock").open())
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        with subprocess.Popen(command, cwd=self.tree, env=self.environment, stdout=subprocess.PIPE, text=True) as process:
+            has_waited = any("fuzz waits" in line for line in process.stdout)
+            has_run = (self.tree / ".build/calls").exists()
+            lock.close()
+            output = process.stdout.read()
+        self.assertEqual([has_waited, has_run, process.returncode], [True, False, 0], output)
 
     def test_an_interrupted_check_has_not_passed(self):
         for name in ("INT", "TERM", "HUP"):
-            self.assertEqual(self.release(AT="chart", ACTION=f"kill -{name} $PPID", succeeds=False), ["chart"])
+            self.assertEqual(self.release(AT="chart", ACTION=f"kill -{name} 0", succeeds=False), ["chart"])
             self.assertIn(f"Not passed: {' '.join(STEPS)}\n", self.output)
 
     def test_a_failed_build_does_not_keep_an_older_program(self):
         self.write(".build/busbar", "older")
-        self.assertEqual(self.release(AT="build", ACTION="false", succeeds=False), STEPS[:2])
-        self.assertEqual(self.pending(), STEPS[1:])
+        self.assertEqual(self.release(AT="build", ACTION="false", succeeds=False), [step for step in STEPS if step not in OF_PROGRAM])
+        self.assertIn("soak: NOT RUN (the program must be built first)", self.output)
+        self.assertEqual(self.pending(), ["build", *OF_PROGRAM])
 
-    def test_a_test_repeats_only_the_steps_that_run_it(self):
+    def test_a_file_repeats_only_the_steps_that_can_read_it(self):
         self.release()
         cases = {
-            "Tests/Cores/ATests/A.swift": ["tests", "fuzz", "packages"],
-            "Tests/EndToEnd/cells/a.py": ["scenarios", "tests", "thread-sanitizer", "address-sanitizer", "packages"],
-            "Tests/EndToEnd/soak/a.py": ["scenarios", "tests", "thread-sanitizer", "address-sanitizer", "soak", "packages"],
-            "Tests/EndToEnd/lib/a.py": [step for step in STEPS if step not in ("build", "fuzz")],
+            "docs/quickstart.md": [], "Tests/EndToEnd/lib/a.py": [], "deploy/debian/new": [], "deploy/chart/new": ["chart"],
+            "Tests/EndToEnd/lib/a.c": ["speed"], "Tests/Benchmarks/load": ["build", "speed"], "unknown": ["build", "speed"],
         }
         for name, repeated in cases.items():
             self.write(name, "new")
-            self.assertEqual(self.pending(), repeated, name)
+            # The later steps decide for each of their tests.
+            self.assertEqual(self.pending(), repeated + STEPS[3:], name)
             (self.tree / name).unlink()
 
-    def test_passed_subjects_are_kept_until_a_shared_input_changes(self):
-        options = ["--skip", "chart,speed,tests,fuzz,sanitizers,soak,packages"]
-        self.release(*options, AT="scenarios", ACTION="false", succeeds=False)
-        stem = ".build-tools/release-records/passed-subjects/cells-1"
-        self.write(f"{stem}.failed", "cells/test_a.py::failover\n")
-        self.write(f"{stem}.passed", "")
-        for name, is_kept in {"Tests/EndToEnd/edges/a.py": True, "Tests/EndToEnd/lib/a.py": False}.items():
-            self.write(name, "new")
+    def test_the_passes_of_tests_outlast_a_commit_but_not_their_program_or_tools(self):
+        options = ["--only", "scenarios,tests"]
+        self.release(*options)
+        for name, expected in {"Tests/new": ["scenarios", "tests"], "Sources/program": ["tests"], ".build/packages": []}.items():
+            for step in ("scenarios", "tests"):
+                self.write(f"{RECORDS}/{step}.passes/records.json", "{}")
+            self.write(name, FILES["Sources/program"] + "# changed")
+            self.write("README.md", name)
             self.commit()
-            self.assertEqual(self.release(*options), ["scenarios"])
-            self.assertEqual((self.tree / f"{stem}.passed").exists(), is_kept)
-            self.assertEqual("FAILED before it passed: cells/test_a.py::failover" in self.output, is_kept)
+            self.release(*options)
+            self.assertEqual(sorted(folder.stem for folder in (self.tree / RECORDS).glob("*.passes")), expected, name)
 
-    def test_a_commit_repeats_the_steps_that_can_read_its_files(self):
+    def test_a_changed_command_repeats_only_its_step(self):
         self.release()
-        self.write("docs/changelog.md", "## 1.0.0\nMore.\n")
-        self.commit()
-        self.assertEqual(self.release(), ["scenarios", "tests", "packages"])
-        cases = {"docs/quickstart.md": ["chart", "build", "speed", "fuzz"], "Tests/test": ["build"], "Tests/Benchmarks/load": [], "unknown": []}
-        for name, reused in cases.items():
-            self.write(name, "new")
-            self.commit()
-            self.assertEqual(self.pending(), [step for step in STEPS if step not in reused], name)
+        self.write("deploy/release", (ROOT / "deploy/release").read_text().replace("deploy/bench regression", "deploy/bench regression --json"))
+        self.assertEqual(self.pending(), STEPS[2:])
+        self.assertEqual(re.findall(r"(\w+): NOT RUN \(settings changed", self.output), ["speed"])
 
     def test_a_changed_dependency_invalidates_passes(self):
         self.release(AT="soak", ACTION="echo installed chromium 1 >>.build/packages")
@@ -183,10 +229,10 @@ class ReleaseTests(unittest.TestCase):
             ".build/bin/swift": STEPS,
             ".build/packages": STEPS,
             ".build-tools/rocksdb/lib/library": STEPS,
-            ".build-tools/release-records/program/busbar": ["build", "speed", "scenarios", "soak", "packages"],
+            ".build-tools/release-records/program/busbar": ["build", *OF_PROGRAM],
             ".build-tools/releases/former/busbar": ["scenarios", "soak"],
             "Package.resolved": STEPS,
-            "Sources/program": STEPS,
+            "Sources/program": STEPS[1:],
         }.items():
             former = (self.tree / name).read_text()
             self.write(name, former.replace("1", "2"))
@@ -195,10 +241,10 @@ class ReleaseTests(unittest.TestCase):
 
     def test_options_and_variables_are_inputs(self):
         self.release("--allow-skip", "Vault")
-        self.assertEqual(self.pending(), ["scenarios", "tests"])
+        self.assertEqual(self.pending(), ["exclusive", "scenarios", "tests"])
         self.assertEqual(self.pending(BUSBAR_ROUNDS="1"), STEPS)
         self.write(".build/other", FILES["Sources/program"] + "# other")
-        self.assertEqual(self.release("--allow-skip", "Vault", "--program", ".build/other"), ["speed", "scenarios", "soak", "packages"])
+        self.assertEqual(self.release("--allow-skip", "Vault", "--program", ".build/other"), OF_PROGRAM)
 
     def test_a_pass_is_not_recorded_after_a_change_during_the_check(self):
         for action, succeeds in {"echo installed libssl3 2 >.build/packages": True, "echo more >LICENSE": False}.items():
@@ -206,9 +252,9 @@ class ReleaseTests(unittest.TestCase):
             self.assertFalse((self.tree / ".build-tools/release-records/chart").exists())
 
     def test_a_skipped_check_has_not_passed(self):
-        self.assertEqual(self.release("--skip", "sanitizers,soak", "--skip", "packages"), STEPS[:6])
+        self.assertEqual(self.release("--skip", "sanitizers,soak", "--skip", "packages"), STEPS[:7])
         self.assertIn("thread-sanitizer: SKIPPED", self.output)
-        self.assertEqual(self.pending(), STEPS[6:])
+        self.assertEqual(self.pending(), STEPS[7:])
 
     def test_one_release_runs_at_a_time(self):
         self.write(".build-tools/release-records/lock", "")
@@ -221,9 +267,9 @@ class ReleaseTests(unittest.TestCase):
         self.assertEqual(self.release("--only", "sanitizers"), ["thread-sanitizer", "address-sanitizer"])
         self.assertEqual(self.release("--only", "soak,packages"), ["build", "soak", "packages"])
         self.assertEqual(self.release("--only", "build"), [])
-        self.assertIn("Not passed: version chart speed scenarios tests fuzz\n", self.output)
+        self.assertIn("Not passed: version chart speed exclusive scenarios tests fuzz\n", self.output)
         self.assertFalse((self.tree / "dist").exists())
-        self.assertEqual(self.release(), ["chart", "speed", "scenarios", "tests", "fuzz"])
+        self.assertEqual(self.release(), ["chart", "speed", "exclusive", "scenarios", "tests", "fuzz"])
 
     def test_only_different_checks_overlap(self):
         self.release("--only", "build")
@@ -234,7 +280,7 @@ class ReleaseTests(unittest.TestCase):
             self.assertEqual("another release" in self.output, not succeeds)
 
     def test_a_wrong_selection_runs_nothing(self):
-        for options in ("--only test", "--only soak --skip fuzz", "--skip build", "--only build --program Sources/program"):
+        for options in ("--only test", "--only soak --skip fuzz", "--skip build", "--keep tests", "--only build --program Sources/program"):
             self.assertEqual(self.release(*options.split(), succeeds=False), [])
 
     def test_upgrade_tests_get_the_released_program(self):

@@ -79,9 +79,14 @@ reason_to_run() {
     [ -z "$change" ] || echo "$change changed"
 }
 
-# write_record NAME LINES: the first line of the record says when the step passed.
+# occasion SECONDS: when a step has ended, and how long it took.
+occasion() {
+    echo "on $(date -u +%F) at commit $(git rev-parse --short=8 HEAD) in $1 s"
+}
+
+# write_record NAME HEADING LINES
 write_record() {
-    printf 'on %s at commit %s\n%s\n' "$(date -u +%F)" "$(git rev-parse --short=8 HEAD)" "$2" >"$records/$1.new"
+    printf '%s\n%s\n' "$2" "$3" >"$records/$1.new"
     sync "$records/$1.new"
     mv "$records/$1.new" "$records/$1"
 }

@@ -90,12 +90,14 @@ def test_stops_while_a_receive_waits(dev):
 
 
 @pytest.mark.long
+@pytest.mark.exclusive
 @pytest.mark.deadline(600 + 10 * WORKER_SECONDS)
 def test_every_message_is_processed_although_workers_are_killed(dev):
     dev.script("workers.py")
 
 
 @pytest.mark.long
+@pytest.mark.exclusive
 @pytest.mark.deadline(600 + 10 * WORKER_SECONDS)
 def test_every_task_is_processed_although_celery_workers_are_killed(dev):
     dev.script("workers.py", need("celery"))

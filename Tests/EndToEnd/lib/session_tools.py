@@ -83,7 +83,7 @@ def identities(variables):
 
 def recipe(page, language):
     """The first block of a language in a guide."""
-    return (ROOT / "docs/guides" / page).read_text().split(f"```{language}\n")[1].split("```")[0]
+    return (ROOT / f"docs/guides/{page}").read_text().split(f"```{language}\n")[1].split("```")[0]
 
 
 def start_worker(variables):

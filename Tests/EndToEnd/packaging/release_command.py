@@ -62,20 +62,20 @@ AS_USER = [] if os.geteuid() == 0 else ["--skip", "packages"]
 
 part("mistakes are refused before anything runs")
 equal(release("--skip", "test", error="none of these checks"), [])
-equal(release(*AS_USER, error="docs/changelog.md"), [])
+equal(release("--only", "version", error="docs/changelog.md"), [])
 (TREE / "docs/changelog.md").write_text(f"## {VERSION}\n")
 equal(release(error="the working tree differs"), [])
 commit({})
 
-part("a failed check ends the run, and leaves no files")
-equal(release(*AS_USER, "--skip", "chart", fail="--fuzz", error="the check fuzz failed"), [
-    "bench regression", "test EndToEnd", "test --long", "test --fuzz",
+part("the run goes on after a failed check, and leaves no files")
+equal(release(*AS_USER, "--skip", "chart", fail="--fuzz", error="these checks failed: fuzz"), [
+    "bench regression", "test EndToEnd", "test EndToEnd", "test --long", "test --fuzz", "test --sanitize", "test --sanitize", "test --soak",
+    *([] if AS_USER else ["package --check"]),
 ])
 check(not OUTPUT.exists())
 
 part("a resumed release has checksums, its components and a complete chart")
-steps = ["test --fuzz", "test --sanitize", "test --sanitize", "test --soak", "package --program"]
-equal(release(*AS_USER), steps + ([] if AS_USER else ["package --check"]))
+equal(release(*AS_USER), ["test --fuzz", "package --program"])
 listed = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=OUTPUT, text=True)
 equal(set(re.findall(r"(.+): ", listed)), {file.name for file in OUTPUT.iterdir()} - {"SHA256SUMS"})
 components = json.loads((OUTPUT / f"busbar-{VERSION}.cdx.json").read_text())["components"]

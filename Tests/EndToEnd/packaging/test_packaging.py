@@ -38,7 +38,7 @@ def test_an_update_of_the_chart_keeps_the_quorum(workspace):
 
 @pytest.mark.long
 @pytest.mark.needs("helm")
-def test_a_release_stops_at_a_failure_and_records_what_it_skipped(workspace):
+def test_a_release_goes_on_after_a_failure_and_records_what_it_skipped(workspace):
     workspace.script("release_command.py")
 
 
