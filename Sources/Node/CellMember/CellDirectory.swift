@@ -106,7 +106,7 @@ package struct CellDirectory: Sendable {
         if let place = damagedLog(in: data) { try? write("", to: place + "/store-replaced") }
     }
 
-    /// Notes that the member has left its cell without being known as its leader, so another one may have more.
+    /// Notes that the member has left its cell without being known as its last leader, so another one may have more.
     package static func noteStandby(in data: String) throws { try write("", to: path(in: data) + "/was-standby") }
 
     /// Whether ``noteStandby(in:)`` was called for the directory that is now at `place`.

@@ -135,6 +135,8 @@ package final class CellHistory {
     package var base: LogBase { log.base }
     /// The last entry.
     package var lastIndex: UInt64 { log.lastIndex }
+    /// The term of the last entry.
+    package var lastTerm: UInt64 { log.term(at: log.lastIndex) ?? 0 }
 
     /// Repeats all changes after the base in the store of the member.
     package func repeatAfterBase(in store: StandbyStore) throws(StoreError) {

@@ -80,15 +80,17 @@ struct ExportCommand: ScopedCommand {
         if !report.failures.isEmpty { throw ExitCode(1) }
     }
 
-    /// The store has the member's whole log, but only the leader's log is sure to have all that was acknowledged.
+    /// The store has the member's whole log, but no member can tell that it was the last leader: another may have been
+    /// elected after it stopped. Among a majority, the log that ends last has all that was acknowledged.
     private static func lagWarning(_ data: String) -> String? {
         let place = data + "/cell.former"
         guard CellDirectory.wasStandby(at: place) else { return nil }
-        let end = (try? CellHistory(at: place)).map { " Its log ends at entry \($0.lastIndex)." } ?? ""
+        let history: CellHistory? = try? CellHistory(at: place)
+        let end: String = history.map { " Its log ends in term \($0.lastTerm) at entry \($0.lastIndex)." } ?? ""
         return
-            "the file may lack acknowledged events and messages, because this node was a standby, or was cut off from "
-            + "its cell.\(end) Export on the other members too, and use the file of the last leader, which gives no such "
-            + "warning, or else that of the member whose log ends last."
+            "the file may lack acknowledged events and messages, because another member may have led after this one."
+            + "\(end) Export on the other members too. Use the file of the one whose log ends in the highest term, "
+            + "and among those at the highest entry."
     }
 
     /// Makes the store complete: that of a member lacks the end of its log.
@@ -106,6 +108,9 @@ struct ExportCommand: ScopedCommand {
                     + "bucket, or make this a single node with `busbar cell go-alone`"
             )
         }
+        let members: [String] = (try? node.formingMembers()) ?? []
+        let isOnlyMember: Bool = node.cellMembers != nil && members.count == 1
+        if !isOnlyMember { try CellDirectory.noteStandby(in: data) }
         _ = try GoAloneCommand.leaveCell(node.store) { _ in [] }
     }
 

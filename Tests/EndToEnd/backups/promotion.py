@@ -47,6 +47,14 @@ def export(member: cell_members.Member, *arguments: str) -> list[Any]:
     return lines
 
 
+def last_term(member: cell_members.Member) -> int:
+    """From the warning of an export."""
+    printed = busbar(0, member, "export", f"{UNSENT}.{member.name}")
+    warning = re.search(r"warning: the file may lack .* Its log ends in term (\d+) at entry \d+\.", printed)
+    assert warning, printed
+    return int(warning[1])
+
+
 part("a cell that keeps orders, and forwards them to a cell that is down")
 os.mkdir(BUCKET)
 pathlib.Path(BUCKET, ".busbar-bucket").touch()
@@ -121,9 +129,8 @@ everything = export(leader)
 equal([line["operation"] for line in everything], ["put-events"] * 3 + ["send-message"] * 2)
 equal(everything[1]["targets"], [bus_arn(BOOKS, "default")])
 equal(export(leader, "--since", "2999-01-01T00:00:00Z"), [])
-# Only a leader learns from the bucket, and the others are told as standbys.
-warned = ["was a standby" in busbar(0, member, "export", f"{UNSENT}.{member.name}") for member in (leader, *others)]
-check(warned[0] and not all(warned), str(warned))
+# The successor has learned from the bucket as a leader. It warns too, because it cannot tell that none has led after it.
+check(max(map(last_term, others)) > last_term(leader), "the warnings do not point to the successor")
 events, sqs = heir.client("events", ACCOUNT), heir.client("sqs", ACCOUNT)
 cluster.route(events, ACCOUNT, "default", "late", queue_arn(ACCOUNT, "kept"))
 for line in export(leader, "--since", found[1]):
