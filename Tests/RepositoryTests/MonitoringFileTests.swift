@@ -62,9 +62,9 @@ import Testing
         #expect(value.object?["panels"]?.array?.count == DashboardPanel.declared.count)
     }
 
-    /// docs/operations/monitoring.md lists the alerts with the same words.
+    /// docs/reference/alerts.md lists the alerts with the same words.
     @Test func alertsAreListed() throws {
-        let page = Repository.root.appending(path: "docs/operations/monitoring.md")
+        let page = Repository.root.appending(path: "docs/reference/alerts.md")
         let lines = try String(contentsOf: page, encoding: .utf8).split(separator: "\n").map(String.init)
         let rows = lines.filter { $0.hasPrefix("| `Busbar") }
         // Alerts name their pages relative to docs.

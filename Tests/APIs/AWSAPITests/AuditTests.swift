@@ -12,7 +12,7 @@ import Testing
 
 @testable import AWSWire
 
-/// What the audit log records of calls (docs/operations/audit.md).
+/// What the audit log records of calls (docs/reference/audit-log.md).
 @Suite struct AuditTests {
     /// Keeps lines, and lets answers go when a test says so.
     private final class Lines: AuditLog {

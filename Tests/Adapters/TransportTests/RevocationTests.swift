@@ -2,7 +2,7 @@ import TLS
 import Testing
 import Transport
 
-/// Revocation lists: what they refuse, and what becomes of old ones (RFC 5280 §6.3; docs/operations/certificates.md).
+/// Revocation lists: what they refuse, and what becomes of old ones (RFC 5280 §6.3; docs/reference/certificates.md).
 @Suite struct RevocationTests {
     private let clock = TestClock()
     private let root: TestAuthority

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Transport
 
-/// What a listener believes of its proxies (docs/operations/reverse-proxies.md).
+/// What a listener believes of its proxies (docs/operations/proxy.md).
 @Suite struct TrustedProxyTests {
     private static let get = "GET / HTTP/1.1\r\nHost: h\r\n"
     private static let ipv4: [UInt8] = [192, 0, 2, 7, 10, 0, 0, 1, 0x12, 0x67, 1, 0xBB]

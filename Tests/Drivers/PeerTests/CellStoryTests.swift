@@ -105,7 +105,7 @@ import Testing
         func first(_ name: String, of cell: Int) -> Span? { all[cell].first { $0.name == name } }
     }
 
-    /// docs/operations/traces.md
+    /// docs/operations/monitoring.md
     @Test func theSpansOfBothCellsAreOneTree() throws {
         let scene = openScene()
         scene.forward(a, on: 0, to: b)

@@ -8,7 +8,7 @@ import Testing
 @testable import RouterTestSupport
 @testable import RuleCatalog
 
-/// The spans of an event's way (docs/operations/traces.md).
+/// The spans of an event's way (docs/operations/monitoring.md).
 @Suite struct TraceTests {
 
     @Test func bothHeadersNameTheSameTrace() throws {

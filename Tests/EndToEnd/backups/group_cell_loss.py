@@ -33,11 +33,11 @@ for host in (first, second):
 has_waited = not any("lacks the last step of the move" in host.logs("hub-b").read_text() for host in (first, second))
 part(f"the move has waited for the backup: {has_waited}")
 
-printed = first.run(block("Recover one cell", first), 180)
+printed = first.run(block("Recover one cell of a group", first), 180)
 check("keeps the name" not in printed and not (has_waited and "has left" in printed), printed)
 equal(hosted(first, ["hub", "hub-b"]), {"hub": {A, MOVED}, "hub-b": {B}})
 equal([kept(first, B, "hub-b"), kept(first, MOVED, "hub")], [{"early"}] * 2)
 
-invite, join = block("Recover one cell", second, 1).removeprefix("exec 2>&1").split("# on hub-2")
+invite, join = block("Recover one cell of a group", second, 1).removeprefix("exec 2>&1").split("# on hub-2")
 second.run(join.replace("TOKEN", first.run(invite).strip()).replace(" --yes", ""), 180)
 equal(len(installed_group.status(second, "hub-b")["members"]), 2)

@@ -1,4 +1,4 @@
-"""Executes docs/operations/group-recovery.md for a whole group, with the kit from before it had its last cell."""
+"""Executes the runbooks on backup and recovery for a whole group, with the kit from before it had its last cell."""
 
 import re
 import shutil
@@ -37,7 +37,7 @@ first.run(f"busbar init --address {first.place.host} --name {installed_group.NAM
 shutil.move(first.home / "hub.kit", WORK / "hub.kit")
 piped = options.replace(f"{WORK}/bucket.secret", "/dev/stdin")
 first.run(f"cat {WORK}/bucket.secret | busbar backup enable {bucket.url} {piped} --retention-days 9")
-equal(first.run(block("Back up", first)).count(": current"), 4)
+equal(first.run(block("Back up a cell group", first)).count(": current"), 4)
 add(A, "hub")
 add(B, "hub-b")
 add(MOVED, "hub-b")
@@ -80,7 +80,7 @@ for name, content in hidden.items():
 part("the recovery stops between two cells, and goes on")
 refused(second, recover(second, "--yes"), "Start its node, and run this command again")
 check((second.etc / "busbar/hub.yaml").exists() and not (second.etc / "busbar/hub-b.yaml").exists())
-printed = second.run(block("Recover all cells", second), 300)
+printed = second.run(block("Recover all cells of a group", second), 300)
 check("Cell hub is recovered already" in printed and "keeps the name" not in printed, printed)
 check(f"Account {MOVED} has left hub-b" in printed, printed)
 equal(hosted(second), {"hub": {A}, "hub-b": {B}, "hub-c": {C, MOVED}})
@@ -107,4 +107,4 @@ part("the recovered machine is a group that another one joins")
 third.run(f"busbar join {second.run('busbar cell invite').strip()} --start", 180)
 equal([len(installed_group.status(third, cell)["members"]) for cell in CELLS], [2] * 3)
 # group_cell_loss.py executes the others.
-equal({(title, index) for title, found in blocks.items() for index in range(len(found))} - executed, {("Recover one cell", 0), ("Recover one cell", 1)})
+equal({(title, index) for title, found in blocks.items() for index in range(len(found))} - executed, {("Recover one cell of a group", index) for index in (0, 1)})

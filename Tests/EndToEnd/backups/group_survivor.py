@@ -21,15 +21,15 @@ from harness import A, B, check, equal, part
 from installed_hosts import WORK
 from recovery_scene import eventually, expect, send
 
-TITLE, CELLS = "When two machines are lost", installed_group.cell_names(2)
+ONE_CELL, GROUP, CELLS = "When two machines are lost", "When a group loses two machines", installed_group.cell_names(2)
 
 
-def follow(page, step):
+def follow(title, step):
     """Runs a step with the survivor in the place of the manual's hub-1."""
-    part(f"step {step} of {page}")
+    part(f"step {step} of '{title}'")
     names, token = {"hub-1": "hub-2", "hub-2": "hub-1", "10.0.0.1": second.place.host}, ""
-    found = [block for block in pages.blocks(TITLE, pages.sections(f"docs/operations/{page}")[TITLE]) if block.step == step]
-    check(found, f"step {step} of {page} has no commands")
+    found = [block for block in pages.blocks(title, pages.sections("docs/operations/disaster-recovery.md")[title]) if block.step == step]
+    check(found, f"step {step} of '{title}' has no commands")
     for block in found:
         text = re.sub(r"hub-[12]|10\.0\.0\.1", lambda name: names[name[0]], block.text)
         printed = hosts[block.where].run(text.replace("TOKEN", token), 240)
@@ -62,10 +62,10 @@ first.run("busbar config set offsite.retentionDays 9")
 first.kill()
 
 hosts = {"hub-1": second, "hub-2": installed_group.Host(first.place), "hub-3": installed_group.Host(third.place)}
-follow("disaster-recovery.md", 1)
-follow("disaster-recovery.md", 2)
-follow("group-recovery.md", 1)
-follow("disaster-recovery.md", 3)
+follow(ONE_CELL, 1)
+follow(ONE_CELL, 2)
+follow(GROUP, 1)
+follow(ONE_CELL, 3)
 await_health(second)
 
 last = hosts["hub-3"]

@@ -1,4 +1,4 @@
-"""Executes each `sh` block of docs/operations/disaster-recovery.md, with the first kit of an installation that has changed since."""
+"""Executes each `sh` block for one cell in docs/operations/disaster-recovery.md, with the first kit of an installation that has changed since."""
 
 import datetime
 import re
@@ -25,7 +25,7 @@ from recovery_scene import (
 )
 
 SHOP, NAME = "700000000001", "hub.example.com"
-pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/operations/disaster-recovery.md").read_text(), flags=re.MULTILINE)
+pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/operations/disaster-recovery.md").read_text().split("\n## Cell groups\n")[0], flags=re.MULTILINE)
 blocks = {title: re.findall(r"^```sh\n(.*?)^```", text, re.MULTILINE | re.DOTALL) for title, text in zip(pieces[1::2], pieces[2::2], strict=True)}
 executed = set()
 

@@ -1,4 +1,4 @@
-"""A single node with a corrupt table: the steps of docs/operations/corruption.md."""
+"""A single node with a corrupt table: the steps of docs/operations/troubleshooting.md."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Edges enroll, renew and are revoked, as docs/operations/edge-enrollment.md describes. The argument selects the scenario."""
+"""Edges enroll, renew and are revoked, as docs/operations/edges.md describes. The argument selects the scenario."""
 
 import by_hand  # noqa: F401, I001
 

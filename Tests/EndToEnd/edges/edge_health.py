@@ -1,4 +1,4 @@
-"""The centre names unhealthy edges and examines them, as docs/operations/edge-health.md describes."""
+"""The centre names unhealthy edges and examines them, as docs/operations/edges.md describes."""
 
 import by_hand  # noqa: F401, I001
 

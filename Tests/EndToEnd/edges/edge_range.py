@@ -1,4 +1,4 @@
-"""An edge CA for a range of accounts, from `init` and from the kit, as docs/operations/edge-enrollment.md describes. The argument selects the scenario."""
+"""An edge CA for a range of accounts, from `init` and from the kit, as docs/operations/edges.md describes. The argument selects the scenario."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""Follows docs/operations/relays.md: the edge `shop` dials a cell of three, and the edge `mill` dials the cell `east`.
+"""Follows docs/operations/edges.md: the edge `shop` dials a cell of three, and the edge `mill` dials the cell `east`.
 
 With an argument, `east` and `mill` first run that program, a release without tunnels.
 """

@@ -1,4 +1,4 @@
-"""Nodes behind a real nginx and a real HAProxy, configured as docs/operations/reverse-proxies.md says."""
+"""Nodes behind a real nginx and a real HAProxy, configured as docs/operations/proxy.md says."""
 
 import http.client
 import json
@@ -31,7 +31,7 @@ FORGED = {"X-Forwarded-For": CLIENT, "X-Forwarded-Proto": "https", "Forwarded": 
 
 
 def documented(language):
-    return re.search(rf"```{language}\n(.*?)```", pages.read("docs/operations/reverse-proxies.md"), re.DOTALL)[1]
+    return re.search(rf"```{language}\n(.*?)```", pages.read("docs/operations/proxy.md"), re.DOTALL)[1]
 
 
 def listens(port):

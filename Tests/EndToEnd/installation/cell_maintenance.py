@@ -80,7 +80,9 @@ def verify(machine):
 
 installed_hosts.prepare("")
 machines = [Machine(f"hub-{number}", namespaces.Place(number)) for number in (1, 2, 3)]
-first, manual, sent = machines[0], Manual(pages.sections(*OPERATIONS), machines), []
+# The scenarios `backups/group_*.py` execute the sections for a cell group.
+sections = {title: text for title, text in pages.sections(*OPERATIONS).items() if "group" not in title}
+first, manual, sent = machines[0], Manual(sections, machines), []
 first.run(f"busbar init --address {first.place.host} --start")
 for machine in machines[1:]:
     machine.run(f"busbar join {first.run('busbar cell invite').strip()} --start")

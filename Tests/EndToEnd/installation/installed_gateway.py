@@ -1,4 +1,4 @@
-"""Adds a gateway to an installation of `busbar init` with the commands of docs/operations/gateways.md, and ends and renews its grant."""
+"""Adds a gateway to an installation of `busbar init` with the commands of docs/operations/load-balancing.md, and ends and renews its grant."""
 
 import json
 import re
@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError
 from harness import REGION, A, check, equal, part, until
 from installed_hosts import Host
 
-section = pages.read("docs/operations/gateways.md").split("\n## Set up a gateway\n")[1].split("\n## ")[0]
+section = pages.read("docs/operations/load-balancing.md").split("\n## Set up a gateway\n")[1].split("\n## ")[0]
 (invite, join), (grant, enable) = ([line for line in text.splitlines() if line[0] != "#"] for text in re.findall(r"```sh\n(.*?)```", section, re.DOTALL))
 
 

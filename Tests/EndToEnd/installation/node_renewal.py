@@ -1,4 +1,4 @@
-"""Certificates of half a minute renew themselves, as docs/operations/certificates.md describes."""
+"""Certificates of half a minute renew themselves, as docs/reference/certificates.md describes."""
 
 import concurrent.futures
 import itertools

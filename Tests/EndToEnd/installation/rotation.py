@@ -1,4 +1,4 @@
-"""Every command of docs/operations/rotation.md on an installation of `init` and `join`, while events flow and members are down.
+"""Every command of docs/operations/encryption.md on an installation of `init` and `join`, while events flow and members are down.
 
 The argument is the program of the last release, for one of the edges that are offline meanwhile.
 """

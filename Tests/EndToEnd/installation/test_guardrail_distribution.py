@@ -1,4 +1,4 @@
-"""Guardrails and organizations reach every cell and edge, as docs/operations/guardrail-distribution.md describes."""
+"""Guardrails and organizations reach every cell and edge, as docs/reference/guardrail-distribution.md describes."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Three hosts and a bucket, for the scenarios that execute docs/operations/group-recovery.md. Importing it enters the namespaces."""
+"""Three hosts and a bucket, for the scenarios that execute the runbooks for the recovery of a group. Importing it enters the namespaces."""
 
 import json
 import re
@@ -7,14 +7,17 @@ import buckets
 import harness
 import installed_group
 import namespaces
+import pages
 from harness import B, part
-from installed_hosts import ROOT, WORK
+from installed_hosts import WORK
 from recovery_scene import bucket_options, expect, send
 
 C, MOVED = "777788889999", "123412341234"
 CELLS = installed_group.cell_names(3)
-pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/operations/group-recovery.md").read_text(), flags=re.MULTILINE)
-blocks = {title: re.findall(r"^```sh\n(.*?)^```", text, re.MULTILINE | re.DOTALL) for title, text in zip(pieces[1::2], pieces[2::2], strict=True)}
+sections = pages.sections("docs/operations/backup.md", "docs/operations/disaster-recovery.md")
+found = {title: re.findall(r"^```sh\n(.*?)^```", text, re.MULTILINE | re.DOTALL) for title, text in sections.items()}
+# A group rehearses and replaces its kit with the commands of a single cell.
+blocks = {title: found[title] for title in found if "group" in title} | {title: found[title][:1] for title in ("Rehearse", "Replace the kit")}
 executed = set()
 
 

@@ -49,16 +49,16 @@ def shell(commands, text=None, error=None):
     return done.stdout
 
 
-def block(page, marker, language="sh"):
-    """The code block of a page that contains a text."""
-    blocks = re.findall(rf"```{language}\n(.*?)```", (ROOT / f"docs/operations/{page}.md").read_text(), re.DOTALL)
+def block(folder, marker, language="sh"):
+    """The code block of the runbook or the reference that contains a text."""
+    blocks = re.findall(rf"```{language}\n(.*?)```", (ROOT / f"docs/{folder}/kubernetes.md").read_text(), re.DOTALL)
     return textwrap.dedent(next(text for text in blocks if marker in text))
 
 
 def enter(namespace, *blocks):
     """Makes a restricted namespace the current one, and runs commands of the manual except those that install."""
     commands = re.sub(r"(?m)^(kubectl apply|helm) .*", "", "".join(blocks))
-    shell(block("kubernetes", "create namespace").replace("=events", f"={namespace}") + commands)
+    shell(block("operations", "create namespace").replace("=events", f"={namespace}") + commands)
     shell(f"kubectl label namespace {namespace} pod-security.kubernetes.io/{{enforce,warn}}=restricted")
 
 
@@ -125,7 +125,7 @@ def manifests():
         shell(f"kubectl apply -f deploy/kubernetes/{example}.yaml")
         equal(lasting(namespace), before)
         shell(f"kubectl diff -f deploy/kubernetes/{example}.yaml")
-        shell(block("helm", "--take-ownership").replace("cell.yaml", f"{example}.yaml"))
+        shell(block("reference", "--take-ownership").replace("cell.yaml", f"{example}.yaml"))
         equal(lasting(namespace), before)
 
 
@@ -156,7 +156,7 @@ def other_values():
 
 def cell_and_edge():
     part("a running cell of the last release is adopted and upgraded, and keeps its data")
-    enter("events", block("kubernetes", "for node in"), block("kubernetes", "--from-file=busbar-0.pem"), "cp api.pem cell.pem")
+    enter("events", block("operations", "for node in"), block("operations", "--from-file=busbar-0.pem"), "cp api.pem cell.pem")
     apply_release("cell")
     shell("""kubectl patch statefulset busbar --patch '{"spec": {"minReadySeconds": 0}}'""")
     roll_out("events")
@@ -166,7 +166,7 @@ def cell_and_edge():
     cluster.route(events, A, "default", "orders", harness.queue_arn(A, "orders"))
     events.put_permission(StatementId="edge", Action="events:PutEvents", Principal=B)
     sqs.send_message(QueueUrl=url, MessageBody="kept")
-    values = {"minReadySeconds": 1, "config": SMALL, "peerServices": {"enabled": True}} | yaml.safe_load(block("helm", "peersFrom:", "yaml"))
+    values = {"minReadySeconds": 1, "config": SMALL, "peerServices": {"enabled": True}} | yaml.safe_load(block("reference", "peersFrom:", "yaml"))
     install("cell", values, "--take-ownership --force-conflicts")
     roll_out("events")
     equal(harness.receive(sqs, url)["Body"], "kept")
@@ -176,7 +176,7 @@ def cell_and_edge():
         install("cell", values | change, error="cannot change")
 
     part("an edge in another namespace sends events, also after the cell has restarted for a new setting")
-    enter("shop", block("helm", "shop-7/node"))
+    enter("shop", block("reference", "shop-7/node"))
     install("edge", {"config": SMALL})
     roll_out("shop")
     edge = client("events", "shop", ("AKIAEXAMPLEEDGE00000", (WORK / "shop.secret").read_text().strip()), "api.pem")
@@ -226,9 +226,9 @@ def several_cells():
     part("three cells start with the certificates that the chart asks cert-manager for")
     define("cert-manager.io", "Certificate")
     define("monitoring.coreos.com", "PodMonitor", "PrometheusRule")
-    enter("shared", block("helm", "gossip.keys"))
+    enter("shared", block("operations", "gossip.keys"))
     values = {"config": SMALL, "minReadySeconds": 1, "ipFamily": "DualStack", "prometheus": {"podMonitor": True, "rules": True}}
-    install("cluster", values | yaml.safe_load(block("helm", "issuerRef", "yaml")))
+    install("cluster", values | yaml.safe_load(block("operations", "issuerRef", "yaml")))
     issue("shared")
     roll_out("shared")
     pods = [kubelet.pods["shared", f"busbar-{number}"] for number in range(3)]
@@ -251,7 +251,7 @@ def several_cells():
 
 def lone_node():
     part("a node verifies a service account's token at the API server, with the pod's own token")
-    enter("lone", block("kubernetes", "> shop.secret"))
+    enter("lone", block("operations", "> shop.secret"))
     kubelet.on_loopback.add("lone")
     mounted = "/run/secrets/kubernetes.io/serviceaccount"
     issuer = {"url": SERVER, "allowedNetworks": ["127.0.0.1"], "authorities": f"{mounted}/ca.crt", "tokenFile": f"{mounted}/token"}

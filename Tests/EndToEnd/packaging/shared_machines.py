@@ -1,6 +1,6 @@
 """Three cells share three machines: the configurations for Compose or Kubernetes run as processes.
 
-The commands are those of docs/reference/by-hand.md and docs/operations/kubernetes.md. Only addresses, ports, directories, the size of the
+The commands are those of docs/reference/by-hand.md and docs/reference/kubernetes.md. Only addresses, ports, directories, the size of the
 journal and the delay before a leader returns differ.
 """
 
@@ -75,7 +75,7 @@ def compose():
 def kubernetes():
     # In place of kubectl: the files of the secrets go into one directory, as in the pods.
     prelude = 'umask 077; mkdir etc; namespace=events; kubectl() { for a; do [[ $a != --*=* ]] || cp "${a#*=}" etc; done; }\n'
-    commands = recipe("docs/operations/kubernetes.md", "Several cells").replace("DNS:localhost", ",".join(f"IP:{host}" for host in HOSTS))
+    commands = recipe("docs/reference/kubernetes.md", "Several cells").replace("DNS:localhost", ",".join(f"IP:{host}" for host in HOSTS))
     subprocess.run(["bash", "-ec", prelude + commands], cwd=WORK, check=True, capture_output=True)
     objects = {item["kind"]: item for item in yaml.safe_load_all((ROOT / "deploy/kubernetes/cluster.yaml").read_text())}
     for pod in range(objects["StatefulSet"]["spec"]["replicas"]):

@@ -1,4 +1,4 @@
-"""The soak test, as docs/operations/testing.md describes it: `deploy/test --soak MINUTES`."""
+"""The soak test, as docs/internals/testing.md describes it: `deploy/test --soak MINUTES`."""
 
 import argparse
 import importlib

@@ -11,7 +11,7 @@ import Testing
 @testable import AWSWire
 @testable import NodeSupport
 
-/// No caller can push the records of another out of the audit log (docs/operations/audit.md).
+/// No caller can push the records of another out of the audit log (docs/reference/audit-log.md).
 @Suite struct AuditSharesTests {
     private let folder: String
     private var path: String { folder + "/audit.jsonl" }

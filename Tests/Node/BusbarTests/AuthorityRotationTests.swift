@@ -6,7 +6,7 @@ import Testing
 
 @testable import Trust
 
-/// The stages of the rotation of a CA (docs/operations/rotation.md).
+/// The stages of the rotation of a CA (docs/operations/encryption.md).
 @Suite struct AuthorityRotationTests {
     /// It signs with what the first member has on its disk.
     private final class ModelIssuer: RotatedIssuer {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import AdminAPI
 
-/// What the audit log records of operators (docs/operations/audit.md).
+/// What the audit log records of operators (docs/reference/audit-log.md).
 @Suite struct OperatorChangesTests {
     private let lines = KeptRecords()
     private let shard = VirtualShard()

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Trust
 
-/// Admin tokens and root keys on their way to all members (docs/operations/rotation.md).
+/// Admin tokens and root keys on their way to all members (docs/operations/encryption.md).
 @Suite struct SecretRotationTests {
     private let scene = RotationScene()
     private let first = RotationScene.firstToken
