@@ -108,7 +108,8 @@ import Testing
     @Test func causesOfExplainAreListed() throws {
         let source = try #require(Repository.sources.first { $0.path.hasSuffix("/EventStory.swift") }).text
         let cases = try #require(source.firstMatch(of: /enum Kind: .*\{([^}]+)/)).1
-        let page = try String(contentsOf: Repository.root.appending(path: "docs/guides/explain.md"), encoding: .utf8)
+        let path = Repository.root.appending(path: "docs/reference/explain.md")
+        let page = try String(contentsOf: path, encoding: .utf8)
         #expect(cases.split { !$0.isLetter }.filter { $0 != "case" && !page.contains("`\($0)`") } == [])
     }
 

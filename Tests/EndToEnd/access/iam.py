@@ -141,7 +141,7 @@ for text in ["{", allow(), *(policy({"Action": "sts:*", "Principal": each}) for 
 part("a delegated administrator stays within the boundary")
 boundary = iam.create_policy(PolicyName="boundary", PolicyDocument=allow("events:*"))["Policy"]["Arn"]
 deputy_key = make_user(iam, "deputy", "events:*")
-iam.put_user_policy(UserName="deputy", PolicyName="delegation", PolicyDocument=tools.recipe("iam.md", "json"))
+iam.put_user_policy(UserName="deputy", PolicyName="delegation", PolicyDocument=tools.recipe("iam.md", "json", folder="reference"))
 deputy = client("iam", deputy_key)
 create_role("app-free")
 for options in ({}, {"PermissionsBoundary": ADMIN}):

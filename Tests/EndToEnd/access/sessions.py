@@ -35,9 +35,9 @@ part("the guide's recipe")
     f"[profile a]\naws_access_key_id = AKIATEST{A}\naws_secret_access_key = a-secret-of-forty-characters-{A}\n"
     f"[profile process]\ncredential_process = cat '{WORK}/key.json'\n"
     f"[profile chained]\nrole_arn = arn:aws:iam::{A}:role/team/app\nsource_profile = process\n"
-    + tools.recipe("sessions.md", "ini").replace("http://127.0.0.1:8080", url)
+    + tools.recipe("iam.md", "ini", "Assume a role").replace("http://127.0.0.1:8080", url)
 )
-tools.run(["sh", "-ec", tools.recipe("sessions.md", "sh")], tools.environment(url))
+tools.run(["sh", "-ec", tools.recipe("iam.md", "sh", "Assume a role")], tools.environment(url))
 equal(tools.identities(tools.environment(url, AWS_PROFILE="producer")), {f"arn:aws:sts::{A}:assumed-role/producer/checkout"})
 
 part("who may assume")

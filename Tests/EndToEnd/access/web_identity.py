@@ -118,7 +118,7 @@ equal(records[-1]["userIdentity"]["userName"], SUBJECT)
 check(tagged.rpartition(".")[2] not in json.dumps(records))
 
 part("the guide's recipe, with a token file")
-commands = tools.recipe("web-identity.md", "sh").replace("kubernetes.default.svc.cluster.local", private.name)
+commands = tools.recipe("iam.md", "sh", "Use a role from Kubernetes or CI").replace("kubernetes.default.svc.cluster.local", private.name)
 tools.run(["sh", "-ec", commands], tools.environment(url, AWS_ACCESS_KEY_ID=f"AKIATEST{A}", AWS_SECRET_ACCESS_KEY=f"a-secret-of-forty-characters-{A}"))
 (WORK / "token").write_text(private.token() + "\n")
 variables = tools.environment(

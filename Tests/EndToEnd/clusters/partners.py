@@ -1,4 +1,4 @@
-"""The recipe of docs/guides/partners.md between two cells, through a crash and moves of both accounts."""
+"""The recipe of docs/reference/partners.md between two cells, through a crash and moves of both accounts."""
 
 import json
 import pathlib
@@ -12,7 +12,7 @@ import yaml
 from botocore.exceptions import ClientError
 from harness import A, B, bus_arn, check, equal, fails, part, queue_arn, receive, until
 
-GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "docs/guides/partners.md").read_text()
+GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "docs/reference/partners.md").read_text()
 BLOCKS = dict(re.findall(r"```(\w+)\n(.*?)```", GUIDE, re.DOTALL))
 sessions = {}
 

@@ -38,7 +38,7 @@ tenant = Consumer(scene.url, A)
 functions = tenant.functions
 
 part("the guide")
-guide = (Path(__file__).resolve().parents[3] / "docs/guides/event-source-mappings.md").read_text()
+guide = (Path(__file__).resolve().parents[3] / "docs/guides/pipes.md").read_text().partition("\n## Create a pipe\n")[0]
 code, commands, _ = re.findall(r"```\w+\n(.*?)```", guide, re.DOTALL)
 (work / "app.py").write_text(code)
 commands = commands.replace("export AWS_PROFILE=a", f'aws() {{ {sys.executable} -m awscli --endpoint-url {scene.url} "$@"; }}')

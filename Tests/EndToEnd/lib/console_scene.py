@@ -14,13 +14,13 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 ROOT = Path(__file__).resolve().parents[3]
-GUIDE = (ROOT / "docs/guides/console.md").read_text()
+GUIDE = (ROOT / "docs/reference/console.md").read_text()
 TOKEN = "console-test-" + "7" * 32
 SERVICES = {"inspect": "BusbarInspect", "events": "AWSEvents", "sqs": "AmazonSQS", "sources": "BusbarSources"}
 
 
 def configure(node):
-    """Turns on the console as its guide says, and admin authentication."""
+    """Turns on the console as the manual says, and admin authentication."""
     section, key, value = re.search(r"```yaml\s+(\w+):\s+(\w+): (\d+)", GUIDE).groups()
     token, sealing = Path(node.directory, "admin.token"), Path(node.directory, "sealing.key")
     for file, text in ((token, TOKEN), (sealing, "ab" * 32)):
@@ -83,7 +83,7 @@ class Tenant:
         return Tenant(self.node, self.account, (key["AccessKeyId"], key["SecretAccessKey"]))
 
     def reader(self):
-        """A user with the read-only policy of the guide."""
+        """A user with the read-only policy of the manual."""
         return self.user("reader", re.search(r"```json(.*?)```", GUIDE, re.DOTALL)[1])
 
     def queue(self, name, **attributes):

@@ -10,6 +10,7 @@ import sys
 import boto3
 import cluster
 import harness
+import pages
 
 WORK = pathlib.Path(harness.WORK)
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -81,9 +82,11 @@ def identities(variables):
     return {run(command, variables).strip() for command in commands}
 
 
-def recipe(page, language):
-    """The first block of a language in a guide."""
-    return (ROOT / "docs/guides" / page).read_text().split(f"```{language}\n")[1].split("```")[0]
+def recipe(page, language, heading=None, folder="guides"):
+    """The first block of a language in a page, or in one of its sections."""
+    path = f"docs/{folder}/{page}"
+    text = pages.sections(path)[heading] if heading else pages.read(path)
+    return text.split(f"```{language}\n")[1].split("```")[0]
 
 
 def start_worker(variables):

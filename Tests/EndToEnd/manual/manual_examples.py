@@ -1,4 +1,4 @@
-"""The guides to rules, patterns and transformers, and the example of the README, at a development node: `manual_examples.py PROGRAM`."""
+"""The pages on rules, patterns and transformers, and the example of the README, at a development node: `manual_examples.py PROGRAM`."""
 
 import contextlib
 import io
@@ -69,7 +69,7 @@ for page in ("docs/guides/buses-and-rules.md", "README.md"):
         pages.check_output(commands, expected, run_aws(commands))
 
 part("patterns")
-guide = pages.read("docs/guides/event-patterns.md")
+guide = pages.read("docs/reference/event-patterns.md")
 PATTERN_BLOCK = re.compile(r"^```text\n(pattern .*?)^```\n", re.MULTILINE | re.DOTALL)
 examples = [example for block in PATTERN_BLOCK.findall(guide) for example in block.split("\n\n")]
 shown_both_ways = "".join(example for example in examples if check_pattern(example) == {"matches", "no match"})
@@ -82,7 +82,7 @@ for commands, expected in pages.steps(PATTERN_BLOCK.sub("", guide)):
     pages.check_output(commands, expected, subprocess.check_output(["bash", "-ec", script], cwd=harness.WORK, encoding="utf-8"))
 
 part("transformers")
-guide = pages.read("docs/guides/input-transformers.md")
+guide = pages.read("docs/reference/input-transformers.md")
 (detail, _), *examples = re.findall(r"^```json\n(.*?)^```\n(?:\n```text\n(.*?)\n```)?", guide, re.MULTILINE | re.DOTALL)
 payloads, letters = (sqs.create_queue(QueueName=name)["QueueUrl"] for name in ("payloads", "letters"))
 events.create_event_bus(Name="shapes")

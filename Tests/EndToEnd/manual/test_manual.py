@@ -1,9 +1,13 @@
 """The manual's commands, as they are written."""
 
+import contextlib
+import os
+from pathlib import Path
 
+import pages
 import pytest
 from cluster import BUSBAR
-from prerequisites import AWS, need
+from prerequisites import AWS, PYTHON, need
 
 ANY_ACCOUNT = ["west/west-1=*"]
 
@@ -29,6 +33,15 @@ def test_a_tutorial_prints_what_it_says(workspace, name):
 @pytest.mark.parametrize("script", ["manual_examples.py", "manual_programs.py", "terminal.py"])
 def test_the_examples_work_as_written(dev, script):
     dev.script(script, BUSBAR)
+
+
+@pytest.mark.parametrize("name", ["queues", "targets", "ordered-rules", "schedules"])
+def test_a_guide_prints_what_it_says(dev, workspace, name):
+    guide = pages.read(f"docs/guides/{name}.md")
+    setup = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")
+    environment = os.environ | {"PATH": f"{Path(PYTHON).parent}:{os.environ['PATH']}", "no_proxy": "*"}
+    with pages.with_free_webhook_port(guide) if name == "targets" else contextlib.nullcontext(guide) as text:
+        pages.follow([setup, *pages.steps(text)], workspace.folder(), environment)
 
 
 def test_the_command_reference_is_current(workspace):

@@ -16,7 +16,7 @@ from mosquitto import Broker
 from session_tools import WORK
 from source_scene import start_node
 
-PAGE, PASSWORD = "mqtt-targets.md", "the-password"
+PAGE, PASSWORD = "mqtt.md", "the-password"
 ARN = f"arn:aws:events:{harness.REGION}:{A}:mqtt-destination/commands"
 
 broker = Broker(WORK / "broker", tls=True, users={"busbar": PASSWORD}, acl="user busbar\ntopic readwrite shop/#").start()
@@ -41,7 +41,7 @@ def send(**detail):
 def with_terraform(program, mirror):
     command("destination", "create", "commands", *access, "--topic", "shop/{$.detail.shop}/command")
     (WORK / "cli.tfrc").write_text(f'provider_installation {{\n  filesystem_mirror {{\n    path = "{mirror}"\n  }}\n}}\n')
-    (WORK / "main.tf").write_text(tools.recipe(PAGE, "hcl"))
+    (WORK / "main.tf").write_text(tools.recipe(PAGE, "hcl", folder="reference"))
     settings = variables | {"TF_CLI_CONFIG_FILE": str(WORK / "cli.tfrc"), "CHECKPOINT_DISABLE": "1", "TF_INPUT": "0"}
     for words in (["init"], ["apply", "-auto-approve"], ["plan", "-detailed-exitcode"]):
         tools.run([program, *words, "-no-color"], settings)
@@ -83,7 +83,7 @@ def with_the_aws_command():
     part("the guide's relay")
     command("source", "delete", "all")
     relay = broker.subscribe("shop/home/#")
-    recipe = tools.recipe(PAGE, "bash").replace("mqtts://broker.local:8883", broker.url).replace("'home/", "'shop/home/")
+    recipe = tools.recipe(PAGE, "bash", folder="reference").replace("mqtts://broker.local:8883", broker.url).replace("'home/", "'shop/home/")
     tools.run(["bash", "-ec", recipe], variables)
     equal(relay.wait_for(1), [("shop/home/attic/lamp/set", b"on")])
     check("text" in command("destination", "show", "relays"))

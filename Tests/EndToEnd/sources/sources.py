@@ -1,4 +1,4 @@
-"""The recipes of webhooks.md, signed-webhooks.md and service-events.md. Argument: a Python with the senders' libraries."""
+"""The recipes for incoming webhooks, signed requests and service events. Argument: a Python with the senders' libraries."""
 
 import by_hand  # noqa: F401
 

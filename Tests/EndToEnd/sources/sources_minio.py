@@ -1,4 +1,4 @@
-"""The MinIO recipe of service-events.md. Arguments: a Python with aws-lambda-powertools, and the MinIO server."""
+"""The MinIO recipe of docs/guides/webhooks.md. Arguments: a Python with aws-lambda-powertools, and the MinIO server."""
 
 import by_hand  # noqa: F401
 

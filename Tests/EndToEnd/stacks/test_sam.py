@@ -65,7 +65,8 @@ def is_empty(sqs, url):
 @pytest.mark.long
 def test_the_guide_works_as_written(dev, workspace):
     setting_up = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")
-    pages.follow([setting_up, *pages.steps(pages.read("docs/guides/sam-and-cdk.md"))], workspace.folder(), os.environ)
+    section = pages.sections("docs/guides/stacks.md")["Deploy a SAM project"]
+    pages.follow([setting_up, *pages.steps(section)], workspace.folder(), os.environ)
 
 
 @pytest.mark.long

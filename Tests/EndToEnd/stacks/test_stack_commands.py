@@ -133,7 +133,9 @@ def test_the_guide_and_a_route_between_two_accounts(dev, workspace):
     before = [shop.inventory(SERVICES), warehouse.inventory(SERVICES)]
     harness.part("the guide")
     setting_up = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")
-    pages.follow([setting_up, *pages.steps(pages.read("docs/guides/stacks.md"))], workspace.folder(), os.environ)
+    # test_sam.py follows the rest of the page.
+    guide, _ = pages.read("docs/guides/stacks.md").split("\n## Deploy a SAM project\n")
+    pages.follow([setting_up, *pages.steps(guide)], workspace.folder(), os.environ)
 
     harness.part("two accounts")
     queue = warehouse.deploy(*ROUTE)["QueueUrl"]

@@ -11,7 +11,7 @@ import Testing
 
 @testable import EmbeddedStore
 
-/// How long the history has every event at full load, as `docs/guides/explain.md` promises it.
+/// How long the history has every event at full load, as `docs/reference/explain.md` promises it.
 @Suite struct HistorySizeTests {
     private static let eventsPerSecond = 65_000
 
