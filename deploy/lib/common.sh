@@ -339,7 +339,7 @@ update_python_tools() {
     if [ -x "$place/bin/python3" ] && cmp -s "$pins" "$place/requirements.txt"; then return; fi
     # Tests import only a small part of these large packages, so compiling all of them takes longer than it saves.
     local bytecode=--compile
-    case $1 in moto | webhooks | lint | reference | stacks) bytecode=--no-compile ;; esac
+    case $1 in moto | webhooks | lint | reference | stacks | docs) bytecode=--no-compile ;; esac
     say "Python tools: installing ${pins#"$root"/} into ${place#"$root"/}"
     make_environment --clear --without-pip "$place" &&
         shared_pip --python "$place/bin/python3" install --quiet --no-deps "$bytecode" --requirement "$pins" &&

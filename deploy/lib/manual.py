@@ -95,7 +95,7 @@ def main():
         title = f"{name}-{inner['commandName']}"
         pages[name].append(f".TP\n.BR {escape(title)} (1)\n{escape(inner.get('abstract', ''))}")
         pages[title] = page(inner, [name, inner["commandName"]], date, name) + [".SH SEE ALSO", f".BR {name} (1)"]
-    pages[name] += [".SH SEE ALSO", "/usr/share/doc/busbar/docs has the pages about installing and running a node."]
+    pages[name] += [".SH SEE ALSO", "/usr/share/doc/busbar/html/index.html is the manual. /usr/share/doc/busbar/docs has it as text."]
     for title, lines in pages.items():
         with open(os.path.join(directory, f"{title}.1"), "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")

@@ -193,8 +193,8 @@ system_packages() {
     sed -n 's/^shlibs:Depends=//p' <<<"$found"
 }
 
-# stage_documentation PROGRAM TREE: manual pages and completions, which the program describes itself; the pages of docs; and the
-# scripts and manifests that an operator needs.
+# stage_documentation PROGRAM TREE: manual pages and completions, which the program describes itself; the pages of docs, also as
+# a site; and the scripts and manifests that an operator needs.
 stage_documentation() {
     local program=$1 share=$2/usr/share folder
     mkdir -p "$share"/{man/man1,bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
@@ -209,6 +209,7 @@ stage_documentation() {
     stage_files 'docs/*.md' "$share/doc/busbar"
     stage_files 'docs/*.png' "$share/doc/busbar"
     stage_files 'docs/*.svg' "$share/doc/busbar"
+    stage_site "$share/doc/busbar"
     stage_files 'certs/*' "$share/busbar"
     for folder in examples compose kubernetes chart; do
         stage_files "deploy/$folder/*" "$share/busbar/source"
@@ -217,6 +218,13 @@ stage_documentation() {
     done
     rm -r "$share/busbar/source"
     ln -s ../../busbar/certs "$share/doc/busbar/certs"
+}
+
+# stage_site DIRECTORY: the manual with its search, and the licence of its theme.
+stage_site() {
+    "$root/deploy/docs" --output "$1/html"
+    rm "$1/html/.busbar-manual"
+    install -m 644 "$tools"/docs/lib/python3*/site-packages/mkdocs_material-*.dist-info/licenses/LICENSE "$1/licences/mkdocs-material-LICENSE"
 }
 
 # stage_files PATTERN DIRECTORY: copies files of the repository, with their folders.
