@@ -91,7 +91,7 @@ struct SourceSettingOptions: ParsableArguments {
     var deadLetterQueue: String?
     @Flag(help: "mqtt: remove NUL bytes from the end of JSON and text. --reset trim-nul turns it off.")
     var trimNul: Bool = false
-    @Option(help: "mqtt: the shortest expiry of the broker's session that is no problem. By default any expiry is one.")
+    @Option(help: "mqtt: accept a broker that keeps the session at least this long. By default, any limit is reported.")
     var minimumSessionSeconds: Int?
 
     /// The API's name for an option: `IdFrom` for `id-from`.
