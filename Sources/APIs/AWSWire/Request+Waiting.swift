@@ -18,8 +18,11 @@ extension APICall {
 extension Request {
     /// Why a call that has waited may no longer do the operation's action on a resource as it is now; nil if it may.
     ///
-    /// The cell of a caller of another cell follows that caller's credentials itself.
+    /// The cell of a caller of another cell follows that caller's credentials and state itself.
     package func refusalAfterWait(on resource: PolicyResource) -> String? {
+        guard call.isFromAnotherCell || !isOutOfReach(call.caller.account) else {
+            return "Account \(call.caller.account) is suspended, or has left this cell."
+        }
         let policies: CallAuthorizer = access.forBackgroundStep
         return call.revocation ?? policies.refusal(of: policies.policies.actions[0].name, on: resource)
     }

@@ -1,3 +1,4 @@
+import Authorization
 import Encryption
 import EventModel
 import Queues
@@ -21,7 +22,9 @@ extension EventRouter {
     /// first, because nothing may expire before they are known.
     func addCoreServices() {
         context.suspensions.onChange = { [weak self] account in
-            if let self, isServing { accountChanged(account) }
+            guard let self, isServing else { return }
+            accountChanged(account)
+            decider.noteChange(of: account)
         }
         resourceStorage.isSuspended = { [catalog] in catalog.state.suspended.contains($0) }
         queues.lifetime = { [suspensions = context.suspensions] in suspensions.extending($0, of: $1) }

@@ -60,6 +60,18 @@ import Testing
         return text
     }
 
+    @Test func aRecordOfTheLastReleaseKeepsItsMeaningUntilItIsPutAgain() {
+        var stored = guardrail("one")
+        stored.bindsOwnWorkAsRoot = true
+        #expect(!GuardrailRecord(stored).body.contains("version"), "version 0.4.0 has written this record")
+        let store = MemoryStore(schedule: shard.post)
+        #expect(outcome { single(on: store).put(stored, completion: $0) } == "changed")
+        let upgraded = single(on: store)
+        #expect(upgraded.book.guardrails.guardrails.map(\.bindsOwnWorkAsRoot) == [true])
+        #expect(outcome { upgraded.put(guardrail("one"), completion: $0) } == "changed")
+        #expect(single(on: store).book.guardrails.guardrails.map(\.bindsOwnWorkAsRoot) == [false])
+    }
+
     @Test func aSingleNodeKeepsItsOwn() {
         let store = MemoryStore(schedule: shard.post)
         let keeper = single(on: store)

@@ -6,6 +6,7 @@ import Membership
 import NodeSettings
 import NodeSupport
 import Router
+import StorePorts
 import Trust
 
 /// `/guardrails`, which `busbar guardrail` asks. Belongs to the shard.

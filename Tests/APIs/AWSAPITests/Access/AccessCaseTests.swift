@@ -69,7 +69,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func aWaitingReceiveEndsWithItsPermission(hasTwoCells: Bool) throws {
-        for cause in ["deactivated key", "key policy", "removal"] {
+        for cause in ["deactivated key", "key policy", "suspension", "removal"] {
             let scene = AccessScene(hasTwoCells: hasTwoCells)
             try scene.createQueue("q", of: .owner, hasKey: true)
             let key = try scene.createUser("u", of: .other)
@@ -91,6 +91,7 @@ import Testing
                     "kms:PutKeyPolicy",
                     "'KeyId':'\(try scene.key(of: .owner))','Policy':\(PlacementScene.quoted(own))"
                 )
+            case "suspension": scene.suspend(.other)
             default: scene.setHosted(false, .other)
             }
             scene.wait(1)
