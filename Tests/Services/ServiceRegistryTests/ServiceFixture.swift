@@ -12,7 +12,7 @@ struct ServiceFixture: Sendable {
     /// Part of what ``read`` returns while the data is there.
     let evidence: String
     var moves = true
-    /// Whether the data expires by itself instead of being purged. tenants.md must list it.
+    /// Whether the data expires by itself instead of being purged. docs/reference/tenants.md must list it.
     var outlivesPurge = false
     let fill: @Sendable (TestClient) throws -> Void
     let read: @Sendable (TestClient) throws -> String
