@@ -8,6 +8,7 @@ import Queues
 import Router
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// Checks callers who put the stored role of a function to use without passing it.
 final class FunctionAuthority {
@@ -83,7 +84,34 @@ final class FunctionAuthority {
         throws(AWSError)
     {
         guard !destinations.isEmpty else { return }
-        for key in router.sourceKeys(reaching: function) {
+        try requireDecrypting(router.sourceKeys(reaching: function), access)
+    }
+
+    /// Runs the handler of such a caller once the same holds for the schedules, which must be read from the store.
+    func afterCheckingSchedules(
+        for destinations: [String],
+        of function: FunctionAddress,
+        _ access: CallAuthorizer,
+        _ respond: @escaping Respond,
+        run: @escaping () throws(AWSError) -> Void
+    ) throws(AWSError) {
+        guard !destinations.isEmpty else { return try run() }
+        router.scheduleKeys(reaching: function) { [self] result in
+            do throws(AWSError) {
+                switch result {
+                case .success(let keys): try requireDecrypting(keys, access)
+                case .failure(let error):
+                    throw AWSError(.serviceUnavailable, "The schedules cannot be read: \(error.reason).")
+                }
+                try run()
+            } catch {
+                respond(.failure(error))
+            }
+        }
+    }
+
+    private func requireDecrypting(_ keys: [SourceKey], _ access: CallAuthorizer) throws(AWSError) {
+        for key in keys {
             let use: CausedAction.KeyUse = CausedAction.KeyUse(
                 to: .receive,
                 key: key.arn,

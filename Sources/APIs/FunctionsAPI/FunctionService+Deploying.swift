@@ -85,9 +85,16 @@ extension FunctionService {
         .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
         .checking(Self.createGroup, Self.createStream, Self.putLines) { [self] request throws(AWSError) in
             try checkLogging(request.fields.settings, request)
+            let added: [String] = request.fields.settings.addedDestinations
+            try authority.checkDecrypting(for: added, of: request.address, request.access)
         }
         .ignoring(Self.ignoredSettings + [Self.architectures])
-        .run(create)
+        .run { [self] request, respond throws(AWSError) in
+            let added: [String] = request.fields.settings.addedDestinations
+            try authority.afterCheckingSchedules(for: added, of: request.address, request.access, respond) {
+                [self] () throws(AWSError) in try create(request, respond)
+            }
+        }
     }
 
     private func create(_ request: Request<FunctionAddress, Creation>, _ respond: @escaping Respond) throws(AWSError) {
@@ -177,7 +184,7 @@ extension FunctionService {
         .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
         .checking(FunctionAuthority.receive)
         .checkingDestinations { [authority] request throws(AWSError) in
-            let added: [String] = request.fields.settings.deadLetterTarget.map { [$0] } ?? []
+            let added: [String] = request.fields.settings.addedDestinations
             try authority.checkDecrypting(for: added, of: request.address, request.access)
             guard request.fields.settings.fields["Role"] == nil else { return }
             let latest: FunctionReference = FunctionReference(request.address)
@@ -192,10 +199,13 @@ extension FunctionService {
             let (address, (settings, revision)) = (request.address, request.fields)
             try settings.check(request.call.input)
             try checkDeadLetterTarget(in: settings, of: address)
-            change(address, respond) { edit throws(DeploymentFault) in
-                try edit.require(revision: revision)
-                edit.update(settings.fields)
-                return edit.deployment.latest.configuration(FunctionReference(address))
+            let added: [String] = settings.addedDestinations
+            try authority.afterCheckingSchedules(for: added, of: address, request.access, respond) { [self] in
+                change(address, respond) { edit throws(DeploymentFault) in
+                    try edit.require(revision: revision)
+                    edit.update(settings.fields)
+                    return edit.deployment.latest.configuration(FunctionReference(address))
+                }
             }
         }
     }
@@ -236,4 +246,9 @@ extension FunctionService {
             }
         }
     }
+}
+
+extension FunctionSettings {
+    /// The dead-letter queue that the request sets. An empty text removes it.
+    fileprivate var addedDestinations: [String] { [deadLetterTarget ?? ""].filter { !$0.isEmpty } }
 }

@@ -83,14 +83,18 @@ extension FunctionService {
             let now: Timestamp = request.call.now
             let role: String = try stored(reference.configName, of: reference.function).1.role
             for text in fields.destinations { try check(destination: text, of: reference, role: role) }
-            change(reference.function, respond) { edit throws(DeploymentFault) in
-                let present: InvokeConfig? = edit.deployment.invokeConfigs[reference.configName]
-                guard replaces || present != nil else { throw reference.missingConfig }
-                var config: InvokeConfig = (replaces ? nil : present) ?? InvokeConfig(modified: now)
-                config.modified = now
-                fields.apply(to: &config)
-                try edit.put(config, for: reference.configName)
-                return config.fields(reference.configName, of: reference.function)
+            let function: FunctionAddress = reference.function
+            try authority.afterCheckingSchedules(for: fields.destinations, of: function, request.access, respond) {
+                [self] in
+                change(function, respond) { edit throws(DeploymentFault) in
+                    let present: InvokeConfig? = edit.deployment.invokeConfigs[reference.configName]
+                    guard replaces || present != nil else { throw reference.missingConfig }
+                    var config: InvokeConfig = (replaces ? nil : present) ?? InvokeConfig(modified: now)
+                    config.modified = now
+                    fields.apply(to: &config)
+                    try edit.put(config, for: reference.configName)
+                    return config.fields(reference.configName, of: function)
+                }
             }
         }
     }

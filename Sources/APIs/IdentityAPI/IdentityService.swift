@@ -145,6 +145,9 @@ public final class IdentityService: APIService, SessionAuthority {
         guard !router.catalog.state.paused.contains(request.account) else {
             throw AWSError(.throttling, "Account \(request.account) is moving to another cell. Try again in a moment.")
         }
+        if router.context.accounts[request.account] == .removed, !router.decider.isHostedElsewhere(request.account) {
+            throw AWSError(.throttling, PolicyDecider.removalText(request.account))
+        }
         if let forwarder = router.forwarder, !router.catalog.state.accounts.contains(request.account) {
             return try RemoteAssumeRole(grant: grant).send(request, of: call, by: forwarder, respond: respond)
         }

@@ -6,6 +6,7 @@ import Functions
 import KeyManagement
 import Queues
 import Router
+import SansIO
 import Scheduler
 import StorePorts
 
@@ -35,7 +36,7 @@ final class LetterAccess {
     /// The actions of Busbar that no policy may deny on the origin.
     private let ownActions: [String]
     private var readableSchedules: [String: Bool] = [:]
-    private var usableKeys: [String: Bool] = [:]
+    private var usableKeys: [TextKey: Bool] = [:]
 
     init(to queue: QueueKey, of caller: CallerAccess, ownActions: [String] = []) {
         self.queue = queue
@@ -108,13 +109,13 @@ final class LetterAccess {
         }
     }
 
-    /// False for a kept letter whose schedule the caller could not read, or whose key it could not use if that is needed.
+    /// False for a kept letter whose schedule the caller could not read, or whose key it could not use.
     func reaches(_ letter: StoredLetter, needsKey: Bool) -> Bool {
         guard queue.isKept else { return true }
-        if let key = letter.sourceKey { return !needsKey || canDecrypt(with: key.arn, for: key.scope, named: key.hop) }
+        if let key = letter.sourceKey { return mayUse(key.arn, for: key.scope, named: key.hop, needsKey: needsKey) }
         guard letter.kind == .schedule else { return true }
-        if needsKey, let key = caller.router.keys.key(of: KeyedResource(queue)),
-            !canDecrypt(with: key, for: .schedule(letter.rule), named: letter.rule)
+        if let key = caller.router.keys.key(of: KeyedResource(queue)),
+            !mayUse(key, for: .schedule(letter.rule), named: letter.rule, needsKey: needsKey)
         {
             return false
         }
@@ -125,10 +126,16 @@ final class LetterAccess {
         return verdict
     }
 
-    private func canDecrypt(with key: String, for scope: KeyScope, named name: String) -> Bool {
-        if let known = usableKeys[name] { return known }
-        let verdict: Bool = caller.router.keys.fault(of: key, .receive, for: scope, by: caller.call.keyUser) == nil
-        usableKeys[name] = verdict
+    /// Without `needsKey`, a key that is disabled or deleted refuses only those whom a policy denies it.
+    private func mayUse(_ key: String, for scope: KeyScope, named name: String, needsKey: Bool) -> Bool {
+        if let known = usableKeys[TextKey(name)] { return known }
+        let keys: KeyCatalog = caller.router.keys
+        let user: KeyUser = caller.call.keyUser
+        let verdict: Bool =
+            needsKey || keys.fault(of: key) == nil
+            ? keys.fault(of: key, .receive, for: scope, by: user) == nil
+            : keys.denial(of: .receive, to: key, for: scope, by: user) == nil
+        usableKeys[TextKey(name)] = verdict
         return verdict
     }
 }

@@ -79,8 +79,10 @@ final class LongPolls {
         let resource: PolicyResource = Resolved<QueueKey>(key, in: driver).resource
         var user: KeyUser = poll.request.call.keyUser
         user.work = user.work?.successor()
-        guard poll.request.refusalAfterWait(on: resource) != nil || keys?.fault(of: key, .receive, by: user) != nil
-        else { return }
+        // The driver itself reports a key that is disabled.
+        var isKeyDenied: Bool = false
+        if case .denied? = keys?.fault(of: key, .receive, by: user)?.reason { isKeyDenied = true }
+        guard isKeyDenied || poll.request.refusalAfterWait(on: resource) != nil else { return }
         driver.endWait(token)
     }
 }

@@ -128,7 +128,7 @@ extension AccessRequest {
         case (.client(let one), .client(let other)):
             TextKey(one.address) == TextKey(other.address) && one.isSecure == other.isSecure
                 && TextKey(one.userAgent) == TextKey(other.userAgent) && TextKey(one.referer) == TextKey(other.referer)
-                && TextKey(one.region) == TextKey(other.region)
+                && TextKey(one.region) == TextKey(other.region) && one.isOwnWork == other.isOwnWork
         case (.service(let one, let account), .service(let other, let otherAccount)):
             TextKey(one) == TextKey(other) && account == otherAccount
         case (.simulation, .simulation): true

@@ -1,4 +1,5 @@
 import Authorization
+import Cluster
 import Encryption
 import EventModel
 import Queues
@@ -25,6 +26,9 @@ extension EventRouter {
             guard let self, isServing else { return }
             accountChanged(account)
             decider.noteChange(of: account)
+        }
+        decider.isHostedElsewhere = { [weak forwarder, weak catalog] in
+            catalog?.state.accounts.contains($0) == false && forwarder?.cell(hosting: $0) != nil
         }
         resourceStorage.isSuspended = { [catalog] in catalog.state.suspended.contains($0) }
         queues.lifetime = { [suspensions = context.suspensions] in suspensions.extending($0, of: $1) }

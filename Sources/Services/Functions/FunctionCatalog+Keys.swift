@@ -1,7 +1,14 @@
+import Delivery
+import Encryption
 import EventModel
 import KeyManagement
+import Queues
 import Router
 import RuleCatalog
+import SansIO
+import Scheduler
+import ServiceKit
+import StorePorts
 
 extension EventRouter {
     /// The keys of the buses and schedules whose events reach a function of their account: as a target, or as the destination of
@@ -22,7 +29,44 @@ extension EventRouter {
             reaches[first] = isReached
             if isReached { found.append(key) }
         }
-        return found
+        guard hasStoredResults(function) else { return found }
+        return found + busKeys(of: function.account).filter { !found.contains($0) }
+    }
+
+    /// The same for the stored schedules, which have a target revision only once they have run.
+    package func scheduleKeys(reaching function: FunctionAddress, completion: @escaping StoreCompletion<[SourceKey]>) {
+        guard schedules.count(of: function.account) > 0, !keys.keys.keys(of: function.account).isEmpty else {
+            return completion(.success([]))
+        }
+        var found: [SourceKey] = []
+        schedules.visit(function.account) { [catalog] address, schedule in
+            guard let key = schedule.boundKey, let target = schedule.members["Target"]?.object?["Arn"]?.string,
+                let first = ARN(target).flatMap(FunctionReference.init)?.function, first.account == function.account,
+                catalog.state.leads(from: first, to: function)
+            else { return }
+            found.append(SourceKey(key, of: address.arn))
+        } completion: { result in
+            completion(result.map { found })
+        }
+    }
+
+    /// Results that wait or are kept go to the destination of that time, and may be of a bus that no longer feeds the function.
+    private func hasStoredResults(_ function: FunctionAddress) -> Bool {
+        let kept: QueueKey = QueueKey(
+            keeping: .function(function.name),
+            region: function.region,
+            account: function.account
+        )
+        let results: [UInt64] = [ResultKind.success, .failure, .deadLetter].compactMap {
+            catalog.state.functions[function]?.targetKey($0.rawValue)
+        }
+        return (queues.size(of: kept)?.count ?? 0) > 0 || results.contains { !targets.delivery.isDrained($0) }
+    }
+
+    private func busKeys(of account: AccountID) -> [SourceKey] {
+        catalog.state.storedBuses(of: account).compactMap { bus in
+            keys.key(of: bus.keyed).map { SourceKey($0, of: bus.arn) }
+        }
     }
 }
 

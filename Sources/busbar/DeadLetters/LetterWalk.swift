@@ -202,7 +202,7 @@ struct LetterSum {
 
     var withheldLines: [String] {
         withheld > 0
-            ? ["\(ShortText.count(withheld, "letter")): you may not read their schedule or their whole event"] : []
+            ? ["\(ShortText.count(withheld, "letter")): withheld by a policy, a guardrail or an unavailable key"] : []
     }
 
     /// The short name of a letter's rule. An asynchronous invocation has none.

@@ -65,7 +65,12 @@ enum GuardrailDryRun {
                 return .object(object)
             }
         }
-        return ["routes": .array(routes), "others": .integer(answers.reduce(0) { $0 + $1.view.others })]
+        var object: JSONObject = [
+            "routes": .array(routes), "others": .integer(answers.reduce(0) { $0 + $1.view.others }),
+        ]
+        let opened: [String] = answers.flatMap { $0.view.opened ?? [] }
+        if !opened.isEmpty { object["opened"] = .array(opened.map(JSONValue.string)) }
+        return object
     }
 
     private static func lines(_ answers: [Answer], isComplete: Bool) -> [String] {

@@ -150,8 +150,9 @@ views = ("PeekMessages", "PeekDeadLetters", "RedriveDeadLetters", "SampleArchive
 for operation in views:
     keyless(operation, "kms:Decrypt", **subject(operation, queue="sealed", archive="sealed"))
 kms.disable_key(KeyId=key)
-for operation in (*views, "GetDeadLetterCauses"):
+for operation in views:
     a(operation, f"{key} is disabled", **subject(operation, queue="sealed", archive="sealed"))
+check("card-number" not in str(a("GetDeadLetterCauses", queue="sealed")))
 check({"resource": queue_arn(A, "sealed"), "key": key, "reason": "is disabled"} in reader("GetMap")["paused"])
 outsider = a.user("outsider", policy({"Effect": "Allow", "Action": "busbar:GetMap", "Resource": "*"}))
 equal([one("GetMap")["paused"] for one in (b, outsider)], [[], []])

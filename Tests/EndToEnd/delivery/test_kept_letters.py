@@ -90,11 +90,14 @@ def test_a_disabled_key_hides_no_other_queue(node):
     until("both letters", lambda: len(tenant("ListDeadLetterQueues")["keptQueues"]) == 2)
     kms.disable_key(KeyId=key)
     for who in (node, tenant):
-        listing = dlq(who, "list", status=1)
-        assert "kept:bus/locked cannot be read" in listing
+        listing = dlq(who, "list")
+        assert "locked/r" in listing
         assert "open/r" in listing
+        assert f"{key} is disabled" in dlq(who, "peek", "kept:bus/locked", status=1)
     assert "NO_RESOURCE" in dlq(node, "peek", "kept:bus/open", "--rule", "open/r", "--target", "sqs:missing")
     assert "kept:bus/open" in dlq(node, "peek", "kept:bus/opne")
+    dlq(tenant, "purge", "kept:bus/locked", "--yes")
+    assert "locked/r" not in dlq(node, "list")
 
 
 @pytest.mark.long

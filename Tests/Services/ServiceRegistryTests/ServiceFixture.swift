@@ -43,7 +43,7 @@ struct ServiceFixture: Sendable {
         "quoted-paths": quotedPaths, "quoted-pipe-paths": quotedPipePaths,
         "webhook-source-settings": webhookSourceSettings,
         "role-binding": roleBindings, "subscribed-targets": subscribedTargets, "suspension": suspensions,
-        "stack": stacks,
+        "stack": stacks, "account": accountRecords,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000

@@ -83,6 +83,11 @@ package final class AccountRecords {
         return state.moving.contains(account) ? .moving : .suspended
     }
 
+    /// The organization that the store has for an account.
+    package func storedOrganization(of account: AccountID) -> OrganizationPlace? {
+        table[key(of: account)]?.organization
+    }
+
     /// Finds the removed accounts after the store was loaded. Earlier releases have left their data, but no row.
     func reviewAll() {
         for account in storage.budget.owners.sorted() { review(account) }

@@ -164,9 +164,6 @@ package final class RouterContext {
         (secretGenerator, tracer) = (environment.secrets, environment.tracer)
         history = environment.history.map { EventHistory($0, clock: clock, memory: ledger.memory) }
         forwarder?.organization = { decider.organization(of: $0) }
-        decider.isHostedElsewhere = { [weak forwarder, weak catalog] in
-            catalog?.state.accounts.contains($0) == false && forwarder?.cell(hosting: $0) != nil
-        }
         catalog.charge = { [weak ledger] account, steps in ledger?[account].work.charge(steps) }
         ledger.capacity.unwrittenBytes = settings.appendingBytes
         ledger.capacity.queues = 10 * settings.quotas.queuesPerAccount

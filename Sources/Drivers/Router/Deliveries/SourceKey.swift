@@ -18,6 +18,12 @@ package struct SourceKey: Equatable, Sendable {
     /// The ARN of the bus or the schedule.
     private let source: String
 
+    /// `source` is the ARN of the bus or the schedule.
+    package init(_ arn: String, of source: String) {
+        self.arn = arn
+        self.source = source
+    }
+
     /// The key of a target's events, if they stay in its account.
     package init?(of revision: TargetRevision, in keys: KeyCatalog) {
         guard AccountID(owning: revision.target.arn) == revision.bus.account else { return nil }

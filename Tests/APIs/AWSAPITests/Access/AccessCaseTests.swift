@@ -37,6 +37,7 @@ import Testing
             "sqs:ReceiveMessage": "\(url("q")),'VisibilityTimeout':0",
             "kms:Decrypt": "'CiphertextBlob':'\(sealed["CiphertextBlob"]?.string ?? "")'",
             "lambda:Invoke": "'FunctionName':'\(function)','InvocationType':'Event'",
+            "sts:AssumeRole": "'RoleArn':'\(scene.role(of: .owner))','RoleSessionName':'outsider'",
         ]
         scene.setHosted(false, .owner)
         for isRestarted in [false, true] {
@@ -199,6 +200,44 @@ import Testing
         scene.wait(10)
         let message = scene.text("sqs:ReceiveMessage", "\(url("q")),'MessageAttributeNames':['All']", by: admin)
         #expect(message.contains(mark) && !message.contains("key/"), "\(message)")
+    }
+
+    @Test(arguments: ["schedule", "recreated function", "kept result"])
+    func aCallerWhoIsDeniedTheKeyChoosesNoDestination(way: String) throws {
+        let scene = AccessScene(hasTwoCells: false)
+        let function = scene.arn("lambda", "function:f", of: .owner)
+        let (mine, role) = (scene.arn("sqs", "mine", of: .owner), scene.role(of: .owner))
+        try scene.createQueue("mine", of: .owner)
+        try scene.createFunction("f", of: .owner)
+        var call = (name: "lambda:PutFunctionEventInvokeConfig", fields: AccessScene.onFailure(of: "f", to: mine))
+        if way == "schedule" {
+            let target = "'Target':{'Arn':'\(function)','RoleArn':'\(role)','Input':'{}'}"
+            let timing = "'ScheduleExpression':'at(2099-01-01T00:00:00)','FlexibleTimeWindow':{'Mode':'OFF'}"
+            try scene.must(
+                "scheduler:CreateSchedule",
+                "'Name':'s',\(timing),\(target),'KmsKeyArn':'\(try scene.key(of: .owner))'"
+            )
+        } else {
+            try scene.createBus("b", of: .owner, hasKey: true)
+            try scene.putRule(on: "b", of: .owner, to: function)
+        }
+        if way == "recreated function" {
+            try scene.must("lambda:DeleteFunction", "'FunctionName':'f'")
+            let letters = "'DeadLetterConfig':{'TargetArn':'\(mine)'}"
+            call = ("lambda:CreateFunction", "'FunctionName':'f','Role':'\(role)',\(DenyScene.code),\(letters)")
+        }
+        if way == "kept result" {
+            try scene.createQueue("gone", of: .owner)
+            try scene.must(call.name, AccessScene.onFailure(of: "f", to: scene.arn("sqs", "gone", of: .owner)))
+            try scene.must("sqs:DeleteQueue", "'QueueUrl':'gone'")
+            try scene.must("events:PutEvents", scene.salary(mark, to: "b"))
+            try #require(try scene.failInvocation(of: "f", of: .owner))
+            try scene.must("events:RemoveTargets", "'Rule':'r','EventBusName':'b','Ids':['t']")
+            scene.wait(60)
+        }
+        let refusal = scene.text(call.name, call.fields, by: Reader(party: .owner, kind: .eve))
+        #expect(refusal.contains("kms:Decrypt"), "\(refusal)")
+        try scene.must(call.name, call.fields)
     }
 
     @Test func aResultEndsWithItsKeyAndNoOtherAccountsKeyCounts() throws {

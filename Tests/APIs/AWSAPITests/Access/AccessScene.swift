@@ -74,7 +74,7 @@ final class AccessScene {
         eve.policies = [PlacementScene.policy("\(all),{'Effect':'Deny','Action':'kms:*','Resource':'*'}")]
         var role = PrincipalDeclaration(kind: .role, name: "service")
         role.policies = admin.policies
-        let services = "['events.amazonaws.com','lambda.amazonaws.com','pipes.amazonaws.com']"
+        let services = "['events.amazonaws.com','lambda.amazonaws.com','pipes.amazonaws.com','scheduler.amazonaws.com']"
         role.trustPolicy = PlacementScene.policy(
             "{'Effect':'Allow','Action':'sts:AssumeRole','Principal':{'Service':\(services)}}"
         )

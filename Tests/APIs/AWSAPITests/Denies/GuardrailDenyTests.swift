@@ -30,6 +30,7 @@ import Testing
     @Test(arguments: routes) func aGuardrailHoldsForEveryEffect(route: EffectRoute) {
         let scene = EffectScene(route)
         let isExternal = route.destination == .external
+        let isEndpoint = route.destination.action == "events:InvokeApiDestination"
         let organization = EffectScene.organization
         let owner = isExternal ? DenyScene.external : DenyScene.account
         let keys = "'aws:ResourceAccount':'\(owner)','aws:PrincipalOrgID':'\(organization)'"
@@ -41,7 +42,7 @@ import Testing
         let perimeter = GuardrailOperator.perimeter.replacing("o-acme", with: organization)
         // Alternating shows that the route still works. A service that assumes a role is no principal of the account.
         #expect(occurs(under: .serviceControl) == (route.destination == .role))
-        #expect(scene.occurs(underGuardrail: perimeter, on: organization) == !isExternal)
+        #expect(scene.occurs(underGuardrail: perimeter, on: organization) == !(isExternal || isEndpoint))
         #expect(occurs(under: .resourceControl) == isExternal)
     }
 
@@ -116,7 +117,7 @@ import Testing
         let scene = try PlacementScene(.twoCells)
         try scene.open()
         let exemption = try #require(GuardrailOperator.page.firstMatch(of: /"NotAction": \[[^\]]*\]/)).output
-        let second = try #require(GuardrailOperator.perimeter.ranges(of: #""Action": "*""#).last)
+        let second = try #require(GuardrailOperator.perimeter.ranges(of: #""Action": "*""#).dropFirst().first)
         let variant = GuardrailOperator.perimeter.replacingCharacters(in: second, with: exemption)
         GuardrailOperator([scene.owner: GuardrailOperator.acme])
             .enforce(variant, in: scene.cell(of: scene.owner).router.decider)

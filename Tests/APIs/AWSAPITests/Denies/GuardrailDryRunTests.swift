@@ -61,6 +61,7 @@ import Testing
             "rule/r api-destination/d denied", "rule/r dead denied", "pipe/x in denied", "pipe/x out denied",
             "schedule/g K denied", "schedule/g sendMessage unknown", "$LATEST event-bus/b denied",
             "\(mapping["UUID"]?.string ?? "") source denied", "webhook-source/w event-bus/b denied",
+            "archive/a event-bus/b denied",
         ]
         #expect(try survey(guardrail(everything + ",'Principal':'*'")).sorted() == expected.sorted())
         #expect(try survey(guardrail(everything, on: other)) == [])

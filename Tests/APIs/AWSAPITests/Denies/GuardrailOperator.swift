@@ -11,9 +11,10 @@ final class GuardrailOperator: AccountPlaces {
         (try? String(contentsOf: ProjectRoot.url.appending(path: "docs/operations/guardrails.md"), encoding: .utf8))
         ?? ""
 
-    /// The policy of the manual, for the organization `o-acme`.
+    /// The policy of the manual, for the organization `o-acme` and with the addresses of the scenes' clients.
     static let perimeter: String =
-        page.components(separatedBy: "```json").dropFirst().first?.components(separatedBy: "```")[0] ?? ""
+        page.components(separatedBy: "```json").dropFirst().first?.components(separatedBy: "```")[0]
+        .replacing("192.168.0.0/16", with: "192.0.2.0/24") ?? ""
 
     static let acme = AccountPlace.member(OrganizationPlace(id: "o-acme"))
 

@@ -244,6 +244,6 @@ import Testing
             """
         #expect(Mirror(reflecting: request).children.compactMap(\.label).joined(separator: " ") == compared)
         let client = RequestOrigin.Connection(address: "", isSecure: true, userAgent: "", referer: "", region: "")
-        #expect(Mirror(reflecting: client).children.count == 5)
+        #expect(Mirror(reflecting: client).children.count == 6)
     }
 }
