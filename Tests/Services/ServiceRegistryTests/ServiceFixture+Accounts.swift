@@ -9,8 +9,8 @@ extension ServiceFixture {
     static let accountRecords = Self(evidence: "o-recorded", moves: false) {
         var declaration = AccountDeclaration(account: $0.account)
         declaration.organizationID = "o-recorded"
-        $0.node.router.decider.directory = IdentityDirectory([declaration])
+        $0.host.router.decider.directory = IdentityDirectory([declaration])
     } read: {
-        $0.node.router.context.accounts.storedOrganization(of: $0.account)?.id ?? ""
+        $0.host.router.context.accounts.storedOrganization(of: $0.account)?.id ?? ""
     }
 }
