@@ -64,6 +64,12 @@ package struct CallAuthorizer {
         return result
     }
 
+    /// Whether another cell has the caller's own policies.
+    package var isRemote: Bool { callerPolicies != nil }
+
+    /// The error that makes such a cell answer the questions so far, and repeat the call; nil if it has answered all.
+    package var openQuestions: AWSError? { callerPolicies?.isComplete == false ? .unasked : nil }
+
     /// The same with a budget of its own, for one step of a task that outlives the call.
     package var forBackgroundStep: CallAuthorizer {
         var renewed = self

@@ -13,7 +13,7 @@ import ServiceKit
 extension AssembledNode {
     func routes(ofRule name: String, on bus: BusAddress) -> [StoredRoute] {
         guard let rule = router.catalog.state.rule(name, on: bus) else { return [] }
-        let events: [CausedEvents] = EventService.causedEvents(of: rule, work: router.context.work(of: bus.account))
+        let events: [CausedEvents] = rule.causedEvents(work: router.context.work(of: bus.account))
         return rule.targets.flatMap { (target: Target) -> [StoredRoute] in
             let revision: TargetRevision = TargetRevision(bus: bus, rule: name, target: target)
             let kind: any TargetKind = router.targets.kinds.prepare(revision)

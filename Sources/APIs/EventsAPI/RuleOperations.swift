@@ -27,6 +27,8 @@ extension EventService {
                 }
                 .validating { request throws(AWSError) in
                     try Self.checkOrder(in: request.fields.tags.tags, isOfRule: true)
+                    try Self.checkWhenFull(in: request.fields.tags.tags, isOfRule: true)
+                    try Self.requireOwner(forTags: request.fields.tags.tags.map(\.key), of: request)
                 }
                 .tagging(as: "events:TagResource") { $0.fields.tags }
                 .passing(roleUser) { [self] in isLent($0.fields.role, by: $0) ? [] : [$0.fields.role] }
@@ -99,7 +101,7 @@ extension EventService {
             var rule: Rule = Rule(name: request.address.name, createdBy: request.call.caller.account)
             rule.pattern = request.fields.pattern
             rule.schedule = request.fields.schedule
-            try checkBoundRoles(of: request) { Self.causedEvents(of: rule, work: request.call.work) }
+            try checkBoundRoles(of: request) { rule.causedEvents(work: request.call.work) }
         }
         send(nil, respond)
     }
@@ -145,25 +147,10 @@ extension EventService {
                 var own: PolicyResource = resource.forIdentityPolicies(of: bus.account)
                 own.isInRemoteCell = router.isInAnotherCell(target.arn)
                 var delivery: CausedAction = CausedAction(action, on: own, for: request.resource.arn)
-                if action == Initiator.action { delivery.events = Self.causedEvents(of: changed, work: access.work) }
+                if action == Initiator.action { delivery.events = changed.causedEvents(work: access.work) }
                 try access.requireCausing(delivery.usingKey(to: .send, in: router.keys))
             }
         }
-    }
-
-    /// The events of a rule's schedule, and those that its pattern can match.
-    package static func causedEvents(of rule: Rule, work: WorkBudget) -> [CausedEvents] {
-        var events: [CausedEvents] = []
-        if rule.schedule?.isEmpty == false {
-            events.append(CausedEvents(sources: ["aws.events"], detailTypes: ["Scheduled Event"], isFromRule: true))
-        }
-        if rule.pattern?.isEmpty == false {
-            let keys: ConditionValues = conditions(of: rule.pattern, work: work)
-            let sources: [String] = keys.first { $0.key == "events:source" }?.values ?? []
-            let detailTypes: [String] = keys.first { $0.key == "events:detail-type" }?.values ?? []
-            events.append(CausedEvents(sources: sources, detailTypes: detailTypes, isFromRule: true))
-        }
-        return events
     }
 
     /// The fields of a pattern that are condition keys (spec: control §8.7).

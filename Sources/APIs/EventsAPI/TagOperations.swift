@@ -20,12 +20,18 @@ extension EventService {
                 .addingTags()
                 .validating { request throws(AWSError) in
                     try Self.checkOrder(in: request.fields.added, isOfRule: request.address.isRule)
+                    try Self.checkWhenFull(in: request.fields.added, isOfRule: request.address.isRule)
+                    try Self.requireOwner(forTags: request.fields.added.map(\.key), of: request)
                 }
                 .checking(Self.ordering, step: checkOrderChange).run(editTags),
             AWSOperation("UntagResource", on: tagged, audit: .change("ResourceARN TagKeys"), decode: Self.tags.removals)
-                .removingTags().checking(Self.ordering, step: checkOrderChange).run(editTags),
+                .removingTags()
+                .validating { request throws(AWSError) in try Self.requireOwner(forTags: request.fields.removed, of: request) }
+                .checking(Self.ordering, step: checkOrderChange).run(editTags),
             AWSOperation("ListTagsForResource", on: tagged, audit: .read).returning { [self] request throws(AWSError) in
-                let tags = try asking { () throws(CatalogError) in try catalog.tags(of: request.address) }
+                var tags = try asking { () throws(CatalogError) in try catalog.tags(of: request.address) }
+                // The subscriber's Terraform would try to remove a tag that it has not set.
+                if request.call.caller.account != request.resource.account { tags.removeAll { $0.key == WhenFull.tag } }
                 return ["Tags": Self.tags.json(tags)]
             },
         ]
@@ -37,10 +43,10 @@ extension EventService {
         keys: ruleKeys + patternKeys
     )
 
-    /// The order is part of what a rule does, so the caller must be allowed to put the rule with the pattern that it has.
+    /// The order and ``WhenFull`` are part of what a rule does, so the caller must be allowed to put the rule with the pattern that it has.
     private func checkOrderChange(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
         let keys = request.fields.added.map(\.key) + request.fields.removed
-        guard case .rule(let name, let bus) = request.address, keys.contains(Rule.orderTag) else { return }
+        guard case .rule(let name, let bus) = request.address, keys.contains(Rule.orderTag) || keys.contains(WhenFull.tag) else { return }
         let pattern = try? catalog.state.existingRule(name, on: bus).pattern
         let conditions = Self.conditions(of: pattern, work: request.call.work)
         try request.access.require("events:PutRule", on: request.resource, conditions: conditions)
@@ -55,6 +61,22 @@ extension EventService {
                 "The tag \(tag.key) must name one field of an event, such as detail.device or source, or be \(Rule.unordered)."
             )
         }
+    }
+
+    /// Refuses a choice of ``WhenFull`` that would have no effect.
+    static func checkWhenFull(in tags: [Tag], isOfRule: Bool) throws(AWSError) {
+        for tag in tags where tag.key == WhenFull.tag {
+            guard isOfRule else { throw .validation("The tag \(tag.key) applies to rules, not to event buses.") }
+            guard WhenFull(rawValue: tag.value) == nil else { continue }
+            let values: String = WhenFull.allCases.map(\.rawValue).joined(separator: " or ")
+            throw .validation("The tag \(tag.key) must be \(values).")
+        }
+    }
+
+    /// Otherwise a subscriber could make the bus wait for it.
+    static func requireOwner<Address, Fields>(forTags keys: [String], of request: Request<Address, Fields>) throws(AWSError) {
+        guard keys.contains(WhenFull.tag), request.call.caller.account != request.resource.account else { return }
+        throw AWSError(.accessDenied, "Only the account that owns the bus can set or remove the tag \(WhenFull.tag).")
     }
 
     private func editTags(_ request: Request<TaggedResource, TagEdit>, _ answer: @escaping Respond) {

@@ -88,20 +88,30 @@ extension EventService {
     }
 
     /// A caller from another account may attach nothing but buses (spec: patterns §6.2), and only buses that would take its
-    /// own events: the rule's owner must not deliver for it where it may not go itself. Dead letters would be such a way too.
+    /// own events: the rule's owner must not deliver for it where it may not go itself.
     private func checkForeignCaller(_ request: NewTargets) throws(AWSError) {
         for definition in request.fields where request.address.bus.account != request.call.caller.account {
             guard let destination = BusAddress(arn: definition["Arn"]?.string ?? "") else {
                 throw .validation("Only EventBus targets are allowed on cross-account PutTargets calls.")
             }
-            guard definition["DeadLetterConfig"]?.object == nil else {
-                throw .validation("DeadLetterConfig is not allowed on cross-account PutTargets calls.")
-            }
+            try checkForeignDeadLetters(of: definition, by: request)
             if isLent(definition["RoleArn"]?.string, by: request) {
                 try checkSubscribing(to: destination, by: request)
             } else {
                 try requirePutting(to: destination, by: request)
             }
+        }
+    }
+
+    /// Dead letters are events of the bus too. So their queue is the subscriber's, and a withdrawal must be able to stop them.
+    private func checkForeignDeadLetters(of definition: JSONObject, by request: NewTargets) throws(AWSError) {
+        guard let queue = definition["DeadLetterConfig"]?.object?["Arn"]?.string else { return }
+        let opening: String = "Parameter DeadLetterConfig.Arn is not valid. Reason: On a rule of another account,"
+        guard isLent(definition["RoleArn"]?.string, by: request) else {
+            throw .validation("\(opening) a target with a dead-letter queue needs a RoleArn of your own account.")
+        }
+        guard AccountID(owning: queue) == request.call.caller.account else {
+            throw .validation("\(opening) the dead-letter queue must belong to your own account: \(queue).")
         }
     }
 

@@ -31,7 +31,7 @@ extension InspectionService {
                 $0.resource
             }
         }
-        if action == .redrive { declared = declared.checking(putting) }
+        if action == .redrive || action == .plan { declared = declared.checking(putting) }
         return
             declared
             .checking { [self] request throws(AWSError) in try checkSubscriber(action, request) }
@@ -106,15 +106,20 @@ extension InspectionService {
         guard action != .count, action != .plan else { return }
         let queue: KeyedResource = KeyedResource(Self.keptQueue(of: bus))
         try request.access.requireCausing(keyUse: .init(to: .receive, queue, for: .bus(bus.arn), in: router.keys))
-        for target in targets where action == .redrive {
-            var delivery: CausedAction = CausedAction(
-                Initiator.action,
-                on: router.resources.bus(target).resource,
-                for: rule
-            )
-            delivery.events = [CausedEvents(isFromRule: true)]
-            try request.access.requireCausing(delivery)
+        guard action == .redrive else { return }
+        // A Deny that depends on the event holds back only the letters that it covers.
+        let matched: [CausedEvents] = try subscribedRule(of: request).causedEvents(work: request.call.work)
+        for target in targets where denial(of: [], to: target.arn, request) != nil {
+            if let text = denial(of: matched, to: target.arn, request) { throw AWSError(.accessDenied, text) }
         }
+    }
+
+    private func denial(of events: [CausedEvents], to bus: String, _ request: Call<RuleAddress>) -> String? {
+        guard let address = BusAddress(arn: bus) else { return "the target is not a bus" }
+        let resource: PolicyResource = router.resources.bus(address).resource
+        var delivery: CausedAction = CausedAction(Initiator.action, on: resource, for: request.resource.arn)
+        delivery.events = events
+        return request.access.denial(of: delivery)
     }
 
     /// A cell of version 0.4.0 would pass the field on, which does no harm.
@@ -151,20 +156,29 @@ extension InspectionService {
         for target in Self.targets(of: try subscribedRule(of: asked), in: account) where target.subscription != nil {
             roles[target.arn] = target.definition["RoleArn"]
         }
-        router.deadLetters.page(
-            request,
-            refusal: {
-                Self.isWay(of: account, to: $0.target, role: $0.role) ? nil : "the target is not yours any more"
-            },
-            withholds: { [self] in
-                showsEvents && isKeptIn($0, of: asked) || action == .export && !viewer.seesAll(of: $0)
-            },
-            completion: { [request] result in
+        let refusal: (LetterRoute) -> String? = { [self] route in
+            guard Self.isWay(of: account, to: route.target, role: route.role) else {
+                return "the target is not yours any more"
+            }
+            return route.event.flatMap { denial(of: [$0], to: route.target, asked) }
+        }
+        let withholds: (StoredLetter) -> Bool = { [self] in
+            showsEvents && isKeptIn($0, of: asked) || action == .export && !viewer.seesAll(of: $0)
+        }
+        let run: () -> Void = { [router, request] in
+            router.deadLetters.page(request, refusal: refusal, withholds: withholds) { result in
                 Self.respond(with: result, to: request, for: viewer) { output in
                     respond(output.map { $0.map { showsEvents ? Self.adding(roles, to: $0) : $0 } })
                 }
             }
-        )
+        }
+        guard action == .redrive, asked.access.isRemote else { return run() }
+        // The caller's cell is asked about the events of the page first, because a call cannot be repeated after a change.
+        request.action = .plan
+        router.deadLetters.page(request, refusal: refusal) { _ in
+            if let error = asked.access.openQuestions { return respond(.failure(error)) }
+            run()
+        }
     }
 }
 

@@ -100,6 +100,8 @@ extension InspectionService {
             "waiting": .integer(router.targets.delivery.backlog(of: target.key).count),
         ]
         output["role"] = target.definition["RoleArn"]
+        output["deadLetterQueue"] = target.definition["DeadLetterConfig"]?.object?["Arn"]
+        addBacklog(of: target, to: &output)
         let authorizer: SubscriptionAuthorizer = router.context.subscriptions
         let destination: BusAddress? = BusAddress(arn: target.arn)
         var refusal: SubscriptionAuthorizer.Refusal?
@@ -129,6 +131,19 @@ extension InspectionService {
             ])
         }
         return output
+    }
+
+    /// Adds what happens to the backlog of a target when it is in the way, and what has been lost.
+    private func addBacklog(of target: Target, to output: inout JSONObject) {
+        guard let prepared = router.targets.ruleTarget(target.key) else { return }
+        output["whenFull"] = .string(router.targets.whenFull(of: prepared).rawValue)
+        output["laggingSince"] = router.targets.laggards.laggingSince(target.key).map {
+            .integer(router.clock.wallTime(of: $0).milliseconds)
+        }
+        guard let receiver = AccountID(owning: target.arn) else { return }
+        let rule: String = prepared.revision.ruleARN
+        let periods: [MissingPeriod] = router.keptLetters.missing.periods(ofRule: rule, of: prepared.account, to: receiver)
+        if !periods.isEmpty { output["missing"] = .array(periods.map { $0.json }) }
     }
 
     /// Only the caller's cell knows whether a target has its binding.
@@ -176,7 +191,9 @@ extension InspectionService {
         guard state.bus(bus) != nil else { throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.") }
         return page.output("rules", state.ruleNames(on: bus)) { name in
             guard let rule = state.rule(name, on: bus) else { return nil }
-            let targets: [Target] = rule.targets.filter { rule.createdBy != bus.account || $0.subscription != nil }
+            let targets: [Target] = rule.targets.filter {
+                rule.createdBy != bus.account || router.targets.subscriber(of: $0.key) != nil
+            }
             let resource: PolicyResource = router.resources.rule(name, on: bus, caller: bus.account).resource
             guard rule.createdBy != bus.account || !targets.isEmpty,
                 request.access.refusal(of: "events:ListTargetsByRule", on: resource) == nil
@@ -186,7 +203,9 @@ extension InspectionService {
                 if output["state"] == "active", wasRefusedAsUnbound(target) {
                     output["state"] = .string(SubscriptionFault.unbound.rawValue)
                 }
-                output["account"] = .string((target.subscription?.account ?? rule.createdBy).description)
+                let creator: AccountID? = rule.createdBy == bus.account ? nil : rule.createdBy
+                let account: AccountID? = target.subscription?.account ?? creator ?? AccountID(owning: target.arn)
+                output["account"] = account.map { .string($0.description) }
                 return .object(output)
             }
             return [

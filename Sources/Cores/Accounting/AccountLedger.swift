@@ -40,6 +40,12 @@ public final class AccountLedger {
         set { node.onExcess = newValue }
     }
 
+    /// Is asked before an account is refused storage. It returns true if it has begun to free what is missing.
+    package var makeRoom: (StorageShortage) -> Bool {
+        get { node.makeRoom }
+        set { node.makeRoom = newValue }
+    }
+
     /// The usage of an account. The object stays the same, so that its users need to look it up only once.
     public subscript(account: AccountID) -> AccountUsage {
         if let usage = usages[account] { return usage }

@@ -118,16 +118,21 @@ extension AccountUsage {
         if change < 0 { endedWrites += 1 }
     }
 
-    /// Why the account may not store so many bytes more; nil when it may.
+    /// Why the account may not store so many bytes more; nil when it may, or when other data makes room for them.
     public func excess(storing more: Int) -> QuotaExcess? {
         guard more > 0 else { return nil }
-        let wanted = storedBytes + more
-        if let megabytes = quotas[.storedMegabytes] {
-            return wanted <= megabytes << 20 ? nil : refuse(.storedMegabytes, megabytes)
-        }
-        guard wanted > Self.leastStoredBytes, node.isShared(by: account), let free = node.freeBytes else { return nil }
-        let share = max(Self.leastStoredBytes, (storedBytes + free + node.keptBytes) / 2)
-        return wanted <= share ? nil : refuse(.storedMegabytes, share >> 20, isShare: true)
+        let wanted: Int = storedBytes + more
+        guard wanted > Self.leastStoredBytes || quotas[.storedMegabytes] != nil, let limit = storageLimit,
+            wanted > limit, !node.makeRoom(StorageShortage(account: account, bytes: wanted - limit, limit: limit))
+        else { return nil }
+        return refuse(.storedMegabytes, limit >> 20, isShare: quotas[.storedMegabytes] == nil)
+    }
+
+    /// The most bytes that the account may store now; nil if only the disk limits it.
+    package var storageLimit: Int? {
+        if let megabytes = quotas[.storedMegabytes] { return megabytes << 20 }
+        guard node.isShared(by: account), let free = node.freeBytes else { return nil }
+        return max(Self.leastStoredBytes, (storedBytes + free + node.keptBytes) / 2)
     }
 
     /// Why the account may not add to its archives; nil when it may. Archives do not count for what it may store otherwise, so

@@ -23,6 +23,7 @@ final class NodeUsage {
     let clock: any ClockPort
     var capacity = NodeCapacity()
     var onExcess: (QuotaExcess) -> Void = { _ in }
+    var makeRoom: (StorageShortage) -> Bool = { _ in false }
     var hasSeveralAccounts = false
     var unwrittenBytes = 0
     var keptBytes: Int = 0

@@ -33,6 +33,9 @@ public struct TargetMessage: Sendable, Equatable {
     /// The queue's key as the sender has checked it, or empty if it knows none. A receiver with another key responds with
     /// ``TargetVerdict/resend`` and that key. Nil if the sender has nothing to check.
     public var checkedKey: String?
+    /// Whether the receiver must check that its account was entitled to the event of this dead letter. A release that cannot do
+    /// so refuses the field.
+    public var isSubscriberLetter: Bool = false
 
     /// The largest encoded message. A dead letter can contain both an event and its transformed payload.
     public static let maximumBytes: Int = 3 << 20
@@ -45,6 +48,7 @@ public struct TargetMessage: Sendable, Equatable {
         static let predecessor: UInt8 = 4
         static let attribute: UInt8 = 5
         static let keptDelivery: UInt8 = 6
+        static let subscriberLetter: UInt8 = 7
         static let checkedKey: UInt8 = 129
     }
 
@@ -66,6 +70,7 @@ public struct TargetMessage: Sendable, Equatable {
         if let predecessor { bytes.appendField(Tag.predecessor, number: predecessor) }
         for attribute in attributes { bytes.appendField(Tag.attribute, "\(attribute.name)=\(attribute.value)".utf8) }
         if let keptDelivery { bytes.appendField(Tag.keptDelivery, keptDelivery) }
+        if isSubscriberLetter { bytes.appendField(Tag.subscriberLetter, [UInt8]()) }
         if let checkedKey { bytes.appendField(Tag.checkedKey, checkedKey.utf8) }
         if let payload { bytes.appendField(Tag.payload, payload) }
         return bytes
@@ -83,6 +88,7 @@ public struct TargetMessage: Sendable, Equatable {
             case Tag.predecessor where predecessor == nil:
                 predecessor = try reader.number(UInt64.self, value, "the predecessor")
             case Tag.keptDelivery where keptDelivery == nil: keptDelivery = Array(bytes[value])
+            case Tag.subscriberLetter: isSubscriberLetter = true
             case Tag.checkedKey: checkedKey = try reader.text(value, limit: 1_024, "the checked key")
             case Tag.attribute where attributes.count < Self.maximumAttributes:
                 guard let mark = bytes[value].firstIndex(of: UInt8(ascii: "=")) else {

@@ -6,7 +6,10 @@ import SansIO
 public struct StoreMark: Equatable, Sendable {
     /// The newest format of changes that this version of the program reads. A new ``ChangeKind`` or kind of rows comes with a
     /// higher one.
-    public static let newestFormat: UInt8 = 9
+    public static let newestFormat: UInt8 = 10
+    /// The format that all members must read before subscribers have letters apart, or dead-letter queues. An earlier leader would
+    /// not find those letters, and would send events to the queues after a withdrawal.
+    public static let formatWithSubscriberLetters: UInt8 = 10
     /// The format that all members must read before letters are kept. An earlier leader would move or purge an account without them.
     public static let formatWithKeptLetters: UInt8 = 9
     /// The format that all members must read before log groups are stored. An earlier leader would move an account without them.

@@ -52,6 +52,8 @@ package struct EventSender {
         package let subscription: Subscription?
         /// What that cell states about the account of the rule.
         package let organization: RemoteOrganization
+        /// Whether the event comes from the subscriber's own dead-letter queue, so that the rule's account has no say any more.
+        package var isRedrive: Bool = false
 
         package init(by account: AccountID, subscription: Subscription?, organization: RemoteOrganization) {
             ruleAccount = account

@@ -53,6 +53,8 @@ package final class IntakePath {
     package var admittedHops: [String]?
     /// Whether the policies must be asked about each event.
     package var asksPolicies = true
+    /// False to ask only whether something denies the events.
+    package var needsAllow: Bool = true
     /// The kind of event that the policies allowed last.
     package var allowed: EventKind?
     /// The destination as policies see it, once they were asked.

@@ -26,6 +26,9 @@ public struct BacklogLimits: Sendable, Equatable {
     /// more than ``DeliverySettings/drainBytes`` of them are under way at a time.
     public var drainRate: Double?
 
+    /// Why deliveries overflow, if that is not the queue's own limit.
+    package var cause: String?
+
     /// No limit.
     public init() {}
 
@@ -47,9 +50,10 @@ public struct BacklogLimits: Sendable, Equatable {
         return Int((shares.max() ?? 0) * 1_000)
     }
 
-    /// The limit that a queue of such a size is beyond, in words.
+    /// Why a queue with this excess overflows, for its dead letters.
     func description(beyondBy excess: BacklogSize) -> String {
-        if excess.count > 0, let maximumDeliveries { return "\(maximumDeliveries) deliveries" }
-        return "\(maximumBytes ?? 0) bytes in deliveries"
+        let count: UInt64? = excess.count > 0 ? maximumDeliveries : nil
+        let limit: String = count.map { "\($0) deliveries" } ?? "\(maximumBytes ?? 0) bytes in deliveries"
+        return cause ?? "The queue of the target holds \(limit), the most that it may."
     }
 }

@@ -18,6 +18,8 @@ public struct DeadLetter: Sendable, Equatable {
     public var retries: UInt32
     /// Whether a sweep found it too old, without an attempt.
     var isSwept: Bool = false
+    /// Whether a full queue evicts it.
+    package var isOverflow: Bool = false
 }
 
 /// What became of a dead letter.

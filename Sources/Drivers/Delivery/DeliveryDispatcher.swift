@@ -1,4 +1,5 @@
 import Accounting
+import EventModel
 import RetryControl
 import SansIO
 import StorePorts
@@ -20,6 +21,9 @@ public protocol DeliveryDispatcher: AnyObject {
 
     /// What the account uses that the deliveries of a target count for; nil when the target is not known.
     func usage(of target: UInt64) -> AccountUsage?
+
+    /// The other account that a target leads to, if all its targets share one part of the memory.
+    func subscriber(of target: UInt64) -> AccountID?
 
     /// Whether a target's retry queue is left alone for now.
     func isPaused(_ target: UInt64) -> Bool
@@ -96,6 +100,9 @@ extension DeliveryDispatcher {
 
     /// No bounds.
     public func backlogLimits(of target: UInt64) -> BacklogLimits? { nil }
+
+    /// Nil.
+    public func subscriber(of target: UInt64) -> AccountID? { nil }
 
     /// No account.
     public func usage(of target: UInt64) -> AccountUsage? { nil }

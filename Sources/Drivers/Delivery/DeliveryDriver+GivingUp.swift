@@ -5,8 +5,8 @@ import StorePorts
 /// The end of deliveries that have not reached their target.
 extension DeliveryDriver {
     /// The only way to give up deliveries. They become dead letters; what cannot be written now goes back to the retry queue.
-    /// `isOverflow` tells that a full queue evicts them.
-    func bury(_ letters: [DeadLetter], on queue: TargetQueue, isOverflow: Bool = false) {
+    func bury(_ letters: [DeadLetter], on queue: TargetQueue) {
+        let isOverflow: Bool = letters.first?.isOverflow == true
         countMemory(of: queue)
         let isFresh = letters.first?.attempt.source == .intake
         let leaving = isFresh ? letters.lazy.map(\.attempt).size : .zero

@@ -43,7 +43,7 @@ extension DeliveryDriver {
             }
         }
         if !kept.isEmpty { park(kept, on: queue) }
-        if !letters.isEmpty { bury(letters, on: queue, isOverflow: true) }
+        if !letters.isEmpty { bury(letters, on: queue) }
     }
 
     /// Lets go of what waits in memory beyond the limits, before any of it is attempted. What is under way counts and stays, so
@@ -73,7 +73,7 @@ extension DeliveryDriver {
         }
         guard !gone.isEmpty else { return true }
         releaseFresh(gone, of: queue)
-        bury(gone.map { overflow($0, text) }, on: queue, isOverflow: true)
+        bury(gone.map { overflow($0, text) }, on: queue)
         return bytes < Self.partBytes
     }
 
@@ -189,7 +189,7 @@ extension DeliveryDriver {
             }
             queue.backlog.take(gone.size, isLeaving: true)
             let text = limits.description(beyondBy: excess)
-            bury(gone.map { overflow(DeliveryAttempt(parked: $0), text) }, on: queue, isOverflow: true)
+            bury(gone.map { overflow(DeliveryAttempt(parked: $0), text) }, on: queue)
         }
     }
 
@@ -207,13 +207,23 @@ extension DeliveryDriver {
         max(excess.count, excess.bytes / max(1, size.bytes / max(1, size.count)) + 1)
     }
 
-    private func overflow(_ attempt: DeliveryAttempt, _ limit: String) -> DeadLetter {
-        let failure = DeliveryFailure(
-            code: "RESOURCE_LIMIT_EXCEEDED",
-            message: "The queue of the target holds \(limit), the most that it may.",
-            isRetryable: false
+    private func overflow(_ attempt: DeliveryAttempt, _ reason: String) -> DeadLetter {
+        let failure = DeliveryFailure(code: "RESOURCE_LIMIT_EXCEEDED", message: reason, isRetryable: false)
+        var letter: DeadLetter = DeadLetter(
+            attempt: attempt,
+            failure: failure,
+            exhausted: nil,
+            retries: max(1, attempt.attempts) - 1
         )
-        return DeadLetter(attempt: attempt, failure: failure, exhausted: nil, retries: max(1, attempt.attempts) - 1)
+        letter.isOverflow = true
+        return letter
+    }
+
+    /// Evicts what a queue holds beyond limits that have just become lower. That begins in a later turn.
+    package func applyLimits(to target: UInt64) {
+        guard let queue = queues[target] else { return }
+        markDirty(queue)
+        _ = clock.schedule(after: .zero, for: queue.line.owner) { [weak self] in self?.trim(queue) }
     }
 
     /// Lets targets that are held back after failures be attempted at once, as when it is known that they are back.

@@ -1,4 +1,5 @@
 import Accounting
+import EventModel
 import StorePorts
 
 /// The memory of attempts in flight to targets outside this cell's store, which may take minutes to respond.
@@ -7,11 +8,12 @@ extension DeliveryDriver {
     private static let smallAttemptBytes: Int = 16 << 10
 
     /// Whether a target may begin further attempts, the first of which costs so many bytes. An account gets half of what the
-    /// other accounts leave, and a target half of what the account's other targets leave.
+    /// other accounts leave, and a target half of what the account's other targets leave. All targets of a subscriber count as one.
     func hasMemory(for queue: TargetQueue, cost: Int) -> Bool {
         if queue.isLocal || (queue.outboundBytes == 0 && cost <= Self.smallAttemptBytes) { return true }
         guard let memory = queue.line.usage?.memory else { return true }
-        return memory.admits(queue.outboundBytes + 1, for: .deliveries)
+        let held: Int = queue.subscriber.map { queue.line.outboundBySubscriber[$0] ?? 0 } ?? queue.outboundBytes
+        return memory.admits(held + 1, for: .deliveries)
     }
 
     /// Counts attempts that begin, or with a negative cost those that end.
@@ -22,6 +24,9 @@ extension DeliveryDriver {
         } else {
             if let outbound = queue.line.outbound { outbound.resize(to: outbound.bytes + cost) }
             queue.outboundBytes += cost
+            guard let subscriber = queue.subscriber else { return }
+            let held: Int = (queue.line.outboundBySubscriber[subscriber] ?? 0) + cost
+            queue.line.outboundBySubscriber[subscriber] = held == 0 ? nil : held
         }
     }
 

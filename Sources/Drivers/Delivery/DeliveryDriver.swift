@@ -210,6 +210,7 @@ public final class DeliveryDriver {
         let health = TargetHealth(settings.breaker, isGentle: isGentle, now: clock.now)
         let queue = TargetQueue(target: target, line: line, isLocal: dispatcher.isLocal(target), health: health)
         if dispatcher.isOrdered(target) { queue.order = KeyLanes(laneBudget) }
+        queue.subscriber = dispatcher.subscriber(of: target)
         queues[target] = queue
         latest = queue
         return queue

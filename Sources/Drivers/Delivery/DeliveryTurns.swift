@@ -24,6 +24,8 @@ final class AccountLine {
     let owner: WorkOwner
     /// The payloads in flight to targets outside this cell's store.
     private(set) lazy var outbound: MemoryReservation? = usage?.memory.charge(0, for: .deliveries)
+    /// The part of them for each subscriber that has any.
+    var outboundBySubscriber: [AccountID: Int] = [:]
     /// Those that wait for a turn.
     var queues: TurnRing<TargetQueue>
     var state: State = .idle

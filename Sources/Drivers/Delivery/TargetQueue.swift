@@ -1,4 +1,5 @@
 import Accounting
+import EventModel
 import SansIO
 import StorePorts
 
@@ -46,6 +47,10 @@ final class TargetQueue: TurnTaker {
     var credit = 0
     /// The target's part of ``AccountLine/outbound``.
     var outboundBytes: Int = 0
+    /// See ``DeliveryDispatcher/subscriber(of:)``.
+    var subscriber: AccountID?
+    /// The deliveries that have succeeded since the queue was created.
+    var deliveredCount: UInt64 = 0
     /// True when the target is known to be back, until it fails again.
     var isBack = false
     /// When the target may be tried, if it has to wait for others that fail too.

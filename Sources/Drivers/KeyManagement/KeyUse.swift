@@ -85,7 +85,8 @@ package enum KeyScope {
 
 extension KeyedResource {
     /// The kept letters of a bus share its binding, unless they are detached.
-    package init(_ queue: QueueKey) {
+    package init(_ stored: QueueKey) {
+        let queue: QueueKey = stored.whole
         if case .bus(let bus)? = queue.keptOrigin, queue.name == KeptOrigin.bus(bus).queueName {
             self.init(.bus, region: queue.region, account: queue.account, name: bus)
         } else {

@@ -18,7 +18,7 @@ package enum KeptOrigin: Hashable, Sendable {
         let parts: [String] = Self.split(queueName.utf8.dropFirst(Self.prefix.utf8.count))
         guard parts.count == 2, !parts[1].isEmpty else { return nil }
         switch parts[0] {
-        case "bus": self = .bus(String(Substring(parts[1].utf8.prefix { $0 != UInt8(ascii: ":") })))
+        case "bus": self = .bus(String(Substring(parts[1].utf8.prefix { !":@".utf8.contains($0) })))
         case "function": self = .function(parts[1])
         case "schedule-group":
             let path: [String] = Self.split(parts[1].utf8[...])
@@ -53,7 +53,24 @@ extension QueueKey {
     package var isKept: Bool { keptOrigin != nil }
 
     /// The name for the letters of a deleted bus, once they no longer share its key binding.
-    package func detached(number: UInt64) -> QueueKey {
-        QueueKey(region: region, account: account, name: "\(name):\(number)")
+    package func detached(number: UInt64) -> QueueKey { named("\(name):\(number)") }
+
+    /// The partition of a bus's kept queue for the letters to another account. Clients see only the whole queue.
+    package func partition(for receiver: AccountID) -> QueueKey {
+        assert(isKept && self.receiver == nil, "\(self) has no partitions")
+        return named("\(name)@\(receiver)")
     }
+
+    /// The account whose letters a partition has; nil for any other queue.
+    package var receiver: AccountID? {
+        guard let mark = name.utf8.lastIndex(of: UInt8(ascii: "@")), case .bus? = keptOrigin else { return nil }
+        return AccountID(String(Substring(name.utf8[mark...].dropFirst())))
+    }
+
+    /// The kept queue of a partition; any other queue itself.
+    package var whole: QueueKey {
+        receiver == nil ? self : named(String(Substring(name.utf8.prefix { $0 != UInt8(ascii: "@") })))
+    }
+
+    private func named(_ name: String) -> QueueKey { QueueKey(region: region, account: account, name: name) }
 }

@@ -58,6 +58,7 @@ extension Queue {
     var creation: ConfigurationChange {
         var change: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: configuration)
         if key.isKept { change.minimumFormat = StoreMark.formatWithKeptLetters }
+        if key.receiver != nil { change.minimumFormat = StoreMark.formatWithSubscriberLetters }
         return change
     }
 

@@ -16,7 +16,7 @@ extension QueueDriver {
     /// The accounts that have kept queues, in order.
     package var accountsWithKeptQueues: [AccountID] { kept.keys.sorted() }
 
-    /// The kept queues of an account, including empty ones, in the order of their creation.
+    /// The kept queues of an account and their partitions, including empty ones, in the order of their creation.
     package func keptQueues(of account: AccountID) -> [KeptQueue] {
         (kept[account] ?? [:]).values.map(KeptQueue.init).sorted { $0.number < $1.number }
     }
@@ -43,21 +43,28 @@ extension QueueDriver {
         }
     }
 
-    /// Gives a kept queue an unused name. No letter is rewritten.
+    /// Gives a kept queue and its partitions an unused name. No letter is rewritten.
     package func renameKeptQueue(_ key: QueueKey, to new: QueueKey, completion: @escaping StoreCompletion<Void>) {
-        precondition(new.isKept && new.account == key.account && keptQueue(new) == nil, "\(key) cannot become \(new)")
+        precondition(new.isKept && new.account == key.account && size(of: new) == nil, "\(key) cannot become \(new)")
         changes.run(for: key.account.number) { [self] end in
-            guard let state = kept[key.account]?[key], !paused.contains(key.account) else {
+            let states: [QueueState] = partitions(of: key)
+            guard !states.isEmpty, !paused.contains(key.account) else {
                 return end { completion(.failure(Self.moving)) }
             }
-            let queue: Queue = makeKeptQueue(new, number: state.queue.number)
-            let removal: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: nil)
-            store.configure([removal, queue.creation]) { [self] result in
+            let renamed: [Queue] = states.map { state in
+                makeKeptQueue(state.queue.key.receiver.map(new.partition(for:)) ?? new, number: state.queue.number)
+            }
+            let removals: [ConfigurationChange] = states.map {
+                ConfigurationChange(key: $0.queue.key.configurationKey, value: nil)
+            }
+            store.configure(removals + renamed.map { $0.creation }) { [self] result in
                 if case .success = result {
-                    let size: QueueSize = state.size
-                    uninstallKept(state)
-                    install(queue, inFlight: 0)
-                    note(size, of: queue.number)
+                    for (state, queue) in zip(states, renamed) {
+                        let size: QueueSize = state.size
+                        uninstallKept(state)
+                        install(queue, inFlight: 0)
+                        note(size, of: queue.number)
+                    }
                 }
                 end { completion(result) }
             }
@@ -99,6 +106,9 @@ extension QueueDriver {
 
     func installKept(_ state: QueueState) {
         kept[state.queue.key.account, default: [:]][state.queue.key] = state
+        if let receiver = state.queue.key.receiver {
+            keptReceivers[state.queue.key.whole, default: []].insert(receiver)
+        }
         queuesByNumber[state.queue.number] = state
         if let size = unclaimedSizes?[state.queue.number] { note(size, of: state) }
     }
@@ -107,6 +117,10 @@ extension QueueDriver {
         let key: QueueKey = state.queue.key
         kept[key.account]?[key] = nil
         if kept[key.account]?.isEmpty == true { kept[key.account] = nil }
+        if let receiver = key.receiver {
+            keptReceivers[key.whole]?.remove(receiver)
+            if keptReceivers[key.whole]?.isEmpty == true { keptReceivers[key.whole] = nil }
+        }
         queuesByNumber[state.queue.number] = nil
         note(.zero, of: state)
     }

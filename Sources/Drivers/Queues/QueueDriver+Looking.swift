@@ -52,7 +52,10 @@ extension QueueDriver {
     }
 
     /// The size of a queue; nil when there is no such queue.
-    public func size(of queue: QueueKey) -> QueueSize? { stateIncludingKept(queue)?.size }
+    public func size(of queue: QueueKey) -> QueueSize? {
+        guard keptReceivers[queue] != nil else { return stateIncludingKept(queue)?.size }
+        return QueueSize(sumOf: partitions(of: queue).map { $0.size })
+    }
 
     /// An upper bound in seconds, which each sweep makes exact. Nil for an empty queue, and while it is unknown.
     package func ageOfOldestMessage(in queue: QueueKey) -> Int64? {
@@ -67,6 +70,7 @@ extension QueueDriver {
     ///   - limit: how many to read at most.
     ///   - bytes: how many bytes they may have together; one is read however large it is.
     ///   - needsKey: false for a caller who hands out no content, so that an unavailable key does not stop it.
+    ///   - receiver: skips the partitions of other accounts in a kept queue.
     ///   - completion: receives them.
     public func look(
         into key: QueueKey,
@@ -74,10 +78,27 @@ extension QueueDriver {
         limit: Int,
         bytes: UInt64,
         needsKey: Bool = true,
+        for receiver: AccountID? = nil,
         completion: @escaping (Result<[QueuedMessage], QueueFault>) -> Void
     ) {
-        guard let state = stateIncludingKept(key) else { return completion(.failure(.noSuchQueue)) }
+        let states: [QueueState] = partitions(of: key, for: receiver)
+        guard !states.isEmpty || keptReceivers[key] != nil else { return completion(.failure(.noSuchQueue)) }
         if needsKey, let fault = keyFault(key) { return completion(.failure(.key(fault))) }
+        let finish: StoreCompletion<[QueuedMessage]> = { result in completion(result.mapError { .store($0) }) }
+        if states.count == 1 { return read(states[0], after: after, limit: limit, bytes: bytes, completion: finish) }
+        let page: MergedPage = MergedPage(after: after, limit: limit, bytes: bytes) { [self] state, cursor, done in
+            read(state, after: cursor, limit: limit, bytes: bytes, completion: done)
+        }
+        page.fill(from: states.filter { $0.size.count > 0 }[...], completion: finish)
+    }
+
+    private func read(
+        _ state: QueueState,
+        after: MessageKey?,
+        limit: Int,
+        bytes: UInt64,
+        completion: @escaping StoreCompletion<[QueuedMessage]>
+    ) {
         state.usage.memory.reserveRead(Int(bytes)) { [store, clock] reservation in
             store.messages(queue: state.queue.number, after: after, limit: limit, within: reservation) { result in
                 let now = clock.now
@@ -91,7 +112,7 @@ extension QueueDriver {
                                 content: QueueMessageContent(encoded: message.content)
                             )
                         }
-                    }.mapError { .store($0) }
+                    }
                 )
             }
         }
@@ -112,14 +133,27 @@ extension QueueDriver {
     public func remove(
         _ keys: [MessageKey],
         from key: QueueKey,
+        for receiver: AccountID? = nil,
         completion: @escaping (Result<Int, QueueFault>) -> Void
     ) {
-        guard let state = stateIncludingKept(key) else { return completion(.failure(.noSuchQueue)) }
+        let states: [QueueState] = partitions(of: key, for: receiver)
+        guard !states.isEmpty else { return completion(.failure(.noSuchQueue)) }
         guard !paused.contains(key.account) else { return completion(.failure(.busy)) }
-        store.delete(queue: state.queue.number, keys: keys) { [self] result in
-            let count = (try? result.get())?.count { $0 } ?? 0
-            if !state.isKept { statistics.deleted += UInt64(count) }
-            completion(result.map { _ in count }.mapError { .store($0) })
+        let filled: [QueueState] = states.prefix(1) + states.dropFirst().filter { $0.size.count > 0 }
+        var outcome: Result<Int, QueueFault> = .success(0)
+        var pending: Int = filled.count
+        for state in filled {
+            store.delete(queue: state.queue.number, keys: keys) { [self] result in
+                switch result {
+                case .failure(let error): outcome = .failure(.store(error))
+                case .success(let found):
+                    let count: Int = found.count { $0 }
+                    if !state.isKept { statistics.deleted += UInt64(count) }
+                    outcome = outcome.map { $0 + count }
+                }
+                pending -= 1
+                if pending == 0 { completion(outcome) }
+            }
         }
     }
 }

@@ -19,6 +19,8 @@ public final class QueueDriver {
     var queues: [QueueKey: QueueState] = [:]
     /// The kept queues, which of the other indexes only ``queuesByNumber`` has.
     var kept: [AccountID: [QueueKey: QueueState]] = [:]
+    /// The accounts that have a partition of each kept queue.
+    var keptReceivers: [QueueKey: Set<AccountID>] = [:]
     var queuesByNumber: [UInt64: QueueState] = [:]
     /// The numbers of all queues; in order once the catalog is loaded.
     var numbers: [UInt64] = []

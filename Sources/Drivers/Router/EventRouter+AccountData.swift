@@ -39,6 +39,11 @@ extension EventRouter {
         let subscribers: FeatureRequirement = FeatureRequirement(name: "subscribed-targets") { [context] account in
             context.catalog.state.hasSubscribers(account)
         }
+        let subscriberLetters: FeatureRequirement = FeatureRequirement(name: "subscriber-letters") { [context] account in
+            let state: CatalogState = context.catalog.state
+            return context.queues.keptQueues(of: account).contains { $0.key.receiver != nil && $0.size.count > 0 }
+                || state.index.revisions(of: account).contains { state.revision($0)?.target.hasSubscriberQueue == true }
+        }
         let services: [any DurableService] = [
             context.suspensions, context.accounts,
             keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
@@ -46,7 +51,7 @@ extension EventRouter {
             context.movedRetentions, context.formerTargets,
             DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
             KeptLetterData(keptLetters, queueData), keptLetters.optOuts, context.deletedBuses.table, quotedPaths,
-            context.roleBindings.table, subscribers,
+            context.roleBindings.table, subscribers, subscriberLetters, keptLetters.missing.table,
         ]
         for service in services { durableServices.add(service) }
     }
@@ -65,6 +70,7 @@ extension EventRouter {
 
     func accountChanged(_ account: AccountID) {
         context.accounts.review(account)
+        targets.laggards.wake()
         for service in durableServices.all { service.accountChanged(account) }
         for observer in accountObservers { observer(account) }
     }

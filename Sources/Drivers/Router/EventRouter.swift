@@ -210,6 +210,9 @@ public final class EventRouter {
         completion: @escaping (Result<Void, CatalogError>) -> Void
     ) {
         catalog.changeTags(of: resource, set: set, remove: remove) { [self] result in
+            if case .rule(let name, let bus) = resource, (set.map(\.key) + remove).contains(WhenFull.tag) {
+                targets.noteChoice(forRule: name, on: bus)
+            }
             targets.retireUnused()
             completion(result)
         }

@@ -8,6 +8,7 @@ extension StoredTable {
         StoredTable(DeletedBusPolicy.self),
         StoredTable(KeepOptOut.self),
         StoredTable(RoleBinding.self),
+        StoredTable(MissingPeriods.self),
         StoredTable(SuspensionRecord.self),
         StoredTable(AccountRow.self),
         StoredTable(QueueKey.configurationPrefix, .goesBack),

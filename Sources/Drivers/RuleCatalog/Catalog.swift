@@ -232,11 +232,13 @@ public final class Catalog {
     ///
     /// - Parameters:
     ///   - account: the account whose buses or rules change; nil for changes by the node itself.
+    ///   - editor: the account that makes the change, if it may be a subscriber.
     ///   - isMove: whether the change belongs to the move of an account.
     ///   - mutation: computes the deltas, or throws.
     ///   - completion: receives the outcome once the change is durable and in effect.
     public func perform<Value>(
         for account: AccountID? = nil,
+        by editor: AccountID? = nil,
         isMove: Bool = false,
         _ mutation: @escaping Mutation<Value>,
         completion: @escaping (Result<Value, CatalogError>) -> Void
@@ -248,6 +250,9 @@ public final class Catalog {
                 outcome = try mutation(state)
                 write = CatalogWrite(outcome.deltas)
                 if !isMove { try write.check(against: budget, state) }
+                if let account, let editor, editor != account {
+                    try state.checkShareOfMemory(of: editor, in: account, growth: write.growth(in: budget), budget)
+                }
             } catch {
                 return end { completion(.failure(error)) }
             }

@@ -49,7 +49,7 @@ public enum CatalogDelta: Sendable {
         "\(busPrefix)\(address.region)/\(address.account)/\(address.name)"
     }
 
-    private static func ruleKey(_ address: BusAddress, _ name: String) -> String {
+    static func ruleKey(_ address: BusAddress, _ name: String) -> String {
         "\(rulePrefix)\(address.region)/\(address.account)/\(address.name)/\(name)"
     }
 

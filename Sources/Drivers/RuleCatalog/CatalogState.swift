@@ -73,6 +73,7 @@ public struct CatalogState {
     package private(set) var entries: [BusAddress: Entry] = [:]
     package private(set) var revisions: [UInt64: TargetRevision] = [:]
     package var index = CatalogIndex()
+    private(set) var subscribers: SubscriberShares = SubscriberShares()
     /// What the catalog contains for schedules.
     package var schedules = CatalogSchedules()
     /// The accounts that own the storage of services.
@@ -196,6 +197,7 @@ public struct CatalogState {
             for rule in (entries[address]?.rules ?? [:]).values {
                 use([], insteadOf: rule.targets)
                 schedules.note(nil, insteadOf: rule, on: address)
+                subscribers.note(nil, insteadOf: rule, on: address)
             }
             if entries.removeValue(forKey: address) != nil { update(BusesInUse.self) { $0.add(-1, to: address) } }
             index.remove(address)
@@ -203,6 +205,7 @@ public struct CatalogState {
             let entry = entry(address)
             use(rule?.targets ?? [], insteadOf: entry.rules[name]?.targets ?? [])
             schedules.note(rule, insteadOf: entry.rules[name], on: address)
+            subscribers.note(rule, insteadOf: entry.rules[name], on: address)
             entry.change(name, rule)
         case .revision(let key, let revision):
             if let former = revisions[key] {
@@ -210,6 +213,7 @@ public struct CatalogState {
                 schedules.remove(former)
                 update(BusesInUse.self) { $0.add(-1, to: former.bus) }
             }
+            subscribers.note(revision, insteadOf: revisions[key], key: key)
             revisions[key] = revision
             guard let revision else { return }
             schedules.add(revision)

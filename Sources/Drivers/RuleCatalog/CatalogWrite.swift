@@ -49,6 +49,9 @@ struct CatalogWrite {
         }
     }
 
+    /// How much more memory the records take than their earlier versions.
+    func growth(in budget: MemoryLedger) -> Int { footprints.reduce(0) { $0 + $1.bytes - budget.bytes(of: $1.key) } }
+
     private static func checkPattern(of rule: Rule) throws(CatalogError) {
         // Callers validate the syntax.
         guard let text = rule.pattern, let pattern = try? Pattern.parse(text, mode: .stored, work: .unlimited) else {

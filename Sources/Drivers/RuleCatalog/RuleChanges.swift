@@ -20,6 +20,7 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
+            by: rule.createdBy,
             { [self] state throws(CatalogError) in
                 _ = try state.existingBus(address)
                 let editor: AccountID = rule.createdBy
@@ -34,6 +35,8 @@ extension Catalog {
                     deltas = voidSubscriptions(of: &rule, on: address, former: present, editor: editor)
                 } else if state.ruleCount(on: address) >= state.quotas.rulesPerBus {
                     throw .limit
+                } else if editor != address.account {
+                    try state.checkShareOfRules(of: editor, on: address)
                 }
                 return (deltas + [.rule(address, name: rule.name, rule)], rule)
             },
@@ -136,6 +139,7 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
+            by: subscriber?.account,
             { [self] state throws(CatalogError) in
                 var rule = try state.existingRule(name, on: address)
                 try rule.checkOwner()
@@ -160,6 +164,9 @@ extension Catalog {
                         definition: target.definition
                     )
                     revision.subscription = subscription
+                    if let subscriber {
+                        revision.givesWay = rule.givesWay(replacing: index.map { rule.targets[$0] }, by: subscriber.account)
+                    }
                     if let index {
                         rule.targets[index] = revision
                     } else {

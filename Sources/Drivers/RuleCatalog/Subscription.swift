@@ -54,6 +54,13 @@ extension Subscription {
     }
 }
 
+extension Target {
+    /// Whether a subscriber has given it a dead-letter queue.
+    package var hasSubscriberQueue: Bool {
+        subscription != nil && definition["DeadLetterConfig"]?.object?["Arn"]?.string != nil
+    }
+}
+
 extension Rule {
     /// Whether the targets may get events that they would not have got from an earlier state of the rule.
     package func mayWiden(_ former: Rule) -> Bool {

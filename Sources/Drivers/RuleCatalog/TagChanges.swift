@@ -54,7 +54,8 @@ extension Catalog {
         let limit = state.quotas.tagsPerResource
         let change = { (tags: [Tag]) throws(CatalogError) -> [Tag] in
             let merged = tags.merging(set, removing: remove)
-            guard merged.count <= limit else { throw .tooManyTags }
+            // A subscriber must not be able to take the place of the owner's tag.
+            guard merged.count(where: { $0.key != WhenFull.tag }) <= limit else { throw .tooManyTags }
             return merged
         }
         switch resource {

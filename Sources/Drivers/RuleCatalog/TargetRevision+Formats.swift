@@ -25,6 +25,7 @@ extension TargetRevision {
 
     /// See ``ConfigurationChange/minimumFormat``.
     var minimumLogFormat: UInt8 {
+        if target.hasSubscriberQueue { return StoreMark.formatWithSubscriberLetters }
         if hasQuotedPaths || target.subscription != nil || OriginalCloudEvents.areChosen(by: target.definition) {
             return StoreMark.formatWithKeptLetters
         }

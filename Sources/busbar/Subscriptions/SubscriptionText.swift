@@ -5,20 +5,24 @@ import SansIO
 enum SubscriptionText {
     static func subscribers(_ rules: [JSONObject]) -> [String] {
         guard !rules.isEmpty else { return ["No other account has a rule or a target on this bus."] }
-        var rows: [[String]] = [["ACCOUNT", "RULE", "STATE", "WAITING", "TARGET", "ROLE", "FAILURE"]]
+        var rows: [[String]] = [["ACCOUNT", "RULE", "STATE", "WAITING", "TARGET", "ROLE", "FAILURE", "WHEN FULL"]]
+        var losses: [String] = []
         for rule in rules {
             let name: String = lastName(rule["rule"])
             let targets: [JSONObject] = rule["targets"]?.array?.compactMap(\.object) ?? []
-            if targets.isEmpty { rows.append([text(rule["createdBy"]), name, "no targets", "0", "-", "-", "-"]) }
+            if targets.isEmpty { rows.append([text(rule["createdBy"]), name, "no targets", "0", "-", "-", "-", "-"]) }
             for target in targets {
                 rows.append([
                     text(target["account"]), name, state(of: target), "\(target["waiting"]?.integer ?? 0)",
                     ShortText.name(text(target["target"]), in: target["account"]?.string), lastName(target["role"]),
-                    text(target["failure"]?.object?["reason"]),
+                    text(target["failure"]?.object?["reason"]), text(target["whenFull"]),
                 ])
+                let lines: [String] = missing(of: target).map { "\(text(target["account"])) has missed \($0) of the rule \(name)." }
+                losses += lines.filter { !losses.contains($0) }
             }
         }
-        return TextTable.lines(rows)
+        guard !losses.isEmpty else { return TextTable.lines(rows) }
+        return TextTable.lines(rows) + [""] + losses + ["Replay such a period from an archive of the bus, to that rule only."]
     }
 
     static func bindings(_ bindings: [JSONObject]) -> [String] {
@@ -32,12 +36,27 @@ enum SubscriptionText {
             "target \(text(target["id"])): \(text(target["state"]))", "  bus      \(text(target["target"]))",
             "  role     \(text(target["role"]))", "  waiting  \(target["waiting"]?.integer ?? 0)",
         ]
+        if let queue = target["deadLetterQueue"]?.string { lines.append("  letters  \(queue)") }
+        if let choice = target["whenFull"]?.string { lines.append("  if full  \(choice)") }
+        if let since = target["laggingSince"]?.integer { lines.append("  lagging  for \(ShortText.age(since, now: now))") }
+        lines += missing(of: target).map { "  missing  \($0); the owner of the bus can replay them from an archive" }
         if let reason = target["reason"]?.string { lines.append("  reason   \(reason)") }
         if let failure = target["failure"]?.object {
             let age: String = ShortText.age(failure["time"]?.integer, now: now)
             lines.append("  failure  \(text(failure["reason"])), \(age) ago: \(text(failure["message"]))")
         }
         return lines
+    }
+
+    /// The periods in which events were discarded, with the times that a replay takes.
+    private static func missing(of target: JSONObject) -> [String] {
+        func time(_ value: JSONValue?) -> String {
+            value?.integer.map { CivilTime(Timestamp(milliseconds: Int64($0))).iso8601 } ?? "-"
+        }
+        return (target["missing"]?.array?.compactMap(\.object) ?? []).map { period in
+            let count: Int = period["count"]?.integer ?? 0
+            return "\(count) event\(count == 1 ? "" : "s") from \(time(period["from"])) to \(time(period["until"]))"
+        }
     }
 
     private static func text(_ value: JSONValue?) -> String { value?.string ?? "-" }

@@ -16,6 +16,8 @@ import Testing
             + "tables default due parked payload line visible age message content configuration archive",
         5: "journal 1, log 9, changes 1 [1, 2, 3, 4, 5], "
             + "tables default due parked payload line visible age message content configuration archive",
+        6: "journal 1, log 10, changes 1 [1, 2, 3, 4, 5], "
+            + "tables default due parked payload line visible age message content configuration archive",
     ]
 
     @Test func aFormatNumberNamesOneLayout() {

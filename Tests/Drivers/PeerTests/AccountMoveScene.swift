@@ -64,6 +64,7 @@ final class AccountMoveScene {
         peers = PeerScene(seed: seed)
         keepers = (0..<3).map { Keeper(self, $0) }
         peers.use { [unowned self] index, environment in
+            guard index < keepers.count else { return }
             environment.identities = keepers[index]
             environment.cells = { [unowned self] name in
                 guard let found = (0..<3).first(where: { name == "c\($0)" }) else { return nil }

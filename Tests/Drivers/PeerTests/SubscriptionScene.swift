@@ -17,9 +17,10 @@ final class SubscriptionScene {
     let peers: PeerScene
     let owner: AccountID
     let subscriber: AccountID
+    let name: String
     var central: String { peers.bus(owner, "central").arn }
     var inbox: String { peers.bus(subscriber, "inbox").arn }
-    var rule: String { peers.bus(owner, "central").ruleARN("r") }
+    var rule: String { peers.bus(owner, "central").ruleARN(name) }
     var role: String { "arn:aws:iam::\(subscriber):role/receive" }
     var onBus: String { "'EventBusName':'\(central)'" }
 
@@ -34,10 +35,11 @@ final class SubscriptionScene {
         self.init(peers, owner: b, subscriber: a)
     }
 
-    init(_ peers: PeerScene, owner: AccountID, subscriber: AccountID) {
-        (self.peers, self.owner, self.subscriber) = (peers, owner, subscriber)
-        must("events:CreateEventBus", "'Name':'central'", by: owner)
-        allow("events:*")
+    /// A further subscriber gives its rule another name, and the bus is then open to every account.
+    init(_ peers: PeerScene, owner: AccountID, subscriber: AccountID, name: String = "r") {
+        (self.peers, self.owner, self.subscriber, self.name) = (peers, owner, subscriber, name)
+        if name == "r" { must("events:CreateEventBus", "'Name':'central'", by: owner) }
+        allow("events:*", to: name == "r" ? nil : "*")
         must("events:CreateEventBus", "'Name':'inbox'")
         let queue = peers.createQueue("received", of: subscriber, on: cell(of: subscriber))
         peers.putRule("all", on: peers.bus(subscriber, "inbox"), of: cell(of: subscriber), to: queue)
@@ -72,10 +74,10 @@ final class SubscriptionScene {
     }
 
     /// Gives the bus the policy of AWS's reference design, with one action.
-    func allow(_ action: String, condition: String = "") {
+    func allow(_ action: String, condition: String = "", to principal: String? = nil) {
         let creator = "'StringEqualsIfExists':{'events:creatorAccount':'${aws:PrincipalAccount}'}"
         let policy = Self.policy(
-            "'Effect':'Allow','Principal':{'AWS':'\(subscriber)'},'Action':'\(action)',"
+            "'Effect':'Allow','Principal':{'AWS':'\(principal ?? "\(subscriber)")'},'Action':'\(action)',"
                 + "'Resource':'\(peers.bus(owner, "central").ruleARN("*"))','Condition':{\(creator)\(condition)}"
         )
         must("events:PutPermission", "'EventBusName':'central','Policy':\(policy)", by: owner)
@@ -89,11 +91,11 @@ final class SubscriptionScene {
     }
 
     func ruleFields(_ source: String) -> String {
-        "'Name':'r',\(onBus),'EventPattern':\(Self.quoted("{'source':['\(source)']}"))"
+        "'Name':'\(name)',\(onBus),'EventPattern':\(Self.quoted("{'source':['\(source)']}"))"
     }
 
-    func target(_ bus: String? = nil, role: String? = nil) -> String {
-        "'Rule':'r',\(onBus),'Targets':[{'Id':'t','Arn':'\(bus ?? inbox)','RoleArn':'\(role ?? self.role)'}]"
+    func target(_ bus: String? = nil, role: String? = nil, _ more: String = "") -> String {
+        "'Rule':'\(name)',\(onBus),'Targets':[{'Id':'t','Arn':'\(bus ?? inbox)','RoleArn':'\(role ?? self.role)'\(more)}]"
     }
 
     /// Calls `service:Operation` in the cell of the caller, which is the subscriber's root unless another is named.

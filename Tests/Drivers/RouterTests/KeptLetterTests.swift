@@ -174,6 +174,17 @@ import Testing
         }
     }
 
+    @Test func theLettersOfASuspendedAccountHoldUpNoOthers() {
+        route()
+        route(of: b)
+        for number in 1...85 { put(number, kilobytes: 1_000) }
+        scene.router.suspend(a, reason: "unpaid") { #expect($0 == .success(true)) }
+        scene.store.faults.freeBytes = 0
+        scene.shard.advance(by: .seconds(3))
+        put(0, by: b)
+        #expect([count(kept()), count(kept(of: b))] == [85, 1])
+    }
+
     @Test func aTenantOptsOutAndInAgain() throws {
         route()
         route(of: b)

@@ -6,7 +6,7 @@ import Router
 import SansIO
 
 extension TestClient {
-    var keptQueues: [QueueKey] { host.router.queues.keptQueues(of: account).map(\.key) }
+    var keptQueues: [QueueKey] { host.router.queues.wholeKeptQueues(of: account).map(\.key) }
 
     /// The first page of each kept queue.
     func keptPages(_ action: LetterRequest.Action) throws -> [LetterPage] {

@@ -41,4 +41,26 @@ extension ServiceFixture {
     } read: {
         try $0.send("inspect", "ListSubscribers").body
     }
+
+    /// The policy of the bus does not allow the subscription, so its event becomes a letter.
+    static let subscriberLetters = Self(evidence: "permission to subscribe is withdrawn") { client in
+        try subscribedTargets.fill(client)
+        try client.putEvent()
+        try client.host.advance { client.host.router.queues.keptQueues(of: client.account).contains { $0.size.count > 0 } }
+    } read: {
+        try $0.send("inspect", "PeekDeadLetters", "'queue':'kept:bus/default'").body.contains("subscribe is withdrawn")
+            ? "permission to subscribe is withdrawn" : ""
+    }
+
+    static let missingPeriods = Self(evidence: "1767225600000") { client in
+        let envelope = Array(#"{"time":"2026-01-01T00:00:00Z"}"#.utf8)
+        let router = client.host.router
+        router.keptLetters.missing.note(envelope, ofRule: "r", of: client.account, to: client.account)
+        try client.host.advance {
+            router.durableServices.all.contains { $0.name == "missing-periods" && $0.inventory(of: client.account).values.contains(1) }
+        }
+    } read: {
+        $0.host.router.keptLetters.missing.periods(ofRule: "r", of: $0.account, to: $0.account)
+            .map { "\($0.from.milliseconds) \($0.count)" }.joined()
+    }
 }

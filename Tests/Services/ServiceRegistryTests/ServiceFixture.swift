@@ -43,6 +43,7 @@ struct ServiceFixture: Sendable {
         "quoted-paths": quotedPaths, "quoted-pipe-paths": quotedPipePaths,
         "webhook-source-settings": webhookSourceSettings,
         "role-binding": roleBindings, "subscribed-targets": subscribedTargets, "suspension": suspensions,
+        "subscriber-letters": subscriberLetters, "missing-periods": missingPeriods,
         "stack": stacks, "account": accountRecords,
     ]
 

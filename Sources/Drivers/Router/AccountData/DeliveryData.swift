@@ -77,11 +77,12 @@ final class DeliveryData: DurableService {
     /// The numbers of the target's queue, dead-letter queue and kept queue, as far as this cell has them.
     private func localQueues(of key: UInt64) -> [UInt64] {
         let target = dispatcher.target(key)?.target
-        let kept: KeptQueue? = target.flatMap { context.queues.keptQueue($0.keptQueue) }
+        let places: Set<QueueKey> = target.map { [$0.keptQueue, dispatcher.keptPartition(of: $0)] } ?? []
+        let kept: [UInt64] = places.compactMap { context.queues.keptQueue($0)?.number }.sorted()
         let named: [UInt64] = [target?.revision.target.arn, target?.deadLetterQueue].compactMap { text in
             text.flatMap { ARN($0) }.flatMap { QueueKey($0) }.flatMap(context.queues.queue)?.number
         }
-        return kept.map { named + [$0.number] } ?? named
+        return named + kept
     }
 
     /// Omits deliveries that are already in a queue. The new cell renumbers both, so it could not recognize a repetition.

@@ -134,7 +134,7 @@ package struct SubscriptionAuthorizer {
                 return refusal.text
             }
             if context.isRemote(role.account) { return nil }
-        } else if context.catalog.state.accounts.contains(use.ruleAccount) {
+        } else if !use.isRedrive, context.catalog.state.accounts.contains(use.ruleAccount) {
             return "Account \(use.ruleAccount) is hosted here, so no other cell can deliver for its rules."
         }
         guard context.roleBindings.contains(RoleBinding(rule: role.rule, role: role.arn, bus: bus), of: role.account)

@@ -18,6 +18,9 @@ extension DeadLetters {
     func delivery(of letter: StoredLetter, _ work: inout LetterWork) -> Result<RepeatedDelivery, LetterFault> {
         let refuse = { (text: String) in Result<RepeatedDelivery, LetterFault>.failure(LetterFault(text: text)) }
         if let detour = work.detour { return detour(letter, work.budget).map(RepeatedDelivery.handover) }
+        if letter.subscriber == work.queue.account, !isRemote(work.queue) {
+            return handover(toSubscriberOf: letter, work).map(RepeatedDelivery.handover)
+        }
         if let account = ARN(letter.rule).flatMap({ AccountID($0.account) }), context.isRemote(account) {
             return refuse("another cell hosts account \(account): run the command there, with the ARN of this queue")
         }

@@ -11,7 +11,7 @@ import StorePorts
 ///
 /// Whoever asks goes from page to page, so nothing here outlives a request, and a restart needs no recovery.
 public final class DeadLetters {
-    private let intake: BusIntake
+    let intake: BusIntake
     let targets: TargetDispatcher
     unowned let scheduleRunner: any ScheduleRunner
     var context: RouterContext { intake.context }
@@ -51,6 +51,8 @@ public final class DeadLetters {
         let state = context.catalog.state
         context.clock.inPieces(Array(state.revisions.keys)[...], for: .account(isForOwner ? account : nil)) { key in
             guard !isForOwner || state.revision(key)?.bus.account == account else { return }
+            // The cell of a subscriber lists its queue.
+            if let subscription = state.revision(key)?.target.subscription, !state.accounts.contains(subscription.account) { return }
             let letters = state.revision(key)?.target.definition["DeadLetterConfig"]?.object?["Arn"]?.string
             guard let queue = letters.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }) else { return }
             if account == nil || queue.account == account { named.insert(queue) }
@@ -71,7 +73,7 @@ public final class DeadLetters {
         var found: [KeptQueue] = []
         for owner in account.map({ [$0] }) ?? context.queues.accountsWithKeptQueues where found.count <= Self.mostQueues
         {
-            found += context.queues.keptQueues(of: owner).filter {
+            found += context.queues.wholeKeptQueues(of: owner).filter {
                 $0.size.count > 0 && (region == nil || $0.key.region == region)
             }
         }
@@ -131,7 +133,9 @@ public final class DeadLetters {
             case .success(let messages):
                 let letters = messages.map { message -> (MessageKey, StoredLetter?) in
                     let letter = StoredLetter(message)
-                    let isOwn = request.owner.map { ARN(letter?.rule ?? "")?.account == $0.description } ?? true
+                    let isOwn =
+                        request.owner.map { ARN(letter?.rule ?? "")?.account == $0.description || letter?.subscriber == $0 }
+                        ?? true
                     return (message.key, isOwn ? letter : nil)
                 }
                 let isPlan = request.action == .plan || request.action == .redrive
@@ -179,7 +183,8 @@ public final class DeadLetters {
             after: request.after,
             limit: request.mostRead,
             bytes: Self.pageBytes,
-            needsKey: request.action.usesEvents
+            needsKey: request.action.usesEvents,
+            for: request.choice.busOwner
         ) {
             completion($0.mapError { LetterFault($0, queue) }, nil)
         }
@@ -321,7 +326,7 @@ public final class DeadLetters {
         if isRemote(request.queue) {
             return RemoteLetters(context: context).remove(keys, from: request.queue, completion: finish)
         }
-        context.queues.remove(keys, from: request.queue) { [context] result in
+        context.queues.remove(keys, from: request.queue, for: request.choice.busOwner) { [context] result in
             if request.action != .redrive, case .success = result {
                 context.history?.note(QueueConsumption(.removed, keys, in: request.queue.description))
             }

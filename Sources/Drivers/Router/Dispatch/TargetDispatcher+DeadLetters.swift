@@ -21,11 +21,12 @@ extension TargetDispatcher {
             let outcomes: [DeadLetterOutcome] = isErased.compactMap {
                 $0 ? .refused("the event was erased with its key") : sent.popFirst()
             }
+            noteMissing(outcomes, of: letters, target: target)
             note(outcomes, of: letters, to: self.target(target)?.target.deadLetterQueue, target: target)
             completion(outcomes)
         }
         guard !intact.isEmpty else { return finish([]) }
-        deadLetter(intact, target: target, limit: nil) { [self] outcomes in
+        offerToQueue(intact, target: target) { [self] outcomes in
             keep(intact, after: outcomes, target: target, completion: finish)
         }
     }
@@ -70,7 +71,7 @@ extension TargetDispatcher {
     }
 
     /// Moves deliveries to the dead-letter queue. The letters of schedules are cut to the limit.
-    private func deadLetter(
+    func deadLetter(
         _ letters: [DeadLetter],
         target: UInt64,
         limit: Int?,
@@ -161,6 +162,9 @@ extension TargetDispatcher {
         if let exhausted = letter.exhausted {
             attributes.append(("EXHAUSTED_RETRY_CONDITION", exhausted.rawValue))
             attributes.append(("RETRY_ATTEMPTS", String(letter.retries)))
+        }
+        if target.revision.target.hasSubscriberQueue, let role = target.roleARN {
+            attributes.append((StoredLetter.roleAttribute, role))
         }
         let kept = event.map { event in
             KeptDelivery(of: event, to: target, acceptedAt: context.clock.wallTime(of: attempt.acceptedAt))

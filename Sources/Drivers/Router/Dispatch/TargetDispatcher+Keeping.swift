@@ -11,28 +11,45 @@ extension TargetDispatcher {
         target key: UInt64,
         completion: @escaping ([DeadLetterOutcome]) -> Void
     ) {
-        let left: [Int] = outcomes.indices.filter { outcomes[$0].reasonForDrop != nil }
-        guard !left.isEmpty, let target = target(key)?.target, keptLetters.isEnabled(for: target.account),
+        guard let target = target(key)?.target, keptLetters.isEnabled(for: target.account),
             context.keys.source(of: target)?.fault?.isFinal != true
         else { return completion(outcomes) }
-        keptLetters.keep(
-            left.map { keptLetter(letters[$0], of: target, after: outcomes[$0]) },
-            in: target.keptQueue,
-            ending: left.map { letters[$0].attempt }
-        ) { [context] result in
+        var final: [DeadLetterOutcome] = outcomes
+        var left: [Int] = []
+        var kept: [QueueDelivery] = []
+        for index in outcomes.indices where outcomes[index].reasonForDrop != nil {
+            let letter: QueueDelivery = keptLetter(letters[index], of: target, after: outcomes[index])
+            guard keptLetters.fits(letter, in: target.account) else {
+                final[index] = .refused("the letter is larger than all that the account may keep")
+                continue
+            }
+            left.append(index)
+            kept.append(letter)
+        }
+        guard !left.isEmpty else { return completion(final) }
+        let givesWay: Bool = isGivingWay(letters, of: key)
+        keptLetters.keep(kept, in: keptPartition(of: target), ending: left.map { letters[$0].attempt }) {
+            [context] result in
             if case .failure(let error) = result {
                 let fields: [String: String] = ["rule": target.rule, "reason": error.message]
                 context.warn("undeliverable events wait in their retry queue until they can be kept", fields)
             }
-            var final: [DeadLetterOutcome] = outcomes
             for index in left {
                 switch result {
                 case .success: final[index] = .kept(outcomes[index].reasonForDrop ?? "")
+                // The backlog may be what fills the store.
+                case .failure(let error) where givesWay && error.code == .full:
+                    final[index] = .refused("the store has no room for the letter")
                 case .failure(let error): final[index] = .keepLater(error.reason)
                 }
             }
             completion(final)
         }
+    }
+
+    /// Where the store has the letters of a target.
+    func keptPartition(of target: RuleTarget) -> QueueKey {
+        subscriber(of: target).map(target.keptQueue.partition(for:)) ?? target.keptQueue
     }
 
     /// No consumer reads a kept letter, so it has the event instead of the rendered input.

@@ -22,7 +22,10 @@ extension TargetDispatcher {
         guard refusesNew, retired.hasPlaces, let revision = context.catalog.state.revision(target) else {
             return others
         }
-        for earlier in retired.earlier(than: revision) { others += delivery.backlog(of: earlier) }
+        // A revision that gives way is at its own limit, and would leave its replacement no room for good.
+        for earlier in retired.earlier(than: revision) where !laggards.givesWay(earlier) {
+            others += delivery.backlog(of: earlier)
+        }
         return others
     }
 }

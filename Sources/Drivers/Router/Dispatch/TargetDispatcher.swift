@@ -9,7 +9,7 @@ import StorePorts
 package final class TargetDispatcher {
     let context: RouterContext
     package let kinds: TargetRegistry
-    /// Whether queues towards remote cells refuse events when they are full, or a template may yet say so.
+    /// Whether queues towards remote cells may refuse events when they are full, now or by a later template or tag.
     let refusesNew: Bool
     /// Called with the key of a revision of schedules when no delivery waits for it any more.
     var onScheduledTargetDrained: (UInt64) -> Void = { _ in }
@@ -31,6 +31,7 @@ package final class TargetDispatcher {
     var keyWaits: [UInt64: KeyWait] = [:]
     let keyPauses: KeyPauses
     package let keptLetters: KeptLetters
+    package private(set) lazy var laggards: Laggards = Laggards(self)
     /// The targets that have got events from an ordered rule, with the ARN of one such rule.
     var orderedSenders: [UInt64: String] = [:]
     /// See ``strandDeliveries(to:)``.
@@ -42,9 +43,8 @@ package final class TargetDispatcher {
         keptLetters = KeptLetters(context)
         kinds = TargetRegistry(host: context)
         context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
-        refusesNew =
-            context.settings.peers.map { $0.isEnrolled || ($0.queues.overflow == .refuseNew && $0.queues.isBounded) }
-            ?? false
+        refusesNew = context.settings.peers.map { $0.isEnrolled || $0.queues.isBounded } ?? false
+        context.ledger.makeRoom = { [weak self] in self?.laggards.makeRoom($0) ?? false }
     }
 
     /// The prepared target of a key; nil when its revision is not in the catalog.
@@ -55,6 +55,7 @@ package final class TargetDispatcher {
         target.target.isStrict = context.settings.strictCompatibility
         prepared[key] = target
         if let owner = Self.owner(of: revision) { targetsByOwner[owner, default: []].insert(key) }
+        watchIfNeeded(target.target)
         return target
     }
 
@@ -71,6 +72,7 @@ package final class TargetDispatcher {
         prepared[key] = nil
         keyWaits[key] = nil
         orderedSenders[key] = nil
+        laggards.forget(key)
         guard let owner = context.catalog.state.revision(key).flatMap(Self.owner) else { return }
         targetsByOwner[owner]?.remove(key)
         if targetsByOwner[owner]?.isEmpty == true { targetsByOwner[owner] = nil }
@@ -120,8 +122,6 @@ extension TargetDispatcher: DeliveryDispatcher {
         let policy: RetryPolicy = extending(crossing ?? kind.retryPolicy(acceptedAt: acceptedAt), of: kind, key)
         return policy.lasting(context.lifetime(policy.maximumEventAge, of: kind.target.account))
     }
-
-    package func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }
 
     package func usage(of key: UInt64) -> AccountUsage? {
         context.catalog.state.revision(key).map { context.ledger[$0.bus.account] }

@@ -347,6 +347,7 @@ package final class BusIntake {
     /// Begins the deliveries of durable events.
     private func begin(_ batch: IntakeBatch, _ sequences: [UInt64]) {
         targets.delivery.accept(batch.records, sequences)
+        targets.laggards.wake()
         batch.endArrivals()
         if targets.refusesNew { context.appending.removeSizes(of: batch.records) }
     }

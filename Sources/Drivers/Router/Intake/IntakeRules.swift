@@ -145,7 +145,7 @@ package struct IntakeRules {
         return state.ruleNames(on: bus).contains { state.rule($0, on: bus)?.targets.isEmpty == false }
     }
 
-    private func denial(_ event: ArrivingEvent, by path: IntakePath, policy: String?) -> DeliveryFailure? {
+    func denial(_ event: ArrivingEvent, by path: IntakePath, policy: String?) -> DeliveryFailure? {
         let kind = event.kind ?? EnvelopeRewriting.kind(event.bytes, from: event.start)
         if let allowed = path.allowed, allowed.isSame(as: kind) { return nil }
         let failure = denial(of: path, sources: [kind.source], detailTypes: [kind.detailType], policy: policy)
@@ -182,6 +182,7 @@ package struct IntakeRules {
         }
         var request = path.request(sources: sources, detailTypes: detailTypes, context.resources)
         request.policy = policy
+        request.needsAllow = path.needsAllow
         if let use = path.sender.role?.boundUse { request.sourceOrganization = use.organization }
         request.isInRemoteCell = context.isRemote(path.destination.account)
         guard case .denied(var text) = context.decider.decide(request, work: path.work) else { return nil }

@@ -9,17 +9,18 @@ extension KeptLetters {
     /// under their key, whichever key a new bus of that name has.
     func detach(from bus: KeyedResource, completion: @escaping StoreCompletion<Void>) {
         let key: QueueKey = QueueKey(keeping: .bus(bus.name), region: bus.region, account: bus.account)
-        guard let queue = context.queues.keptQueue(key), queue.size.count > 0, let arn = context.keys.key(of: bus),
+        guard let size = context.queues.size(of: key), size.count > 0, let arn = context.keys.key(of: bus),
             !context.keyRing.isErased(bus)
         else { return completion(.success(())) }
-        guard isIdle(key) else { return completion(.failure(StoreError(.conflict, "\(key) is being written"))) }
+        let parts: [QueueKey] = context.queues.keptPartitions(of: key)
+        guard parts.allSatisfy(isIdle) else { return completion(.failure(StoreError(.conflict, "\(key) is being written"))) }
         var detached: QueueKey
         repeat {
             detached = key.detached(number: context.store.nextSequence())
-        } while context.queues.keptQueue(detached) != nil
-        changing[key] = []
+        } while context.queues.size(of: detached) != nil
+        for part in parts { changing[part] = [] }
         let finish: StoreCompletion<Void> = { [self] result in
-            endChange(of: key, .success(()))
+            for part in parts { endChange(of: part, .success(())) }
             completion(result)
         }
         context.keyRing.bind(KeyedResource(detached), to: arn) { [context, detached] bound in

@@ -4,12 +4,16 @@ import Queues
 import SansIO
 import StorePorts
 
-/// Kept letters give way to live events: beyond a limit, the oldest ones of an account are deleted.
+/// Kept letters give way to live events: beyond a limit, the oldest ones are deleted. Within an account, the owner and each
+/// subscriber hold their letters apart, and the one with the most gives way. What subscribers add never evicts the owner's.
 extension KeptLetters {
     /// What a cell keeps however full its disk is, so that another cause of a full disk does not erase the last letters.
     static let minimumCellBytes: Int = 16 << 20
     /// Deleted buses, groups and functions leave their queues behind, and each queue takes memory.
     static let maximumQueuesPerAccount: Int = 2_000
+    static let maximumPartitionsPerAccount: Int = 10_000
+    /// At least what a letter takes in the store beside its texts.
+    private static let letterOverhead: Int = 256
     private static let stepBytes: Int = 1 << 20
     private static let stepLetters: Int = 1_024
     private static let maximumOvershoot: Int = 64 << 20
@@ -24,12 +28,32 @@ extension KeptLetters {
     /// The most bytes of all accounts: a quarter of what the disk still takes, so it shrinks as live data grows.
     package var cellByteLimit: Int? { context.ledger.freeBytes.map { max(Self.minimumCellBytes, $0 / 4) } }
 
-    private var cellExcess: Int { cellByteLimit.map { context.ledger.keptBytes - $0 } ?? 0 }
+    /// The most bytes that a letter takes in the store.
+    static func size(of letter: QueueDelivery) -> Int {
+        let attributes: Int = letter.attributes.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
+        return letter.payload.count + (letter.keptDelivery?.count ?? 0) + (letter.traceHeader?.utf8.count ?? 0)
+            + attributes + letterOverhead
+    }
+
+    /// False for a letter that would evict all others of its account, and then itself.
+    func fits(_ letter: QueueDelivery, in account: AccountID) -> Bool {
+        byteLimit(of: account).map { Self.size(of: letter) <= $0 } ?? true
+    }
+
+    /// The letters of suspended accounts neither grow nor give way, so they do not count.
+    private var cellExcess: Int {
+        guard let limit = cellByteLimit, context.ledger.keptBytes > limit else { return 0 }
+        let frozen: Int = context.catalog.state.suspended.reduce(0) { $0 + context.ledger[$1].keptBytes }
+        return context.ledger.keptBytes - frozen - limit
+    }
 
     /// The account that gives way while the cell is over its limit.
     private var largestAccount: AccountID? {
         guard cellExcess > 0 else { return nil }
-        return context.queues.accountsWithKeptQueues.max { context.ledger[$0].keptBytes < context.ledger[$1].keptBytes }
+        let running: [AccountID] = context.queues.accountsWithKeptQueues.filter {
+            !context.catalog.state.suspended.contains($0)
+        }
+        return running.max { context.ledger[$0].keptBytes < context.ledger[$1].keptBytes }
     }
 
     private func excess(of account: AccountID) -> Int {
@@ -65,9 +89,8 @@ extension KeptLetters {
     private func evict(from account: AccountID) {
         guard mayDelete(from: account), !evicting.contains(account) else { return }
         let bytes: Int = min(excess(of: account), Self.stepBytes)
-        guard bytes > 0 else { return }
-        let filled: [KeptQueue] = context.queues.keptQueues(of: account).filter { $0.size.count > 0 }
-        guard let queue = filled.min(by: Self.isOlder) else { return }
+        guard bytes > 0 else { return subscriberGrowth[account] = nil }
+        guard let queue = nextToEvict(in: account) else { return }
         evicting.insert(account)
         deleteOldest(bytes: bytes, from: queue) { [self] result in
             switch result {
@@ -83,17 +106,45 @@ extension KeptLetters {
         }
     }
 
+    /// The queue with the oldest letter of the holder that gives way.
+    private func nextToEvict(in account: AccountID) -> KeptQueue? {
+        var filled: [KeptQueue] = context.queues.keptQueues(of: account).filter { $0.size.count > 0 }
+        if subscriberGrowth[account] != nil, filled.contains(where: { $0.key.receiver != nil }) {
+            filled.removeAll { $0.key.receiver == nil }
+        }
+        var held: [AccountID?: UInt64] = [:]
+        for queue in filled { held[queue.key.receiver, default: 0] += queue.size.bytes }
+        let most: UInt64? = held.values.max()
+        return filled.filter { held[$0.key.receiver] == most }.min(by: Self.isOlder)
+    }
+
+    /// Takes note of the letters that have left a subscriber's partition.
+    private func noteDeletion(of letters: [QueueMessage], from queue: QueueKey) {
+        guard let receiver = queue.receiver else { return }
+        for stored in letters {
+            let content: QueueMessageContent? = QueueMessageContent(encoded: stored.content)
+            let message: QueuedMessage = QueuedMessage(key: stored.key, sentAt: .zero, isReceived: false, content: content)
+            guard let letter = StoredLetter(message) else { continue }
+            missing.note(letter.event ?? [], ofRule: letter.rule, of: queue.account, to: receiver)
+        }
+        let left: Int = letters.reduce(subscriberGrowth[queue.account] ?? 0) { $0 - $1.content.count }
+        subscriberGrowth[queue.account] = left > 0 ? left : nil
+    }
+
     /// Empty queues come first.
     private static func isOlder(_ left: KeptQueue, _ right: KeptQueue) -> Bool {
         (left.size.oldest ?? .zero) < (right.size.oldest ?? .zero)
     }
 
     private func deleteOldest(bytes: Int, from queue: KeptQueue, completion: @escaping StoreCompletion<UInt64>) {
-        context.ledger.memory.reserveRead(bytes, for: .account(queue.key.account)) { [context] reservation in
+        context.ledger.memory.reserveRead(bytes, for: .account(queue.key.account)) { [self] reservation in
             context.store.messages(queue: queue.number, after: nil, limit: Self.stepLetters, within: reservation) {
-                result in
+                [self] result in
                 if case .success(let letters) = result, !letters.isEmpty {
-                    return context.store.delete(queue: queue.number, keys: letters.map { $0.key }) { deleted in
+                    return context.store.delete(queue: queue.number, keys: letters.map { $0.key }) { [self] deleted in
+                        if case .success(let found) = deleted {
+                            noteDeletion(of: zip(letters, found).filter { $0.1 }.map { $0.0 }, from: queue.key)
+                        }
                         completion(deleted.map { found in UInt64(found.count { $0 }) })
                     }
                 }
@@ -112,9 +163,10 @@ extension KeptLetters {
     /// Removes the queues with the oldest letters while an account has too many.
     func limitQueues(of account: AccountID) {
         let idle: [KeptQueue] = context.queues.keptQueues(of: account).filter { isIdle($0.key) }
-        guard idle.count > Self.maximumQueuesPerAccount, mayDelete(from: account),
-            let queue = idle.min(by: Self.isOlder)
-        else { return }
+        let partitions: [KeptQueue] = idle.filter { $0.key.receiver != nil }
+        var surplus: [KeptQueue] = partitions.count > Self.maximumPartitionsPerAccount ? partitions : []
+        if idle.count - partitions.count > Self.maximumQueuesPerAccount { surplus = idle.filter { $0.key.receiver == nil } }
+        guard mayDelete(from: account), let queue = surplus.min(by: Self.isOlder) else { return }
         remove(queue.key) { [self] isGone in
             guard isGone else { return }
             noteEviction(of: queue.size.count, from: queue.key)

@@ -67,6 +67,8 @@ extension KeptLetters {
     }
 
     func logDeletion(_ message: String, count: UInt64, from queue: QueueKey) {
-        if count > 0 { context.warn(message, ["queue": queue.description, "count": "\(count)"]) }
+        var fields: [String: String] = ["queue": queue.whole.description, "count": "\(count)"]
+        fields["subscriber"] = queue.receiver?.description
+        if count > 0 { context.warn(message, fields) }
     }
 }

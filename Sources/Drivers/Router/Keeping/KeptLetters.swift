@@ -24,6 +24,9 @@ package final class KeptLetters {
     let context: RouterContext
     package internal(set) var statistics: KeptLetterStatistics = KeptLetterStatistics()
     let optOuts: ResourceTable<KeepOptOut>
+    package let missing: MissingEvents
+    /// The bytes that subscribers have added to each account's letters since it was within its limits.
+    var subscriberGrowth: [AccountID: Int] = [:]
     /// The queues that are being created, renamed or removed, with the writes that wait for the outcome.
     var changing: [QueueKey: [StoreCompletion<Void>]] = [:]
     /// The number of writes in flight to each queue.
@@ -38,6 +41,7 @@ package final class KeptLetters {
     init(_ context: RouterContext) {
         self.context = context
         optOuts = ResourceTable(context.resourceStorage, quota: 1)
+        missing = MissingEvents(context)
     }
 
     /// Whether the operator lets this cell keep letters.
@@ -58,6 +62,10 @@ package final class KeptLetters {
         guard changing[queue] == nil, context.queues.keptQueue(queue) != nil else {
             let isFirst: Bool = changing[queue] == nil
             changing[queue, default: []].append { [self] result in
+                // Letters must not wait for the end of a rolling upgrade.
+                if case .failure(let error) = result, error.message == StoreError.upgradeRequired, queue != queue.whole {
+                    return keep(letters, in: queue.whole, ending: attempts, completion: completion)
+                }
                 guard case .success = result else { return completion(result) }
                 keep(letters, in: queue, ending: attempts, completion: completion)
             }
@@ -68,6 +76,7 @@ package final class KeptLetters {
             return completion(.failure(StoreError(.full, "older kept letters are still being evicted")))
         }
         writing[queue, default: 0] += 1
+        let bytes: Int = letters.reduce(0) { $0 + Self.size(of: $1) }
         context.queues.keep(
             letters,
             in: queue,
@@ -79,6 +88,7 @@ package final class KeptLetters {
             if writing[queue] == 0 { writing[queue] = nil }
             if case .success = result {
                 statistics.kept += UInt64(count)
+                if queue.receiver != nil { subscriberGrowth[queue.account, default: 0] += bytes }
                 if let number = context.queues.keptQueue(queue)?.number { emptySince[number] = nil }
             }
             completion(result)

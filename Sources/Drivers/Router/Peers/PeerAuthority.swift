@@ -99,28 +99,14 @@ struct PeerAuthority {
         )
     }
 
-    /// A rule that claims a role of the receiving account. The history names what is proven: the account of the rule.
+    /// A rule that claims a role of the receiving account.
     private static func boundSender(
         of entry: ForwardEntry,
         _ organization: RemoteOrganization,
         _ destination: BusAddress
     ) -> EventSender {
-        let source: AccountID = entry.sourceAccount
-        let session: String = BusAddress.rule(arn: entry.rule)?.rule ?? ""
-        var role: EventSender.AssumedRole = EventSender.AssumedRole(
-            arn: entry.principal,
-            rule: entry.rule,
-            account: destination.account
-        )
-        role.boundUse = EventSender.BoundUse(by: source, subscription: nil, organization: organization)
-        return EventSender(
-            subject: .role(arn: entry.principal, session: session, account: destination.account),
-            name: "arn:\(ARN.partition(of: ARN(entry.rule)?.region ?? "")):iam::\(source):root",
-            role: role,
-            isRule: true,
-            isRoot: false,
-            origin: .service(sourceARN: entry.rule, account: source)
-        )
+        let use: EventSender.BoundUse = .init(by: entry.sourceAccount, subscription: nil, organization: organization)
+        return EventSender(rule: entry.rule, role: entry.principal, of: destination.account, use)
     }
 
     /// Reads the ARN of a bus; nil if it is longer than any real one, because the ARN is stored with the event.

@@ -33,6 +33,10 @@ struct QueueInbox: TargetInbox {
                 incoming.finish(.malformed(fault))
                 continue
             }
+            if let refusal = refusal(ofSubscriberLetter: incoming, to: arn) {
+                incoming.finish(refusal)
+                continue
+            }
             var message = QueueDelivery(
                 ref: DeliveryRef(event: context.store.nextSequence(), target: InboxWindow.messageTarget),
                 payload: incoming.payload,
@@ -56,6 +60,27 @@ struct QueueInbox: TargetInbox {
             items.append((incoming, message))
         }
         write(items, to: arn)
+    }
+
+    /// Why this account was not entitled to the event of a subscription's dead letter; nil if it was, and for other messages.
+    private func refusal(ofSubscriberLetter incoming: IncomingDelivery, to arn: ARN) -> PeerVerdict? {
+        func attribute(_ name: String) -> String? { incoming.message.attributes.first { $0.name == name }?.value }
+        let claimedRole: String? = attribute(StoredLetter.roleAttribute)
+        guard claimedRole != nil || incoming.message.isSubscriberLetter else { return nil }
+        let rule: String = incoming.principal.sourceARN
+        guard let role = claimedRole, attribute("RULE_ARN") == rule, let origin = BusAddress.rule(arn: rule)?.bus,
+            let bus = attribute("TARGET_ARN").flatMap({ BusAddress(arn: $0) }), bus.account == AccountID(arn.account),
+            let kept = incoming.message.keptDelivery.flatMap({ KeptDelivery($0, beside: Array(incoming.payload)) }),
+            EnvelopeFacts(kept.event.envelope) != nil
+        else { return .malformed("The dead letter is not that of a subscription of account \(arn.account).") }
+        let use: EventSender.BoundUse = .init(
+            by: incoming.principal.account,
+            subscription: nil,
+            organization: context.statedOrganizations[incoming.principal.account]
+        )
+        let sender: EventSender = EventSender(rule: rule, role: role, of: bus.account, use)
+        let entitlement: LetterEntitlement = LetterEntitlement(of: sender, from: origin, to: bus, in: context)
+        return entitlement.refusal(of: kept.event.envelope).map { .refusal($0.message.withoutQuotes) }
     }
 
     private func write(_ items: [Item], to arn: ARN) {

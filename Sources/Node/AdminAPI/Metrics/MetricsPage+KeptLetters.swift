@@ -1,5 +1,6 @@
 import EventModel
 import Explain
+import Queues
 import Router
 import SansIO
 import StorePorts
@@ -17,7 +18,7 @@ extension MetricsPage {
     }
 
     mutating func add(kept totals: [KeptLetterTotal], now: Timestamp) {
-        let others: QueueSize = KeptLetterTotal.sum(totals.dropFirst(Self.namedAccounts).map { $0.size })
+        let others: QueueSize = QueueSize(sumOf: totals.dropFirst(Self.namedAccounts).map { $0.size })
         func add(_ name: String, _ measure: (QueueSize) -> UInt64?) {
             family(name)
             for total in totals.prefix(Self.namedAccounts) {

@@ -114,6 +114,7 @@ extension NodeCore {
         let (cell, node) = (configuration.cell, configuration.node)
         var findings = MemoryCheck.findings(router.ledger.memory, brake: router.context.brake, node: node)
         findings += OrderCheck.findings(router) + BrokerCheck.findings(parts) + KeptLetterCheck.findings(router)
+        findings += SubscriberCheck.findings(router)
         if let problem = cluster?.clockCheck?.problem {
             findings.append(
                 Finding(.error, "clock", node, "it has no uplink: \(problem)", remedy: EdgeClockCheck.remedy)

@@ -11,16 +11,8 @@ package struct KeptLetterTotal: Sendable, Equatable {
     /// The accounts that have letters, those with the most first.
     package static func all(in queues: QueueDriver) -> [KeptLetterTotal] {
         let totals: [KeptLetterTotal] = queues.accountsWithKeptQueues.map { account in
-            KeptLetterTotal(account: account, size: sum(queues.keptQueues(of: account).map { $0.size }))
+            KeptLetterTotal(account: account, size: QueueSize(sumOf: queues.keptQueues(of: account).map { $0.size }))
         }
         return totals.filter { $0.size.count > 0 }.sorted { $0.size.count > $1.size.count }
-    }
-
-    package static func sum(_ sizes: [QueueSize]) -> QueueSize {
-        QueueSize(
-            count: sizes.reduce(0) { $0 + $1.count },
-            bytes: sizes.reduce(0) { $0 + $1.bytes },
-            oldest: sizes.compactMap { $0.oldest }.min()
-        )
     }
 }

@@ -215,13 +215,18 @@ struct EventWalk {
             target.revision.target.arn,
             .failed,
             reasons: ["\(failure.code): \(failure.message.exposed(for: .sender))"] + lines,
-            next: [deadLetter(target)]
+            next: [deadLetter(target, isDenied: failure.isDenial)]
         )
     }
 
     /// Where the event of a failed delivery would go: to the dead-letter queue, or else among the kept letters.
-    private func deadLetter(_ target: RuleTarget) -> WalkStep {
+    private func deadLetter(_ target: RuleTarget, isDenied: Bool = false) -> WalkStep {
         var step: WalkStep = deadLetterQueue(target)
+        if target.revision.target.hasSubscriberQueue, let queue = target.deadLetterQueue {
+            let rule: String = "a subscriber's queue gets no event that a withdrawal, a Deny or a guardrail stops"
+            if isDenied { step = WalkStep(.deadLetterQueue, queue, .lost) }
+            step.reasons.append(rule)
+        }
         guard router.keptLetters.isEnabled(for: target.account) else { return step }
         let reason: String = "no dead-letter queue takes the event, so it becomes a kept letter"
         let kept: WalkStep = WalkStep(.deadLetterQueue, target.keptQueue.description, .kept, reasons: [reason])

@@ -44,7 +44,7 @@ extension Machine {
 extension EventRouter {
     /// The kept queues of all accounts that have letters.
     var filledKeptQueues: [QueueKey] {
-        queues.accountsWithKeptQueues.flatMap { queues.keptQueues(of: $0) }.filter { $0.size.count > 0 }.map(\.key)
+        queues.accountsWithKeptQueues.flatMap(queues.wholeKeptQueues(of:)).filter { $0.size.count > 0 }.map(\.key)
     }
 }
 

@@ -30,6 +30,8 @@ struct AccessChain: CustomStringConvertible {
         case missingTarget
         /// The other account subscribes, and cancels its binding.
         case unboundSubscriber
+        /// The other account subscribes with a bus that does not exist.
+        case failingSubscriber
     }
 
     enum Barrier: Hashable {
@@ -91,7 +93,7 @@ struct AccessChain: CustomStringConvertible {
                 )
             }
         }
-        ending = stops[stops.count - 1].kind == .bus ? pick([.missingTarget, .unboundSubscriber]) : .missingTarget
+        ending = stops[stops.count - 1].kind == .bus ? pick([.missingTarget, .missingTarget, .unboundSubscriber, .failingSubscriber]) : .missingTarget
         for _ in 0..<pick([0, 1, 1, 1, 2]) {
             let party = pick(Party.allCases)
             let all: [Barrier] = [
@@ -114,6 +116,12 @@ struct AccessChain: CustomStringConvertible {
                 changes.append(change)
             }
         }
+    }
+
+    /// The dead-letter queue of the subscriber at the end.
+    var subscriberQueue: Stop? {
+        guard ending != .missingTarget, let last = stops.last else { return nil }
+        return Stop(kind: .queue, party: last.party.opposite, name: "dead", hasKey: false)
     }
 
     var description: String {

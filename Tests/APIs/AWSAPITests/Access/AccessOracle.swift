@@ -81,8 +81,11 @@ struct AccessOracle {
         guard let last = chain.stops.last, let key = keys.last else { return }
         places = [Place(kind: last.kind == .queue ? .queue : .keptLetters, stop: last, key: key)]
         let keepsSalaryOut = isSalary && Party.allCases.contains { has(.noSalaries($0)) }
-        if chain.ending == .unboundSubscriber, !keepsSalaryOut, !has(.perimeter) {
+        guard let queue = chain.subscriberQueue, !keepsSalaryOut, !has(.perimeter) else { return }
+        if chain.ending == .unboundSubscriber {
             places.append(Place(kind: .subscriberLetters, stop: last, key: key))
+        } else {
+            places = [Place(kind: .queue, stop: queue, key: nil)]
         }
     }
 

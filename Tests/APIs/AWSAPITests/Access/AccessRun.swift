@@ -131,17 +131,20 @@ struct AccessRun {
             )
             try scene.must("sqs:DeleteQueue", "'QueueUrl':'missing'", by: last.party)
         case (.bus, .missingTarget): try scene.putRule(on: last.name, of: last.party, to: missing)
-        case (.bus, .unboundSubscriber):
+        case (.bus, .unboundSubscriber), (.bus, .failingSubscriber):
             let subscriber = last.party.opposite
-            try scene.createBus("inbox", of: subscriber)
+            let queue = try #require(chain.subscriberQueue)
+            try scene.createQueue(queue.name, of: subscriber)
+            if chain.ending == .unboundSubscriber { try scene.createBus("inbox", of: subscriber) }
             let inbox = scene.arn("events", "event-bus/inbox", of: subscriber)
             try scene.putRule(
                 on: last.name,
                 of: last.party,
                 to: inbox,
-                ",'RoleArn':'\(scene.role(of: subscriber))'",
+                ",'RoleArn':'\(scene.role(of: subscriber))','DeadLetterConfig':{'Arn':'\(arn(queue))'}",
                 by: subscriber
             )
+            guard chain.ending == .unboundSubscriber else { return }
             try scene.must("inspect:DeleteRoleBindings", "'rule':'\(rule(on: last))'", by: subscriber)
         }
     }
@@ -282,7 +285,7 @@ struct AccessRun {
         let hasLoot = chain.stops.contains { $0.kind == .function && $0.party == reader.party }
         let loot = hasLoot ? [Stop(kind: .queue, party: reader.party, name: "loot", hasKey: false)] : []
         var found: Set<String> = []
-        for stop in chain.stops + loot {
+        for stop in chain.stops + loot + [chain.subscriberQueue].compactMap(\.self) {
             let kept = scene.keptQueues(of: stop.party).filter { $0.contains(stop.name) }
             for queue in stop.kind == .queue || kept.isEmpty ? [stop.name] : kept {
                 for operation in operations {

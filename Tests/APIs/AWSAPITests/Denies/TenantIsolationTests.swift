@@ -54,7 +54,8 @@ import Testing
         let letters = #""DeadLetterConfig":{"Arn":"arn:aws:sqs:us-east-1:444455556666:private"}"#
         #expect(
             put(#"{"Id":"1","Arn":"\#(own)",\#(letters)}"#).message
-                == "DeadLetterConfig is not allowed on cross-account PutTargets calls."
+                == "Parameter DeadLetterConfig.Arn is not valid. Reason: On a rule of another account, "
+                + "a target with a dead-letter queue needs a RoleArn of your own account."
         )
         #expect(
             put(#"{"Id":"1","Arn":"arn:aws:sqs:us-east-1:444455556666:private"}"#).message

@@ -1,0 +1,111 @@
+import Arrivals
+import EventModel
+import SansIO
+import ServiceKit
+
+/// Records the events that were discarded on their way to a subscriber, for both sides to see (decision 97).
+///
+/// The rows belong to the owner of the bus. They are written at most once a second, so that an eviction waits for no fsync.
+package final class MissingEvents {
+    /// How long a period is shown after its latest discard.
+    package static let retention: Duration = .seconds(30 * 86_400)
+    private static let writeInterval: Duration = .seconds(1)
+    private static let retryDelay: Duration = .seconds(30)
+    private static let sweepInterval: Duration = .seconds(86_400)
+
+    let table: ResourceTable<MissingPeriods>
+    private let context: RouterContext
+    /// The rows that the store does not have yet.
+    private var unsaved: [ResourceKey: MissingPeriods] = [:]
+    /// The rows whose write is scheduled or in flight.
+    private var saving: Set<ResourceKey> = []
+    /// The accounts whose next sweep has a timer.
+    private var scheduled: Set<AccountID> = []
+
+    init(_ context: RouterContext) {
+        self.context = context
+        table = ResourceTable(context.resourceStorage, quota: KeptLetters.maximumPartitionsPerAccount)
+        table.onAccountChange = { [weak self] in self?.scheduleSweep(of: $0.account) }
+        table.onChange = { [weak self] in self?.scheduleSweep(of: $0.account) }
+    }
+
+    /// The periods in which a rule of `owner` has discarded events for `receiver`.
+    package func periods(ofRule rule: String, of owner: AccountID, to receiver: AccountID) -> [MissingPeriod] {
+        current(key(ofRule: rule, of: owner, to: receiver)).periods
+    }
+
+    /// Notes one discarded event.
+    package func note(_ envelope: [UInt8], ofRule rule: String, of owner: AccountID, to receiver: AccountID) {
+        let now: Timestamp = context.clock.wall
+        let time: Timestamp? = EnvelopeMember.time.text(in: envelope, from: 0).flatMap { Timestamp(rfc3339: $0) }
+        let key: ResourceKey = key(ofRule: rule, of: owner, to: receiver)
+        var record: MissingPeriods = current(key)
+        record.add(MissingPeriod(eventAt: time ?? now, discardedAt: now))
+        unsaved[key] = record
+        if saving.insert(key).inserted { save(key, after: .zero) }
+    }
+
+    private func key(ofRule rule: String, of owner: AccountID, to receiver: AccountID) -> ResourceKey {
+        table.key("\(rule) \(receiver)", of: owner)
+    }
+
+    private func current(_ key: ResourceKey) -> MissingPeriods {
+        var record: MissingPeriods = unsaved[key] ?? table[key] ?? MissingPeriods()
+        record.periods.removeAll { context.clock.wall - $0.discardedAt > Self.retention }
+        return record
+    }
+
+    private func save(_ key: ResourceKey, after delay: Duration) {
+        _ = context.clock.schedule(after: delay, for: .account(key.account)) { [weak self] in self?.save(key) }
+    }
+
+    private func save(_ key: ResourceKey) {
+        guard context.isServing, context.catalog.state.accounts.contains(key.account), let record = unsaved[key] else {
+            unsaved[key] = nil
+            saving.remove(key)
+            return
+        }
+        table.put(key) { _ throws(ResourceError) in
+            record
+        } completion: { [weak self] (result: Result<MissingPeriods, ResourceError>) in
+            self?.endSaving(record, at: key, result)
+        }
+    }
+
+    private func endSaving(
+        _ record: MissingPeriods,
+        at key: ResourceKey,
+        _ result: Result<MissingPeriods, ResourceError>
+    ) {
+        guard case .failure(let error) = result else {
+            if unsaved[key] == record { unsaved[key] = nil }
+            return save(key, after: Self.writeInterval)
+        }
+        let fields: [String: String] = ["rule and receiver": key.name, "reason": "\(error)"]
+        context.warn("the period of discarded events is not stored", fields)
+        // Only a failure of the store passes.
+        if case .store = error { return save(key, after: Self.retryDelay) }
+        unsaved[key] = nil
+        saving.remove(key)
+    }
+
+    private func scheduleSweep(of account: AccountID) {
+        guard scheduled.insert(account).inserted else { return }
+        _ = context.clock.schedule(after: Self.sweepInterval, for: .account(account)) { [weak self] in
+            self?.sweep(account)
+        }
+    }
+
+    /// Deletes the rows whose periods have all expired. What fails is left to the next sweep.
+    private func sweep(_ account: AccountID) {
+        scheduled.remove(account)
+        guard context.isServing, !table.names(of: account).isEmpty else { return }
+        scheduleSweep(of: account)
+        guard !context.isPaused(account) else { return }
+        for key in table.keys(of: account) where current(key).periods.isEmpty {
+            table.delete(key) { [context] (result: Result<MissingPeriods, ResourceError>) in
+                if case .failure(.store(let error)) = result { context.notice(.storeFailed(error)) }
+            }
+        }
+    }
+}

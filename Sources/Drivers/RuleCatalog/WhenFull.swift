@@ -1,0 +1,23 @@
+import EventModel
+
+/// What happens when the backlog of a rule's target would keep its bus from taking events (decision 97).
+package enum WhenFull: String, Sendable, CaseIterable {
+    /// The bus refuses new events.
+    case refuseNew
+    /// The oldest deliveries become kept letters, once the receiver has lagged for a while.
+    case dropOldest
+
+    /// The tag with which the owner of a bus chooses for a rule.
+    package static let tag: String = "busbar:when-full"
+}
+
+extension Rule {
+    /// The choice of the bus's owner; nil if it has made none.
+    package var whenFull: WhenFull? { tags.first { $0.key == WhenFull.tag }.flatMap { WhenFull(rawValue: $0.value) } }
+
+    /// The ``Target/givesWay`` of a target that another account puts. One that replaces its own earlier target keeps that behaviour.
+    func givesWay(replacing former: Target?, by subscriber: AccountID) -> Bool {
+        guard let former, former.subscription?.account ?? createdBy == subscriber else { return true }
+        return former.givesWay
+    }
+}

@@ -1,0 +1,35 @@
+import Accounting
+import Delivery
+import EventModel
+import Router
+import RuleCatalog
+import SansIO
+import StorePorts
+
+/// Finds the subscribers whose backlog can make a bus refuse events.
+package enum SubscriberCheck {
+    private static let maximumFindings: Int = 20
+
+    package static func findings(_ router: EventRouter) -> [Finding] {
+        let targets: TargetDispatcher = router.targets
+        let largest: [UInt64] = targets.laggards.obstructing.sorted {
+            targets.delivery.backlog(of: $0).bytes > targets.delivery.backlog(of: $1).bytes
+        }
+        return largest.prefix(maximumFindings).compactMap { key -> Finding? in
+            guard let revision = router.catalog.state.revision(key), let subscriber = targets.subscriber(of: key),
+                let since = targets.laggards.laggingSince(key)
+            else { return nil }
+            let backlog: BacklogSize = targets.delivery.backlog(of: key)
+            let owner: AccountID = revision.bus.account
+            let limit: String = router.ledger[owner].storageLimit.map { "its \($0 >> 20) MB" } ?? "the disk"
+            let problem: String =
+                "subscriber \(subscriber) has lagged since \(CivilTime(router.clock.wallTime(of: since)).iso8601), and "
+                + "\(backlog.count) events with \(backlog.bytes >> 10) KB wait for it; the bus \(revision.bus.name) "
+                + "refuses events once account \(owner) has filled \(limit)"
+            let remedy: String =
+                "Repair the subscriber, or let it give way. The owner of the bus runs: "
+                + "busbar subscription when-full \(revision.ruleARN) \(WhenFull.dropOldest.rawValue)"
+            return Finding(.warning, "subscribers", revision.ruleARN, problem, remedy: remedy)
+        }
+    }
+}

@@ -1,0 +1,171 @@
+import Accounting
+import Assembly
+import EventModel
+import MemoryPorts
+import Queues
+import Router
+import RuleCatalog
+import SansIO
+import ServiceKit
+import Simulation
+import StorePorts
+import Testing
+
+/// The kept letters of subscribers, and the periods of those that were discarded (decision 97).
+@Suite struct SubscriberLetterTests {
+    /// An owner with 1 MB and a letter of its own, and two subscribers whose roles lack their permission.
+    private func failing() -> [SubscriptionScene] {
+        let peers = PeerScene()
+        peers.addCell([PeerScene.a, PeerScene.b])
+        peers.addCell([PeerScene.c])
+        let scenes = [
+            SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.a),
+            SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.c, name: "c"),
+        ]
+        scenes[0].limitOwner(toMegabytes: 1)
+        scenes[0].keepOwnLetter()
+        for scene in scenes { scene.permitRole(scene.inbox + "x") }
+        return scenes
+    }
+
+    private func numbers(in pages: [JSONObject]) throws -> [Int] {
+        try pages.flatMap { $0["letters"]?.array ?? [] }.compactMap { letter in
+            let event = try JSONValue(parsing: Array((letter.object?["event"]?.string ?? "").utf8))
+            return event.object?["detail"]?.object?["n"]?.string.flatMap { Int($0) }
+        }
+    }
+
+    @Test func aFloodOfLettersEvictsOnlyItsOwn() throws {
+        let scenes = failing()
+        let (loud, quiet) = (scenes[0], scenes[1])
+        let publisher = Publisher(loud)
+        publisher.run(seconds: 1)
+        quiet.permitRole(quiet.inbox)
+        publisher.run(seconds: 60)
+        #expect(loud.keptCount("default") == 1 && publisher.refusals == [])
+        #expect(loud.ownerRouter.ledger[loud.owner].keptBytes <= 1 << 20)
+        #expect(try quiet.redrive() == 4)
+        #expect(try quiet.expectNoSilentLoss(of: publisher, received: quiet.received) == 0)
+
+        loud.peers.restartAll()
+        loud.permitRole(loud.inbox)
+        try loud.redrive()
+        let lost = try loud.expectNoSilentLoss(of: publisher, received: loud.received)
+        let counted = "'count':\(lost),"
+        #expect(lost > 100 && loud.text("inspect:DescribeSubscription", "'rule':'\(loud.rule)'").contains(counted))
+        #expect(loud.text("inspect:ListSubscribers", "'bus':'central'", by: loud.owner).contains(counted))
+    }
+
+    @Test func aSubscriberNeverEvictsTheOwnersLargerLetters() {
+        let scene = failing()[0]
+        for _ in 0..<8 { scene.peers.put(String(repeating: "x", count: 50_000), by: scene.owner, on: 0) }
+        scene.peers.run(.seconds(1))
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 20)
+        publisher.put(kilobytes: 500)
+        scene.peers.run(.seconds(70))
+        #expect(scene.keptCount("default") == 9)
+    }
+
+    @Test func aLetterBeyondTheLimitEvictsNothing() {
+        let peers = PeerScene()
+        peers.router.keptLetters.accountBytes = 500_000
+        peers.addCell([PeerScene.a, PeerScene.b])
+        let scene = SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.a)
+        scene.permitRole(scene.inbox + "x")
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 1)
+        publisher.put(kilobytes: 600)
+        peers.run(.seconds(2))
+        #expect(scene.keptCount() == 4)
+        #expect(scene.text("inspect:DescribeSubscription", "'rule':'\(scene.rule)'").contains("'count':1,"))
+    }
+
+    @Test func theOwnerReplaysTheMissingPeriodToTheRule() throws {
+        let scenes = failing()
+        let (scene, other) = (scenes[0], scenes[1])
+        other.permitRole(other.inbox)
+        scene.must("events:CreateArchive", "'ArchiveName':'all','EventSourceArn':'\(scene.central)'", by: scene.owner)
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 45)
+        scene.permitRole(scene.inbox)
+        try scene.redrive()
+        let period = try #require(try scene.described()["missing"]?.array?.first?.object)
+        let seconds = { (name: String) in (period[name]?.integer ?? 0) / 1_000 }
+        scene.must(
+            "events:StartReplay",
+            "'ReplayName':'gap','EventSourceArn':'arn:aws:events:us-east-1:\(scene.owner):archive/all',"
+                + "'EventStartTime':\(seconds("from")),'EventEndTime':\(seconds("until")),"
+                + "'Destination':{'Arn':'\(scene.central)','FilterArns':['\(scene.rule)']}",
+            by: scene.owner
+        )
+        scene.peers.run(.seconds(60))
+        #expect(Set(scene.received) == Set(publisher.accepted.keys))
+        #expect(other.received.count == publisher.accepted.count)
+    }
+
+    @Test(arguments: [1, 3, 100]) func theOwnerSeesOneQueue(limit: Int) throws {
+        let scene = failing()[0]
+        scene.limitOwner(toMegabytes: 100)
+        let central = scene.peers.bus(scene.owner, "central")
+        scene.peers.putRule("own", on: central, of: 0, to: "arn:aws:sqs:us-east-1:\(scene.owner):gone")
+        Publisher(scene).run(seconds: 2, kilobytes: 150)
+        let queue = "'queue':'kept:bus/central','limit':\(limit)"
+        let all = try numbers(in: scene.pages("PeekDeadLetters", queue, by: scene.owner))
+        #expect(all == (1...8).flatMap { [$0, $0, $0] })
+        #expect(try numbers(in: scene.pages("PeekSubscriptionLetters", "'rule':'\(scene.rule)'")) == Array(1...8))
+        let listed = scene.text("inspect:ListDeadLetterQueues", "", by: scene.owner)
+        #expect(listed.contains("kept:bus/central','messages':24") && !listed.contains("@"))
+        let partition = "'queue':'kept:bus/central@\(scene.subscriber)'"
+        #expect(scene.text("inspect:PeekDeadLetters", partition, by: scene.owner).hasPrefix("Validation"))
+        _ = try scene.pages("PurgeDeadLetters", queue, by: scene.owner)
+        #expect(scene.keptCount() == 0)
+    }
+
+    @Test func lettersAndMissingPeriodsMoveWithTheOwner() throws {
+        let move = AccountMoveScene()
+        let scene = SubscriptionScene(move.peers, owner: move.a, subscriber: move.c)
+        scene.limitOwner(toMegabytes: 1)
+        scene.permitRole(scene.inbox + "x")
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 40)
+        move.peers.run(.seconds(3))
+        var offer = MoveOffer(now: scene.ownerRouter.now, origin: 1, bytes: 0)
+        for one in scene.ownerRouter.durableServices.all { one.addRequirements(of: move.a, to: &offer) }
+        #expect(offer.services["subscriber-letters"] != nil && offer.services["missing-periods"] != nil)
+        try move.begin()
+        move.peers.run(.seconds(60))
+        try #require(move.hosts == [1])
+        scene.permitRole(scene.inbox)
+        try scene.redrive()
+        #expect(try scene.expectNoSilentLoss(of: publisher, received: scene.received) > 0)
+    }
+
+    @Test(
+        arguments: [SubscriptionScene.Placement.oneCell, .twoCells],
+        ["StringEquals':{'events:detail-type':'secret", "StringNotEquals':{'events:detail-type':'t"]
+    )
+    func aDenyOnOneTypeHoldsBackOnlyItsLetters(placement: SubscriptionScene.Placement, condition: String) throws {
+        let scene = SubscriptionScene(placement)
+        scene.permitRole(scene.inbox + "x")
+        let publisher = Publisher(scene)
+        for type in ["t", "secret", "t"] { publisher.put(kilobytes: 0, detailType: type) }
+        scene.peers.run(.seconds(2))
+        scene.permitRole(scene.inbox)
+        let pattern = SubscriptionScene.quoted("{'source':['shop'],'detail-type':['t']}")
+        scene.must("events:PutRule", "'Name':'r',\(scene.onBus),'EventPattern':\(pattern)")
+        scene.denyAnn("'Action':'events:PutEvents','Resource':'*','Condition':{'\(condition)'}}")
+        #expect(try scene.redrive(user: "ann") == 2)
+        #expect(scene.received.sorted() == ["1", "3"] && scene.keptCount() == 1)
+    }
+
+    @Test func periodsCoverEveryEventAndStayFew() throws {
+        var dice = SeededGenerator(seed: 1)
+        var record = MissingPeriods()
+        let times = (0..<300).map { _ in Timestamp(milliseconds: Int64(dice.next() % 1_000_000_000) - 1_000_000) }
+        for time in times { record.add(MissingPeriod(eventAt: time, discardedAt: .zero)) }
+        #expect(record.periods.count == 8 && record.periods.reduce(0) { $0 + $1.count } == 300)
+        #expect(times.allSatisfy { time in record.periods.contains { $0.from <= time && time < $0.until } })
+        #expect(MissingPeriods(record.object) == record)
+    }
+}

@@ -1,0 +1,162 @@
+import Accounting
+import Assembly
+import EventModel
+import Router
+import SansIO
+import Simulation
+import TestSupport
+import Testing
+
+/// A bus with subscribers of which some get into trouble. `BUSBAR_SUBSCRIBER_SEEDS` sets the number of seeds.
+@Suite struct SubscriberWorkloadTests {
+    private static let batches = 4
+
+    @Test(arguments: 0..<batches) func noSubscriberHurtsTheOwnerOrTheOthers(batch: Int) throws {
+        let count = TestScale.count(12, long: 300, variable: "BUSBAR_SUBSCRIBER_SEEDS")
+        for seed in stride(from: batch + 1, through: count, by: Self.batches) {
+            try SubscriberWorkload(seed: UInt64(seed)).run()
+        }
+    }
+}
+
+/// The owner has 1 MB. The first subscriber can move, and the last one is always healthy.
+private final class SubscriberWorkload {
+    enum Place: CaseIterable { case sameCell, otherCell, edge }
+
+    enum Trouble: CaseIterable { case healthy, slow, full, suspended, removed, misconfigured, offline, moving }
+
+    struct Subscriber {
+        let scene: SubscriptionScene
+        let place: Place
+        let trouble: Trouble
+        let cell: Int
+        var account: AccountID { scene.subscriber }
+    }
+
+    private var dice: SeededGenerator
+    private let seed: UInt64
+    private let move: AccountMoveScene
+    private var peers: PeerScene { move.peers }
+    private let owner: AccountID
+    private let ownerCell: Int
+    private var subscribers: [Subscriber] = []
+    private var quotas: [AccountID: [Quota: Int]] = [:]
+
+    init(seed: UInt64) throws {
+        self.seed = seed
+        dice = SeededGenerator(seed: seed)
+        move = AccountMoveScene(seed: seed)
+        ownerCell = 1 + Int(seed % 2)
+        owner = ownerCell == 1 ? move.b : move.c
+        var plans = [(account: move.a, place: Place.otherCell, cell: 0)]
+        for number in 1...3 {
+            let account = try #require(AccountID("90000000000\(number)"))
+            let place = pick(Place.allCases)
+            plans.append((account, place, add(account, at: place)))
+        }
+        // A new account is given time to create its buses.
+        peers.run(.seconds(700))
+        for (index, plan) in plans.enumerated() {
+            var troubles = Trouble.allCases.filter { $0 != .moving && ($0 != .offline || plan.place != .sameCell) }
+            if index == 0 { troubles += [.moving, .moving, .moving] }
+            let scene = SubscriptionScene(
+                peers,
+                owner: owner,
+                subscriber: plan.account,
+                name: index == 0 ? "r" : "r\(index)"
+            )
+            let trouble = index == plans.count - 1 ? .healthy : pick(troubles)
+            subscribers.append(Subscriber(scene: scene, place: plan.place, trouble: trouble, cell: plan.cell))
+        }
+    }
+
+    private var comment: Comment {
+        "seed \(seed): \(subscribers.map { "\($0.trouble) at \($0.place)" }.joined(separator: ", "))"
+    }
+
+    private func pick<Value>(_ values: [Value]) -> Value { values[Int(dice.next() % UInt64(values.count))] }
+
+    private func add(_ account: AccountID, at place: Place) -> Int {
+        guard place == .sameCell else { return peers.addCell([account], uplinkTo: place == .edge ? [ownerCell] : []) }
+        peers.host(peers.hosted[ownerCell].union([account]), on: ownerCell)
+        peers.renew(ownerCell, for: peers.hosted[ownerCell].union(ownerCell == 1 ? [move.a] : []))
+        peers.claim([account], by: ownerCell)
+        return ownerCell
+    }
+
+    private func set(_ own: [Quota: Int], of account: AccountID) {
+        quotas[account] = own
+        for index in peers.machines.indices { peers.cell(index).router.ledger.apply(quotas) }
+    }
+
+    private func setTroubled(_ isTroubled: Bool, _ subscriber: Subscriber) throws {
+        let (scene, account, cell) = (subscriber.scene, subscriber.account, subscriber.cell)
+        switch subscriber.trouble {
+        case .healthy: break
+        case .slow where subscriber.place != .sameCell: set(isTroubled ? [.kilobytesPerSecond: 16] : [:], of: account)
+        case .slow: set(isTroubled ? [.storedMegabytes: 1] : [:], of: account)
+        case .full: set(isTroubled ? [.storedMegabytes: 0] : [:], of: account)
+        case .suspended: scene.setSuspended(isTroubled)
+        case .removed:
+            peers.host(
+                isTroubled ? peers.hosted[cell].subtracting([account]) : peers.hosted[cell].union([account]),
+                on: cell
+            )
+        case .misconfigured: scene.permitRole(isTroubled ? scene.inbox + "x" : scene.inbox)
+        case .offline: setCut(isTroubled, cell, from: ownerCell)
+        case .moving:
+            // The move stalls while nobody serves the account.
+            if isTroubled { try move.freeze() }
+            setCut(isTroubled, 0, from: 1)
+        }
+    }
+
+    private func setCut(_ isCut: Bool, _ first: Int, from second: Int) {
+        let (left, right) = ([peers.machines[first]], [peers.machines[second]])
+        if isCut { peers.world.network.part(left, right) } else { peers.world.network.heal(left, right) }
+    }
+
+    func run() throws {
+        let first = subscribers[0].scene
+        let publisher = Publisher(first)
+        set([.storedMegabytes: 1], of: owner)
+        first.must("events:CreateEventBus", "'Name':'own'", by: owner)
+        peers.putRule("own", on: peers.bus(owner, "own"), of: ownerCell, to: "arn:aws:sqs:us-east-1:\(owner):gone")
+        peers.put("own", by: owner, on: ownerCell, bus: "own")
+        publisher.run(seconds: 3)
+        for subscriber in subscribers { try setTroubled(true, subscriber) }
+        // One that is slow in this cell takes events until its queue is full.
+        let hasSlowStart = subscribers.contains { $0.trouble == .slow && $0.place == .sameCell }
+        publish(by: publisher, grace: SubscriptionScene.longestRefusal + .seconds(hasSlowStart ? 35 : 0))
+        if pick([true, false]) {
+            peers.run(.seconds(2))
+            peers.crash(ownerCell)
+            peers.restart(ownerCell)
+            set([.storedMegabytes: 1], of: owner)
+            publish(by: publisher, grace: SubscriptionScene.longestRefusal)
+        }
+        for subscriber in subscribers { try setTroubled(false, subscriber) }
+        peers.run(.seconds(600))
+        #expect(first.keptCount("own") == 1, comment)
+        for subscriber in subscribers {
+            let redriven = try subscriber.scene.redrive()
+            peers.run(.seconds(5))
+            let lost = try subscriber.scene.expectNoSilentLoss(
+                of: publisher,
+                received: subscriber.scene.received,
+                comment
+            )
+            if subscriber.trouble == .healthy { #expect(redriven == 0 && lost == 0, comment) }
+        }
+    }
+
+    private func publish(by publisher: Publisher, grace: Duration) {
+        let deadline = publisher.now + grace
+        var mostBytes = 0
+        publisher.run(seconds: Int(grace.components.seconds) + 35) { [self] in
+            mostBytes = max(mostBytes, peers.cell(ownerCell).router.ledger[owner].storedBytes)
+        }
+        let late = publisher.refusals.filter { $0 > deadline }.map { $0 - deadline }
+        #expect(late == [] && mostBytes <= 2 << 20, comment)
+    }
+}
