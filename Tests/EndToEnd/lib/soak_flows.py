@@ -127,6 +127,24 @@ class Forward(Flow):
         return bus_arn(self.destination, "in")
 
 
+class Subscription(Flow):
+    """The destination keeps a rule on a bus of the origin, with its own role."""
+
+    def create(self):
+        bus = bus_arn(self.origin, self.name)
+        rule = bus.replace(":event-bus/", ":rule/") + "/r"
+        statement = {"Sid": "subscriber", "Principal": {"AWS": self.destination}, "Action": "events:*", "Resource": rule}
+        self.client("events").create_event_bus(Name=self.name)
+        self.client("events").put_permission(EventBusName=self.name, Policy=tools.policy(statement))
+        events = self.world.client(self.destination, "events")
+        events.put_rule(Name="r", EventBusName=bus, EventPattern=json.dumps({"source": [self.name]}))
+        target = {"Id": "t", "Arn": bus_arn(self.destination, "in"), "RoleArn": role_arn(self.destination)}
+        equal(events.put_targets(Rule="r", EventBusName=bus, Targets=[target])["FailedEntryCount"], 0)
+
+    def send(self, text):
+        harness.put(self.client("events"), self.entry(text, self.name))
+
+
 class Put(Flow):
     """PutEvents to the bus of another account."""
 
@@ -541,6 +559,7 @@ def all_flows(world):
     pairs = ["west rover", "rover east", "east west", "west shop", "shop nomad", "shop mill", "mill west"]
     flows = [Forward(world, *pair.split()) for pair in pairs]
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
+    flows += [Subscription(world, "east", "rover"), Subscription(world, "rover", "west")]
     flows += [Ordered(world, "mill", "rover", hub="nomad", path="detail['device:id']"), Ordered(world, "shop", "nomad")]
     flows += [Bare(world, "nomad"), BareForward(world, "nomad", "east"), Guarded(world, "mill", "rover")]
     flows += [Poisoned(world, "west"), PoisonedInOrder(world, "rover")]

@@ -50,6 +50,10 @@ def test_a_store_of_format5_opens_whole(workspace):
     workspace.script("kept_letter_store.py")
 
 
+def test_a_store_of_format6_opens_whole(workspace):
+    workspace.script("subscriber_store.py")
+
+
 def test_a_store_with_the_settings_of_format5_opens_whole(workspace):
     workspace.script("interop_store.py")
 

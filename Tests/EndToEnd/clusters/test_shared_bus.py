@@ -1,0 +1,136 @@
+"""A subscriber that fails or lags does not hurt the bus of account B."""
+
+import json
+import time
+
+import harness
+import pytest
+from cell_members import Cell
+from cluster import issue
+from console_scene import Tenant, policy, start_node
+from harness import A, B, receive, until
+from operator_commands import busbar, run
+from prerequisites import release
+from subscription_scene import CENTRAL, RULE, TARGET, command, make_rule, open_bus, subscribe
+from upgrade_scene import store_format, upgrade
+
+WITH_QUEUE = {**TARGET, "DeadLetterConfig": {"Arn": harness.queue_arn(A, "dead")}}
+
+
+def prepare(team, owner):
+    open_bus(owner.client("events"))
+    make_rule(team.client("events"), team.client("iam"))
+    team.rule("all", {"source": ["shop"]}, team.queue("orders"))
+    statement = {
+        "Effect": "Allow",
+        "Principal": {"Service": "events.amazonaws.com"},
+        "Action": "sqs:SendMessage",
+        "Resource": harness.queue_arn(A, "dead"),
+        "Condition": {"ArnEquals": {"aws:SourceArn": RULE}},
+    }
+    team.queue("dead", Policy=policy(statement))
+
+
+def set_permitted(team, is_permitted):
+    statement = {"Effect": "Allow", "Action": "events:PutEvents" if is_permitted else "sqs:ListQueues", "Resource": "*"}
+    team.client("iam").put_role_policy(RoleName="receive", PolicyName="all", PolicyDocument=policy(statement))
+
+
+def kept(owner):
+    return sum(group["count"] for group in owner("GetDeadLetterCauses", queue="kept:bus/central")["groups"])
+
+
+def test_a_subscriber_in_another_cell_has_its_own_dead_letter_queue(cluster):
+    west, east = cluster
+    team, owner = Tenant(west, A), Tenant(east, B)
+    prepare(team, owner)
+    team("events:PutTargets", Rule="orders", EventBusName=CENTRAL, Targets=[WITH_QUEUE])
+    set_permitted(team, False)
+    event = owner.put("shop", bus="central")
+    team.await_depth("dead", 1)
+    assert "NO_PERMISSIONS" in command(team, "dlq", "list")
+    assert "letters  " + harness.queue_arn(A, "dead") in command(team, "subscription", "show", RULE)
+
+    owner("events:RemovePermission", EventBusName="central", RemoveAllPermissions=True)
+    owner.put("shop", bus="central")
+    until("the owner keeps the withdrawn event", lambda: kept(owner) == 1)
+    east.kill()
+    set_permitted(team, True)
+    assert "1 letter sent" in command(team, "dlq", "redrive", "dead")
+    assert json.loads(receive(team.client("sqs"), "orders")["Body"])["id"] == event
+    assert team.depth("dead") == 0
+
+
+@pytest.mark.long
+def test_a_suspended_subscriber_gives_way_once_the_owner_allows_it():
+    """It takes the minute after which a subscriber lags."""
+    node = start_node(quotas={"storedMegabytes": 1})
+    team, owner = Tenant(node, A), Tenant(node, B)
+    token = ("--token-file", f"{node.directory}/admin.token")
+    prepare(team, owner)
+    subscribe(team.client("events"))
+    command(owner, "subscription", "when-full", RULE, "refuseNew")
+    busbar(node, "tenant", "suspend", A, "--reason", "unpaid", *token)
+    began = int(time.time())
+    for _ in range(10):
+        owner.put("shop", bus="central", padding="x" * 100_000)
+    entry = {"Source": "shop", "DetailType": "order", "EventBusName": "central", "Detail": json.dumps({"padding": "x" * 100_000})}
+    owner("events:PutEvents", error="storedMegabytes", Entries=[entry])
+    until("the subscriber lags", lambda: "laggingSince" in json.dumps(owner("ListSubscribers", bus="central")), 90)
+    assert f"when-full {RULE} dropOldest" in run(node, "doctor", *token).stdout
+
+    command(owner, "subscription", "when-full", RULE, "dropOldest")
+    events = owner.client("events")
+
+    def put_until_a_discard():
+        try:
+            events.put_events(Entries=[entry])
+        except events.exceptions.ClientError as error:
+            assert "storedMegabytes" in str(error)
+        return "missing" in json.dumps(owner("ListSubscribers", bus="central"))
+
+    until("a letter is evicted", put_until_a_discard)
+    assert f"{A} has missed" in command(owner, "subscription", "subscribers", "central")
+    busbar(node, "tenant", "resume", A, *token)
+    node.kill()
+    node.start()
+    period = team("DescribeSubscription", rule=RULE)["targets"][0]["missing"][0]
+    assert began * 1000 <= period["from"] < period["until"]
+    assert "missing  " in command(team, "subscription", "show", RULE)
+
+
+@pytest.mark.long
+@pytest.mark.former_release
+def test_letters_are_kept_while_a_member_runs_the_last_release():
+    cell = Cell()
+    for member in cell.members:
+        member.accounts, member.program = [A, B], release("last")
+    issue(cell.members)
+    last = cell.start().await_active()
+    team, owner = Tenant(last, A), Tenant(last, B)
+    prepare(team, owner)
+    subscribe(team.client("events"))
+    set_permitted(team, False)
+    events = {owner.put("shop", bus="central")}
+    first, second = cell.others(last)
+    upgrade(first)
+    upgrade(second)
+    busbar(first, "cell", "hand-over", first.name)
+    cell.await_active([first])
+    team, owner = Tenant(first, A), Tenant(first, B)
+    events.add(owner.put("shop", bus="central"))
+    until("both letters are kept", lambda: kept(owner) == 2)
+    team("events:PutTargets", error="upgrade all members of the cell", Rule="orders", EventBusName=CENTRAL, Targets=[WITH_QUEUE])
+    assert max(map(store_format, cell.members)) == 5
+
+    upgrade(last)
+    leader = cell.await_whole()
+    owner = Tenant(leader, B)
+    events.add(owner.put("shop", bus="central"))
+    until("the third letter is kept apart", lambda: kept(owner) == 3 and store_format(leader) == 6)
+    leader.kill()
+    team = Tenant(cell.await_active(), A)
+    assert team("DescribeSubscription", rule=RULE)["targets"][0]["whenFull"] == "refuseNew"
+    set_permitted(team, True)
+    assert team("RedriveSubscriptionLetters", rule=RULE)["done"] == 3
+    assert {json.loads(receive(team.client("sqs"), "orders")["Body"])["id"] for _ in events} == events
