@@ -5,7 +5,7 @@
     broker.publish("shop/1/command", "defrost")
     commands.wait_for(1)
 
-The test's own clients use a second, open listener, so passwords, certificates and the ACL apply only at `url`.
+The test's own clients use a second listener without TLS, and a user of their own that may use every topic.
 """
 
 import os
@@ -23,6 +23,7 @@ _UNPACKED = pathlib.Path(__file__).resolve().parents[3] / ".build-tools/mosquitt
 PATH = f"{os.environ['PATH']}:/usr/sbin:{_UNPACKED}/sbin:{_UNPACKED}/bin"
 BROKER, _PASSWD = (shutil.which(name, path=PATH) or name for name in ("mosquitto", "mosquitto_passwd"))
 VERSIONS = {"5": "mqttv5", "3.1.1": "mqttv311"}
+_OWN_USER, _OWN_PASSWORD = "scenario", "the-password-of-the-scenario"
 _WITH_SCRIPT = ["setpriv", "--pdeathsig", "KILL"]
 _NEW_CERTIFICATE = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30"
 
@@ -41,7 +42,7 @@ class Broker:
         self.folder.mkdir(parents=True)
         self.tls, self.certificates, self.users, self.acl = tls or certificates, certificates, users, acl
         self.persistence, self.settings, self.host = persistence, list(settings), host
-        self.port, self.open_port = free_ports.reserve(), free_ports.reserve()
+        self.port, self.own_port = free_ports.reserve(), free_ports.reserve()
         self.url = f"{'mqtts' if self.tls else 'mqtt'}://{host}:{self.port}"
         self.authorities, self.log_file = self.folder / "ca.pem", self.folder / "log"
         self.process: subprocess.Popen[bytes] | None = None
@@ -66,24 +67,26 @@ class Broker:
 
     def _configuration(self) -> list[str]:
         # Without `user`, root would become a user that cannot read the folder. By default, a session keeps only 1,000 messages.
-        lines = ["user root", "per_listener_settings true", "log_dest stderr", "max_queued_messages 0", "set_tcp_nodelay true"]
+        lines = ["user root", "log_dest stderr", "max_queued_messages 0", "set_tcp_nodelay true"]
+        # With settings for each listener, versions 2.0.12 to 2.0.22 drop all messages for a client that is not connected.
+        lines += ["per_listener_settings false", f"allow_anonymous {str(self.users is None).lower()}"]
         lines += [f"log_type {kind}" for kind in ("error", "warning", "notice", "information", "subscribe", "unsubscribe")]
         if self.persistence:
             lines += ["persistence true", f"persistence_location {self.folder}/"]
-        lines += [*self.settings, f"listener {self.port} {self.host}", f"allow_anonymous {str(self.users is None).lower()}"]
-        lines += self.listener_settings
+        lines += [*self.settings, f"listener {self.port} {self.host}", *self.listener_settings]
         if self.tls:
             lines += ["cafile ca.pem", "certfile broker.pem", "keyfile broker.key"]
         if self.certificates:
             lines += ["require_certificate true", "use_identity_as_username true"]
         if self.users is not None:
-            (self.folder / "passwords").write_text("".join(f"{name}:{password}\n" for name, password in self.users.items()))
+            users: dict[str, str] = {**self.users, _OWN_USER: _OWN_PASSWORD}
+            (self.folder / "passwords").write_text("".join(f"{name}:{password}\n" for name, password in users.items()))
             self._run(_PASSWD, "-U", "passwords")
             lines.append("password_file passwords")
         if self.acl is not None:
-            (self.folder / "acl").write_text(self.acl + "\n")
+            (self.folder / "acl").write_text(f"{self.acl}\nuser {_OWN_USER}\ntopic readwrite #\n")
             lines.append("acl_file acl")
-        return [*lines, f"listener {self.open_port} 127.0.0.1", "allow_anonymous true"]
+        return [*lines, f"listener {self.own_port} 127.0.0.1"]
 
     def start(self) -> "Broker":
         """Waits until it listens. The calling thread must live as long as the broker is to."""
@@ -98,7 +101,7 @@ class Broker:
         check(self.process and self.process.poll() is None, "Mosquitto has ended:", self.log()[-4000:])
         # It opens this listener last.
         with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.open_port)) == 0
+            return probe.connect_ex(("127.0.0.1", self.own_port)) == 0
 
     def stop(self) -> None:
         """With `persistence`, this saves the sessions."""
@@ -123,8 +126,8 @@ class Broker:
         return [words[1] for words in lines if words[2:] in ([qos, topic_filter] for qos in "012")]
 
     def client_options(self, protocol: str = "5") -> list[str]:
-        """The options of mosquitto_pub and mosquitto_sub for the open listener."""
-        return ["-h", "127.0.0.1", "-p", str(self.open_port), "-V", VERSIONS[protocol], "-q", "1"]
+        """The options of mosquitto_pub and mosquitto_sub for the test's own listener."""
+        return ["-h", "127.0.0.1", "-p", str(self.own_port), "-u", _OWN_USER, "-P", _OWN_PASSWORD, "-V", VERSIONS[protocol], "-q", "1"]
 
     def publish(self, topic: str, payload: str | bytes, *options: str) -> None:
         """Returns when the broker has acknowledged the message. The option `-r` retains it."""

@@ -42,6 +42,14 @@ check("MESSAGE_TOO_LARGE" in node.run("dlq", "list"))
 equal(tenant.receive(unusable)["size"], 2_400_000)
 check("shop/17/freezer/camera" in tenant.source("show", "freezers"))
 
+part("the broker keeps a message for a paused source")
+goodbye = f"Client {shown()['ClientId']} "
+tenant.source("pause", "freezers")
+until("the source has disconnected", lambda: goodbye in broker.log(), 60)
+broker.publish("shop/17/freezer/4", '{"celsius": 4}')
+tenant.source("resume", "freezers")
+equal(tenant.receive(inbox)["detail"]["topic"], "shop/17/freezer/4")
+
 part("a lost session and a lowered QoS")
 broker.kill()
 broker.listener_settings.append("max_qos 0")
