@@ -109,8 +109,11 @@ run = f"busbar function run --name note --handler app.handler --endpoint {URL} -
 worker = client.start(f"AWS_PROFILE=shop AWS_CA_BUNDLE={authority} exec {run}")
 atexit.register(worker.kill)
 expect_invocation(1)
+# Python verifies this strictly by default since version 3.13.
+strict = ssl.create_default_context(cafile=authority)
+strict.verify_flags |= ssl.VERIFY_X509_STRICT
 for name in [NAME] + [host.place.host for host in members]:
-    with urllib.request.urlopen(f"https://{name}/console/", context=ssl.create_default_context(cafile=authority), timeout=30) as page:
+    with urllib.request.urlopen(f"https://{name}/console/", context=strict, timeout=30) as page:
         check("<html" in page.read().decode(), name)
 
 if LIFETIME:

@@ -11,8 +11,10 @@ import json
 import os
 import pathlib
 import re
+import ssl
 import subprocess
 import time
+import urllib.request
 
 import buckets
 import clock
@@ -42,6 +44,14 @@ def busbar(*words, **options):
 def written(name, text):
     (WORK / name).write_text(text)
     return WORK / name
+
+
+def trust(authority):
+    """Makes commands, boto3 and urllib trust this CA. The urllib of Python 3.13 reads SSL_CERT_FILE only at its first request."""
+    os.environ["SSL_CERT_FILE"] = os.environ["AWS_CA_BUNDLE"] = authority
+    context = ssl.create_default_context(cafile=authority)
+    context.verify_flags |= ssl.VERIFY_X509_STRICT
+    urllib.request.install_opener(urllib.request.build_opener(urllib.request.HTTPSHandler(context=context)))
 
 
 class Site:
@@ -84,7 +94,7 @@ class Site:
             )
         atexit.register(self.process.kill)
         until("the node serves", self._is_ready, 60)
-        os.environ["SSL_CERT_FILE"] = os.environ["AWS_CA_BUNDLE"] = str(self.config.with_name("hub.ca.pem"))
+        trust(str(self.config.with_name("hub.ca.pem")))
 
     def _is_ready(self):
         check(self.process.poll() is None, self.log.read_text()[-3000:])
