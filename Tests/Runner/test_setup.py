@@ -114,7 +114,10 @@ class BackportTests(Scratch):
         self.publish("archive", "bookworm-backports", BACKPORT)
         self.write("archive/bookworm-backports.deb", f"changed {BACKPORT}")
         self.assertEqual(self.install(succeeds=False), [])
-        self.assertIn("Hash Sum mismatch", self.output)
+        # The copy method of apt 3 compares the hashes itself, and gives no reason. So the test shows that only the content was wrong.
+        self.assertRegex(self.output, r"Failed to fetch \S+/bookworm-backports\.deb +(Hash Sum mismatch|Undetermined Error)")
+        self.write("archive/bookworm-backports.deb", f"archive {BACKPORT}")
+        self.assertEqual(self.install(), [f"archive {BACKPORT}"])
 
 
 @unittest.skipUnless(all(map(shutil.which, ("curl", "unzip", "zstd"))), "needs the packages of deploy/setup")
