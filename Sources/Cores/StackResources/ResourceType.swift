@@ -108,6 +108,8 @@ package struct LiveResource: Equatable, Sendable {
     package var properties: JSONObject
     /// The documents that `properties` cannot show: the policy of a queue, or the differing ones of a policy with several holders.
     package var otherDocuments: [JSONValue]
+    /// For a rule on another account's bus: the caller may not list its targets, so `properties` has those of the spec that was read.
+    package var hasAssumedTargets: Bool = false
 
     package init(identity: ResourceIdentity, mark: Mark, properties: JSONObject, otherDocuments: [JSONValue] = []) {
         self.otherDocuments = otherDocuments

@@ -291,7 +291,8 @@ final class Deployer {
         let placement: Placement = Placement(work.step.resource.type.schema)
         guard let before = work.step.live, entry.earliest.secrets == work.wanted.settings.secrets,
             placement.places(of: entry.earliest) == placement.places(of: work.wanted.settings),
-            placement.isExclusive
+            placement.isExclusive,
+            !before.hasAssumedTargets || !work.wanted.changes(from: entry.earliest).contains("Targets")
         else { return false }
         do throws(CallFailure) {
             return try run.inspector.sight(entry).live?.properties == before.properties

@@ -138,6 +138,10 @@ struct Inspector {
                 document["Statement"] = .array(entry.versions.flatMap { JSONValue.object($0.properties).statements })
                 whole.properties["PolicyDocument"] = .object(document)
             }
+            if live.hasAssumedTargets {
+                // After an interrupted update, it may have those of any version.
+                whole.properties["Targets"] = .array(entry.versions.flatMap { $0.properties["Targets"]?.array ?? [] })
+            }
             whole.keepsData = consent != .everything
             do throws(CallFailure) {
                 try type.delete(live, whole, at: site)

@@ -84,6 +84,13 @@ extension Planner {
         )
         let drift: [String] = isSettled ? resource.type.drift(of: live, from: spec) : []
         var reasons: [String] = given + Self.reasons(for: wanted.changes(from: entry.earliest), in: wanted)
+        if live.hasAssumedTargets, wanted.changes(from: entry.earliest).contains("Tags") {
+            // If the bus's policy lacks the actions on tags too, a rollback could no longer read the rule.
+            let inspector: Inspector = survey.inspector
+            _ = try survey.read(entry) { () throws(CallFailure) -> LiveResource? in
+                try inspector.occupant(of: entry, wanted.known)
+            }
+        }
         if !isSettled, given.isEmpty { reasons.append("an earlier command has not finished with it") }
         reasons += live.losses(
             of: blueprint.vault.comparable(entry),

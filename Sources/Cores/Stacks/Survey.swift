@@ -109,8 +109,11 @@ struct Survey {
 
     /// After all removals. A bus or a group cannot be deleted while it has a rule, an archive or a schedule.
     mutating func losses() throws(StackError) -> Losses {
-        var result: Losses = Losses()
+        var result: Losses = Losses(notes: notesOnAssumedTargets)
         let removed: [Entry] = deleted.sorted { $0.key < $1.key }.flatMap(\.value)
+        for bus in removed where bus.type == "AWS::Events::EventBus" {
+            try noteRules(blocking: bus, besides: removed, in: &result)
+        }
         for entry in removed where entry.type.hasBytePrefix("AWS::SQS::") && entry.type.hasSuffix("Policy") {
             guard entry.attempts.isEmpty, case .own(let live, let settings) = try sight(entry),
                 let type = ResourceTypes.named(entry.type),
@@ -158,6 +161,40 @@ struct Survey {
             }
         }
         return result
+    }
+
+    private var notesOnAssumedTargets: [String] {
+        let rules: [Entry] = entriesByID.values.joined().filter { sightings[$0.key]?.live?.hasAssumedTargets == true }
+        return Set(rules.map(\.logicalID)).sorted().map {
+            "The targets of \($0) cannot be read, because events:ListTargetsByRule is denied on its bus. "
+                + "The plan assumes that nobody else has changed them."
+        }
+    }
+
+    /// A bus is deleted after its policy. If a rule then kept it, the rule's owner would have lost its events and its access.
+    private mutating func noteRules(blocking bus: Entry, besides removed: [Entry], in losses: inout Losses)
+        throws(StackError)
+    {
+        guard let name = bus.name else { return }
+        let site: ResourceSite = inspector.site
+        let found: [String]? = try read(bus) { () throws(CallFailure) -> [String]? in try site.ruleNames(onBus: name) }
+        guard let found else {
+            return losses.risks.append(
+                "The rules of \(bus.logicalID) cannot be listed. A rule of somebody else would keep the bus, but without its policy. "
+                    + "To avoid that, get the permission events:ListRules."
+            )
+        }
+        // A retained one is reported with its logical id.
+        let known: [String] = (removed + retained).filter { $0.isInside(bus) }.compactMap { (entry: Entry) -> String? in
+            entry.name.map { entry.type == Activity.archive ? "Events-Archive-\($0)" : $0 }
+        }
+        let others: [String] = found.filter { !known.contains($0) }
+        guard !others.isEmpty else { return }
+        let message: String =
+            "\(bus.logicalID) cannot be deleted, because it has rules that the stack does not delete: "
+            + "\(others.joined(separator: ", ")). Delete them first, or ask their owners to. "
+            + "`busbar subscription subscribers \(name)` shows those of other accounts"
+        losses.problems.append(TemplateError(line: nil, message))
     }
 
     /// After a restore, a resource can still be under a key that a later deployment has deleted.

@@ -52,8 +52,7 @@ import Testing
             """
         )
         let key = try bench.call(.iam, "CreateAccessKey", "'UserName':'u'")["AccessKey"]?.object?["AccessKeyId"]?.string
-        try bench.call(.events, "PutRule", "'Name':'r','EventBusName':'b','EventPattern':'{\\'a\\':[1]}'")
-        bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
+        bench.scene.fault = { ["DeleteQueue", "DeleteEventBus"].contains($0.operation) ? .refused : nil }
         let failure = bench.failure { try bench.delete() }
         #expect(failure.ranges(of: "it has a Deny for").count == 4, "\(failure)")
         #expect(try queuePolicy().contains("Deny"))
@@ -66,7 +65,6 @@ import Testing
 
         bench.scene.clearFaults()
         try bench.call(.iam, "DeleteAccessKey", "'UserName':'u','AccessKeyId':'\(key ?? "")'")
-        try bench.call(.events, "DeleteRule", "'Name':'r','EventBusName':'b'")
         try bench.delete()
         #expect(try bench.inventory(isComplete: true) == [])
     }

@@ -136,6 +136,13 @@ final class StackScene {
     /// A new process with the root key of an account.
     func site(for account: String = StackScene.first) -> ResourceSite { site(as: .root(of: Self.id(account))) }
 
+    /// A new process of the first account, to which a policy denies one operation.
+    func site(denying operation: String) -> ResourceSite {
+        var site = site()
+        site.caller = Denying(operation, of: site.caller)
+        return site
+    }
+
     func site(as caller: Caller) -> ResourceSite {
         let process = Process(self, caller: caller, isObserved: true)
         return ResourceSite(
@@ -251,6 +258,21 @@ final class StackScene {
             var hash = [UInt8](repeating: 0, count: 32)
             hash.withUnsafeMutableBytes { result in bytes.withUnsafeBytes { WeakDigest().sha256($0, into: result) } }
             return CodeArchive(bytes: bytes, sha256: Base64.encode(hash))
+        }
+    }
+
+    private final class Denying: AWSCaller {
+        private let denied: String
+        private let caller: any AWSCaller
+
+        init(_ denied: String, of caller: any AWSCaller) {
+            self.denied = denied
+            self.caller = caller
+        }
+
+        func call(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure) -> JSONObject {
+            guard operation != denied else { throw CallFailure(.denied, code: "AccessDeniedException", operation) }
+            return try caller.call(service, operation, input)
         }
     }
 

@@ -112,4 +112,20 @@ extension StackValue {
 
 extension ResourceSite {
     func busARN(_ name: String) -> String { "arn:\(partition):events:\(region):\(account):event-bus/\(name)" }
+
+    /// Nil if the caller may not list them.
+    package func ruleNames(onBus name: String) throws(CallFailure) -> [String]? {
+        do throws(CallFailure) {
+            let rules: [JSONValue] = try caller.list(
+                .events,
+                "ListRules",
+                ["EventBusName": .string(name)],
+                items: "Rules"
+            )
+            return rules.compactMap { $0.object?["Name"]?.string }
+        } catch {
+            guard error.code == "AccessDeniedException" else { throw error }
+            return nil
+        }
+    }
 }

@@ -57,15 +57,18 @@ struct EventRuleType: TableDrivenType {
     {
         guard var output = try description(of: spec.properties, at: site) else { return nil }
         output["EventBusName"] = spec.properties["EventBusName"]
-        output["Targets"] = .array(try RuleTargets(of: spec, at: site).read())
-        let arn: String = output["Arn"]?.string ?? ""
         let isMarked: Bool = Self.canMark(spec, at: site)
+        let targets: [JSONValue]? = try RuleTargets(of: spec, at: site).read(mayBeDenied: !isMarked)
+        output["Targets"] = targets.map(JSONValue.array) ?? spec.properties["Targets"]
+        let arn: String = output["Arn"]?.string ?? ""
         let tags: [Tag] = isMarked || !spec.tags.isEmpty ? try TagCalls.events.read(arn, at: site) : []
-        return LiveResource(
+        var live: LiveResource = LiveResource(
             identity: try Self.identity(of: spec, arn: arn, creator: isMarked ? nil : output["CreatedBy"]?.string),
             mark: isMarked ? OwnerTag.mark(in: tags) : .impossible,
             properties: schema.showing(tags, in: schema.templateForm(of: output))
         )
+        live.hasAssumedTargets = targets == nil
+        return live
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
@@ -83,7 +86,9 @@ struct EventRuleType: TableDrivenType {
     func update(_ live: LiveResource, from former: ResourceSpec, to spec: ResourceSpec, at site: ResourceSite)
         throws(CallFailure) -> ResourceIdentity
     {
-        let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: live.properties)
+        var known: JSONObject = live.properties
+        if live.hasAssumedTargets { known["Targets"] = nil }
+        let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: known)
         let targets: RuleTargets = try RuleTargets(of: spec, at: site)
         let change: RuleTargets.Change = try RuleTargets.Change(
             of: live.properties,
@@ -118,16 +123,19 @@ struct EventRuleType: TableDrivenType {
                 "The rule has targets that the stack has not added: \(others.joined(separator: ", "))."
             )
         }
-        try RuleTargets(of: spec, at: site).remove(present)
+        // DeleteRule refuses a rule that still has targets of others.
+        try RuleTargets(of: spec, at: site).remove(live.hasAssumedTargets ? own : present)
         try deleteByTable(spec, at: site)
     }
 
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String] {
         let present: [JSONValue] = live.properties["Targets"]?.array ?? []
         var own: JSONObject = live.properties
-        own["Targets"] = spec.properties["Targets"]?.array.map {
-            .array($0.compactMap { RuleTargets.counterpart(of: $0, in: present) })
+        // Assumed targets lack their secrets, so only their ids are compared.
+        func found(_ target: JSONValue) -> JSONValue? {
+            RuleTargets.counterpart(of: target, in: present).map { live.hasAssumedTargets ? target : $0 }
         }
+        own["Targets"] = spec.properties["Targets"]?.array.map { .array($0.compactMap(found)) }
         return schema.differences(of: own, from: spec.properties)
     }
 

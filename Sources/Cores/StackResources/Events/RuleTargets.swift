@@ -92,8 +92,14 @@ struct RuleTargets {
         return errors
     }
 
-    func read() throws(CallFailure) -> [JSONValue] {
-        try caller.list(.events, "ListTargetsByRule", rule, items: "Targets")
+    /// Nil if a policy denies the call, and `mayBeDenied`.
+    func read(mayBeDenied: Bool) throws(CallFailure) -> [JSONValue]? {
+        do throws(CallFailure) {
+            return try caller.list(.events, "ListTargetsByRule", rule, items: "Targets")
+        } catch {
+            guard mayBeDenied, error.code == "AccessDeniedException" else { throw error }
+            return nil
+        }
     }
 
     func put(_ targets: [JSONValue]) throws(CallFailure) {
