@@ -30,8 +30,8 @@ LISTINGS = [
 class Stacks:
     """The stacks of an account of a `cluster.Node`. Commands have no terminal, as in CI."""
 
-    def __init__(self, node, account):
-        self._connect(f"http://127.0.0.1:{node.ports['api']}", f"AKIATEST{account}", f"a-secret-of-forty-characters-{account}")
+    def __init__(self, node, account, region=harness.REGION):
+        self._connect(f"http://127.0.0.1:{node.ports['api']}", f"AKIATEST{account}", f"a-secret-of-forty-characters-{account}", region)
 
     @classmethod
     def at(cls, endpoint, key, secret):
@@ -39,14 +39,14 @@ class Stacks:
         stacks._connect(endpoint, key, secret)
         return stacks
 
-    def _connect(self, endpoint, key, secret):
+    def _connect(self, endpoint, key, secret, region=harness.REGION):
         self.endpoint = endpoint
         self.variables = {
-            "AWS_ENDPOINT_URL": endpoint, "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret, "AWS_REGION": harness.REGION,
+            "AWS_ENDPOINT_URL": endpoint, "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret, "AWS_REGION": region,
         }
         self.client = functools.cache(
             lambda service: boto3.client(
-                service, endpoint_url=endpoint, region_name=harness.REGION, aws_access_key_id=key, aws_secret_access_key=secret,
+                service, endpoint_url=endpoint, region_name=region, aws_access_key_id=key, aws_secret_access_key=secret,
                 config=harness._once,
             )
         )
