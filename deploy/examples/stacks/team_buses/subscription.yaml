@@ -38,3 +38,26 @@ Resources:
         - Id: subscriber
           Arn: !ImportValue team-bus
           RoleArn: !GetAtt Role.Arn
+          DeadLetterConfig: {Arn: !GetAtt DeadLetters.Arn}
+  DeadLetters:
+    Type: AWS::SQS::Queue
+    Properties:
+      MessageRetentionPeriod: 1209600
+  DeadLettersPolicy:
+    Type: AWS::SQS::QueuePolicy
+    Properties:
+      Queues: [!Ref DeadLetters]
+      PolicyDocument:
+        Version: 2012-10-17
+        Statement:
+          - Sid: rule
+            Effect: Allow
+            Principal: {Service: events.amazonaws.com}
+            Action: sqs:SendMessage
+            Resource: !GetAtt DeadLetters.Arn
+            Condition:
+              ArnEquals:
+                aws:SourceArn: !GetAtt Subscription.Arn
+Outputs:
+  DeadLettersUrl:
+    Value: !Ref DeadLetters
