@@ -6,12 +6,15 @@ import SansIO
 struct SubscriptionCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "subscription",
-        abstract: "Show the rules that accounts keep on the buses of other accounts.",
+        abstract: "Subscribe to the bus of another account, or let others subscribe to yours.",
         discussion: """
             These commands use a tenant's access key, found as the aws command finds it. `busbar dlq peek`, `export` and \
             `redrive` take the ARN of your rule instead of a queue.
             """,
-        subcommands: [Subscribers.self, List.self, Show.self, Cancel.self]
+        subcommands: [
+            Allow.self, Disallow.self, Subscribers.self, WhenFull.self, Create.self, Delete.self, List.self, Show.self,
+            Cancel.self,
+        ]
     )
 
     struct Options: ParsableArguments {

@@ -1,0 +1,141 @@
+import EventModel
+import RuleCatalog
+import SansIO
+import StackCalls
+
+/// The permission of an account or an organization to subscribe to a bus.
+///
+/// All accounts share one statement, and all organizations another, so that hundreds fit into the policy. The console's
+/// `subscriptions/grants.js` edits the same statements.
+struct SubscriberGrant {
+    enum Kind {
+        case account, organization
+    }
+
+    private static let actions: [String] = [
+        "PutRule", "DescribeRule", "EnableRule", "DisableRule", "DeleteRule", "PutTargets", "ListTargetsByRule",
+        "RemoveTargets", "TagResource", "UntagResource", "ListTagsForResource",
+    ]
+
+    let kind: Kind
+    let id: String
+    let bus: BusAddress
+    let calls: SubscriptionCalls
+
+    private var sid: String { kind == .account ? "BusbarSubscribers" : "BusbarSubscriberOrganizations" }
+    private var subject: String { "\(kind == .account ? "Account" : "Organization") \(id)" }
+
+    func allow() throws {
+        let isNew: Bool = try calls.untilCurrent {
+            var policy: EditedPolicy = try readPolicy()
+            let index: Int? = position(in: policy)
+            let present: [String] = index.map { members(of: policy.statements[$0]) } ?? []
+            if let index, !policy.statements[index].isEquivalent(to: statement(for: present)) { throw editedByHand }
+            guard !present.contains(id) else { return false }
+            try policy.enableVariables()
+            let extended: JSONValue = statement(for: present + [id])
+            if let index { policy.statements[index] = extended } else { policy.statements.append(extended) }
+            try write(policy)
+            return true
+        }
+        calls.conclude(
+            "\(subject) \(isNew ? "can now" : "can already") subscribe, with:",
+            "  busbar subscription create NAME --bus \(bus.arn) --pattern JSON --queue QUEUE"
+        )
+    }
+
+    func disallow() throws {
+        var others: [JSONValue] = []
+        let wasListed: Bool = try calls.untilCurrent {
+            var policy: EditedPolicy = try readPolicy()
+            others = policy.statements
+            guard let index = position(in: policy), case let present = members(of: others[index]), present.contains(id)
+            else { return false }
+            guard others.remove(at: index).isEquivalent(to: statement(for: present)) else { throw editedByHand }
+            let rest: [String] = present.filter { $0 != id }
+            policy.statements.replaceSubrange(index...index, with: rest.isEmpty ? [] : [statement(for: rest)])
+            try write(policy)
+            return true
+        }
+        for other in others.compactMap(\.object) where mayAllow(other) {
+            let name: String = other["Sid"]?.string.map { "The statement \($0)" } ?? "A statement without a Sid"
+            calls.warn("\(name) may still let \(id) subscribe. See `aws events describe-event-bus --name \(bus.name)`.")
+        }
+        guard wasListed else {
+            return calls.conclude("\(subject) is not in the statement \(sid). Nothing was changed.")
+        }
+        calls.conclude(
+            "\(subject) is removed from the policy.",
+            "Its rules stay until you delete them: see `busbar subscription subscribers \(bus.name)`."
+        )
+    }
+
+    private var editedByHand: SubscriptionFailure {
+        SubscriptionFailure(
+            "The statement \(sid) in the policy of \(bus.name) has been edited, so this command does not change it.",
+            "Edit it with `aws events put-permission` or in the console, or give it another Sid and repeat the command."
+        )
+    }
+
+    private func position(in policy: EditedPolicy) -> Int? {
+        policy.statements.firstIndex { $0.object?["Sid"] == .string(sid) }
+    }
+
+    private func members(of statement: JSONValue) -> [String] {
+        let path: [String] =
+            kind == .account ? ["Principal", "AWS"] : ["Condition", "StringEquals", "aws:PrincipalOrgID"]
+        let list: JSONValue? = path.reduce(statement) { (value: JSONValue?, key: String) in value?.object?[key] }
+        return list?.elements.compactMap(\.string) ?? []
+    }
+
+    /// Subscribers manage only the rules that they have created, and only with their own buses as targets.
+    private func statement(for members: [String]) -> JSONValue {
+        var equal: JSONObject = ["events:creatorAccount": "${aws:PrincipalAccount}"]
+        if kind == .organization { equal["aws:PrincipalOrgID"] = .strings(members) }
+        let ownBuses: String = "arn:\(ARN.partition(of: bus.region)):events:*:${aws:PrincipalAccount}:event-bus/*"
+        let condition: JSONObject = [
+            "StringEquals": .object(equal), "ForAllValues:ArnLike": .object(["events:TargetArn": .string(ownBuses)]),
+        ]
+        return .object([
+            "Sid": .string(sid), "Effect": "Allow",
+            "Principal": kind == .account ? .object(["AWS": .strings(members)]) : "*",
+            "Action": .strings(Self.actions.map { "events:\($0)" }), "Resource": .string(bus.ruleARN("*")),
+            "Condition": .object(condition),
+        ])
+    }
+
+    /// Errs towards true, because the organization of an account is not known here.
+    private func mayAllow(_ statement: JSONObject) -> Bool {
+        let principals: String = statement["Principal"]?.text ?? "*"
+        let isOtherOrganization: Bool = kind == .organization && statement["Sid"] == .string(sid)
+        guard statement["Effect"] == "Allow", !isOtherOrganization, principals.contains(id) || principals.contains("*")
+        else { return false }
+        return (statement["Action"] ?? "*").elements.compactMap(\.string).contains { (action: String) -> Bool in
+            "events:puttargets".hasBytePrefix(String(action.lowercased().prefix { $0 != "*" && $0 != "?" }))
+        }
+    }
+
+    private func readPolicy() throws -> EditedPolicy {
+        guard let found: JSONObject = try calls.read(.events, "DescribeEventBus", ["Name": .string(bus.name)]) else {
+            throw SubscriptionFailure(
+                "Account \(bus.account) has no bus \(bus.name) in \(bus.region).",
+                "Create it with `aws events create-event-bus --name \(bus.name)`, or check --profile and --region."
+            )
+        }
+        return try EditedPolicy(parsing: found["Policy"]?.string)
+    }
+
+    private func write(_ policy: EditedPolicy) throws {
+        let isEmpty: Bool = policy.statements.isEmpty
+        var input: JSONObject = ["EventBusName": .string(bus.name)]
+        if isEmpty { input["RemoveAllPermissions"] = true } else { input["Policy"] = .string(policy.text) }
+        input["ExpectedPolicy"] = .string(policy.original)
+        do { try calls.change(.events, isEmpty ? "RemovePermission" : "PutPermission", input) } catch {
+            guard error.code == "PolicyLengthExceededException" else { throw error }
+            throw SubscriptionFailure(
+                "The policy of \(bus.name) would exceed its size limit, with \(policy.text.utf16.count) characters. Nothing was changed.",
+                "Allow an organization with --organization instead of its accounts, or remove other statements."
+            )
+        }
+    }
+}

@@ -1,0 +1,119 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+import SansIO
+import StackCalls
+import StackClient
+import StackResources
+
+/// The options of the commands that change a subscription or the permission for one.
+struct SubscriptionChangeOptions: ParsableArguments {
+    @Flag(help: "Print the calls that would change something, and make none of them.")
+    var dryRun: Bool = false
+    @Option(help: "The URL of a node's API listener.")
+    var endpoint: String?
+    @Option(help: "The profile with the access key.")
+    var profile: String?
+    @Option(help: "The region of your own resources.")
+    var region: String?
+    @Option(help: "A PEM file with the CA of the API listener.")
+    var ca: String?
+
+    func calls(in otherRegion: String? = nil) throws -> SubscriptionCalls {
+        let connection: StackConnection = try StackConnection(
+            AWSSettings.Choice(profile: profile, region: otherRegion ?? region, endpoint: endpoint, authority: ca),
+            environment: ProcessInfo.processInfo.environment,
+            toAWS: false,
+            patience: .seconds(20),
+            warn: { StandardStreams.say("warning: \($0)") }
+        )
+        let site: ResourceSite = try connection.site()
+        guard let account = AccountID(site.account) else {
+            throw SubscriptionFailure("The response to GetCallerIdentity names no valid account.")
+        }
+        return SubscriptionCalls(caller: site.caller, account: account, region: site.region, isDryRun: dryRun)
+    }
+}
+
+/// A cause, followed by its remedies.
+struct SubscriptionFailure: MultilineError, CustomStringConvertible {
+    let lines: [String]
+
+    init(_ lines: String...) { self.lines = lines }
+
+    var description: String { lines.joined(separator: " ") }
+}
+
+/// The calls of an account in one region. Each change is printed, and a dry run makes none.
+struct SubscriptionCalls {
+    let caller: any AWSCaller
+    let account: AccountID
+    let region: String
+    let isDryRun: Bool
+
+    /// The ARN of a resource of this account.
+    func arn(_ service: String, _ resource: String) -> String {
+        "arn:\(ARN.partition(of: region)):\(service):\(service == "iam" ? "" : region):\(account):\(resource)"
+    }
+
+    /// Nil if the resource does not exist.
+    func read(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure) -> JSONObject? {
+        do { return try caller.call(service, operation, input) } catch {
+            guard error.kind == .missing else { throw error }
+            return nil
+        }
+    }
+
+    /// The elements of a list in the first page of a response.
+    func list(_ service: StackService, _ operation: String, _ input: JSONObject, _ field: String) throws(CallFailure)
+        -> [JSONValue]
+    {
+        try read(service, operation, input)?[field]?.array ?? []
+    }
+
+    /// The first field of `input` names the resource. The output of a dry run is empty.
+    @discardableResult
+    func change(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure) -> JSONObject {
+        let action: String = "\(service == .inspect ? "busbar" : service.rawValue):\(operation)"
+        if isDryRun {
+            print("\(action) \(JSONValue.object(input).text)")
+            return [:]
+        }
+        let call: String = "\(action) \(input.members.first?.value.string ?? "")"
+        let output: JSONObject
+        do { output = try caller.call(service, operation, input) } catch {
+            throw CallFailure(error.kind, code: error.code, "\(error.message) (in \(call))")
+        }
+        if let entry = output["FailedEntries"]?.array?.first?.object {
+            let message: String = "\(entry["ErrorMessage"]?.string ?? "An entry has failed.") (in \(call))"
+            throw CallFailure(.refused, code: entry["ErrorCode"]?.string ?? "", message)
+        }
+        print(call)
+        return output
+    }
+
+    /// Prints the last lines of a command.
+    func conclude(_ lines: String...) {
+        for line in isDryRun ? ["This was a dry run. Nothing was changed."] : lines { print(line) }
+    }
+
+    func warn(_ text: String) { StandardStreams.say("warning: \(text)") }
+
+    /// Reads and writes a policy with `ExpectedPolicy`, and begins again if another client has changed it in between.
+    func untilCurrent<Result>(_ edit: () throws -> Result) throws -> Result {
+        for _ in 1..<20 {
+            do { return try edit() } catch let failure as CallFailure
+                where failure.code == "PreconditionFailedException"
+            {
+                continue
+            }
+        }
+        return try edit()
+    }
+}
+
+extension CallFailure {
+    /// Whether the policy of the resource has refused the call, rather than one of the caller or a guardrail.
+    var isDeniedByResource: Bool { kind == .denied && message.contains("resource-based policy") }
+}

@@ -1,0 +1,106 @@
+import ArgumentParser
+import EventModel
+import RuleCatalog
+import SansIO
+import StackCalls
+
+/// The commands of the owner of a bus.
+extension SubscriptionCommand {
+    struct Grantee: ParsableArguments {
+        @Argument(help: "The name or the ARN of your bus.")
+        var bus: String
+        @Option(help: ArgumentHelp("The account of the subscriber.", valueName: "id"))
+        var account: String?
+        @Option(help: ArgumentHelp("All accounts of an organization, such as o-a1b2c3.", valueName: "id"))
+        var organization: String?
+
+        func validate() throws {
+            guard (account == nil) != (organization == nil) else {
+                throw ValidationError("Give either --account or --organization.")
+            }
+            if let account, AccountID(account) == nil { throw ValidationError("--account takes 12 digits.") }
+            if let organization, organization.wholeMatch(of: /o-[A-Za-z0-9_\-]{1,64}/) == nil {
+                throw ValidationError("--organization takes the ID of an organization, such as o-a1b2c3.")
+            }
+            guard BusAddress(arn: bus) != nil || bus.wholeMatch(of: /[A-Za-z0-9._\-]+/) != nil else {
+                throw ValidationError("'\(bus)' is neither the name nor the ARN of a bus.")
+            }
+        }
+
+        func grant(_ options: SubscriptionChangeOptions) throws -> SubscriberGrant {
+            let given: BusAddress? = BusAddress(arn: bus)
+            let calls: SubscriptionCalls = try options.calls(in: given?.region)
+            let address: BusAddress = given ?? BusAddress(region: calls.region, account: calls.account, name: bus)
+            guard address.account == calls.account else {
+                throw SubscriptionFailure(
+                    "Only account \(address.account) can change the policy of this bus, and you are \(calls.account). Check --profile."
+                )
+            }
+            guard account != calls.account.description else {
+                throw SubscriptionFailure(
+                    "\(calls.account) is your own account. Give that of the subscriber, or check --profile."
+                )
+            }
+            let kind: SubscriberGrant.Kind = account == nil ? .organization : .account
+            return SubscriberGrant(kind: kind, id: account ?? organization ?? "", bus: address, calls: calls)
+        }
+    }
+
+    struct Allow: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Let an account or an organization subscribe to one of your buses.",
+            discussion: """
+                A subscriber can then receive every event of the bus. It can manage only the rules that it has created, and \
+                cannot put events. The other statements of the bus's policy stay as they are.
+                """
+        )
+
+        @OptionGroup var grantee: Grantee
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws { try grantee.grant(options).allow() }
+    }
+
+    struct Disallow: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Undo `allow`, which stops the subscriptions that depend on it.",
+            discussion: "Their rules stay, and matching events become your dead letters until you delete these rules."
+        )
+
+        @OptionGroup var grantee: Grantee
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws { try grantee.grant(options).disallow() }
+    }
+
+    struct WhenFull: ParsableCommand {
+        enum Behavior: String, CaseIterable, ExpressibleByArgument {
+            case dropOldest, refuseNew
+        }
+
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Choose what happens when a subscriber's backlog fills the storage of your account.",
+            discussion: "This sets the tag busbar:when-full of the rule, which only the owner of the bus may do."
+        )
+
+        @Argument(help: "The ARN of the subscriber's rule on your bus.")
+        var rule: String
+        @Argument(
+            help: "With dropOldest, a subscriber that lags gives way. With refuseNew, your publishers are refused."
+        )
+        var behavior: Behavior
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws {
+            guard let arn = ARN(rule), arn.service == "events", arn.resource.hasBytePrefix("rule/") else {
+                throw ValidationError(
+                    "Give the ARN of a rule, such as arn:aws:events:us-east-1:111122223333:rule/BUS/NAME."
+                )
+            }
+            let calls: SubscriptionCalls = try options.calls(in: arn.region)
+            let tag: JSONValue = .object(["Key": "busbar:when-full", "Value": .string(behavior.rawValue)])
+            try calls.change(.events, "TagResource", ["ResourceARN": .string(rule), "Tags": .array([tag])])
+            calls.conclude("The rule now has \(behavior.rawValue).")
+        }
+    }
+}

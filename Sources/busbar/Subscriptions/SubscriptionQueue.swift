@@ -1,0 +1,95 @@
+import EventModel
+import SansIO
+import StackCalls
+
+/// A queue of the subscriber, for its events or its dead letters.
+struct SubscriptionQueue {
+    let name: String
+    let calls: SubscriptionCalls
+
+    var arn: String { calls.arn("sqs", name) }
+    var isFIFO: Bool { name.hasSuffix(".fifo") }
+
+    /// Nil if the queue does not exist.
+    func attributes() throws(CallFailure) -> JSONObject? {
+        let input: JSONObject = ["QueueUrl": .string(name), "AttributeNames": .strings(["All"])]
+        return try calls.read(.sqs, "GetQueueAttributes", input)?["Attributes"]?.object
+    }
+
+    func createIfMissing() throws(CallFailure) {
+        guard try attributes() == nil else { return }
+        var input: JSONObject = ["QueueName": .string(name)]
+        if isFIFO { input["Attributes"] = .object(["FifoQueue": "true", "ContentBasedDeduplication": "true"]) }
+        try calls.change(.sqs, "CreateQueue", input)
+    }
+
+    /// What a role needs to send to this queue.
+    func grants() throws(CallFailure) -> [JSONValue] {
+        let send: JSONValue = EditedPolicy.statement(allowing: ["sqs:SendMessage"], on: arn)
+        guard let id: String = try attributes()?["KmsMasterKeyId"]?.string, !id.isEmpty,
+            !id.hasBytePrefix("alias/aws/"),
+            let key = try calls.read(.kms, "DescribeKey", ["KeyId": .string(id)])?["KeyMetadata"]?.object?["Arn"]?
+                .string
+        else { return [send] }
+        return [send, EditedPolicy.statement(allowing: ["kms:GenerateDataKey", "kms:Decrypt"], on: key)]
+    }
+
+    func admitLetters(of parts: SubscriptionParts) throws {
+        try editPolicy { (policy: inout EditedPolicy) in
+            if policy.statements.isEmpty { policy.statements.append(ownRules) }
+            if !policy.contains(letters(of: parts)) { policy.statements.append(letters(of: parts)) }
+        }
+    }
+
+    func stopAdmittingLetters(of parts: SubscriptionParts) throws {
+        try editPolicy { (policy: inout EditedPolicy) in
+            policy.statements.removeAll { $0.isEquivalent(to: letters(of: parts)) }
+            if policy.statements.count == 1, policy.contains(ownRules) { policy.statements = [] }
+        }
+    }
+
+    /// A queue without a policy accepts the rules of its account. Its first policy must not end that.
+    private var ownRules: JSONValue {
+        let account: JSONValue = .object(["aws:SourceAccount": .string(calls.account.description)])
+        return EditedPolicy.statementForRules(
+            sid: "BusbarOwnRules",
+            action: "sqs:SendMessage",
+            on: arn,
+            if: ["StringEquals": account]
+        )
+    }
+
+    private func letters(of parts: SubscriptionParts) -> JSONValue {
+        EditedPolicy.statementForRules(sid: parts.localName, action: "sqs:SendMessage", on: arn, if: parts.fromItsRules)
+    }
+
+    private func editPolicy(_ edit: (inout EditedPolicy) -> Void) throws {
+        try calls.untilCurrent {
+            var policy: EditedPolicy = try EditedPolicy(parsing: try attributes()?["Policy"]?.string)
+            let before: [JSONValue] = policy.statements
+            edit(&policy)
+            guard policy.statements != before else { return }
+            let input: JSONObject = [
+                "QueueUrl": .string(name), "Attributes": .object(["Policy": .string(policy.text)]),
+                "ExpectedPolicy": .string(policy.original),
+            ]
+            try calls.change(.sqs, "SetQueueAttributes", input)
+        }
+    }
+}
+
+extension SubscriptionParts {
+    /// The condition that only the two rules meet.
+    var fromItsRules: JSONObject {
+        ["ArnEquals": .object(["aws:SourceArn": .strings([outerRule.arn, innerRule.arn])])]
+    }
+
+    /// The subscriber's queue that a target has for dead letters.
+    func letterQueue(of target: JSONObject?) -> SubscriptionQueue? {
+        guard let text: String = target?["DeadLetterConfig"]?.object?["Arn"]?.string, let arn = ARN(text) else {
+            return nil
+        }
+        let queue: SubscriptionQueue = SubscriptionQueue(name: arn.resource, calls: home)
+        return queue.arn == text ? queue : nil
+    }
+}

@@ -1,0 +1,188 @@
+import EventModel
+import NodeSettings
+import RuleCatalog
+import SansIO
+import StackCalls
+
+/// Creates a subscription, or makes the calls that an existing or half-finished one lacks.
+///
+/// The target on the owner's bus comes last, so no event arrives before its whole path exists.
+struct SubscriptionSetup {
+    private static let everyEvent: JSONValue = #"{"source":[{"exists":true}]}"#
+
+    let parts: SubscriptionParts
+    let pattern: String
+    let receiver: SubscriptionReceiver
+    let letters: SubscriptionQueue?
+
+    private var home: SubscriptionCalls { parts.home }
+
+    func run() throws {
+        let outer: SubscriptionRule.State? = try onOwnersBus { try readOuterRule() }
+        let local: SubscriptionParts.Local = try parts.readLocal()
+        try checkOwnership(of: local)
+        try receiver.check(for: parts)
+        if local.role == nil { try warnOfFirstRole() }
+        do { try apply(outer, local) } catch let failure as CallFailure {
+            throw SubscriptionFailure(
+                failure.description,
+                "Fix the cause and repeat the command, or remove the subscription with:",
+                "  busbar subscription delete \(parts.name) --bus \(parts.bus.arn)"
+            )
+        }
+        for rule in [outer, local.rule] where rule?.fields["State"] == "DISABLED" {
+            home.warn("The rule \(rule?.fields["Arn"]?.string ?? "") is disabled. `aws events enable-rule` resumes it.")
+        }
+        home.conclude(
+            "The subscription \(parts.name) is set up. To see its state:",
+            "  busbar subscription show \(parts.outerRule.arn)"
+        )
+    }
+
+    private func apply(_ outer: SubscriptionRule.State?, _ local: SubscriptionParts.Local) throws {
+        let rule: JSONObject = ["EventPattern": .string(pattern), "Description": parts.mark]
+        // A rule without a target gets no events. If the owner refuses it, nothing is left behind.
+        if outer == nil { try onOwnersBus { try parts.outerRule.put(rule.adding(["OnlyIfNew": true])) } }
+        let prepared: SubscriptionReceiver.Prepared = try receiver.prepare(for: parts, local)
+        try letters?.createIfMissing()
+        if local.inbox == nil {
+            try home.change(.events, "CreateEventBus", parts.named.adding(["Description": parts.mark]))
+        }
+        let grants: [JSONValue] =
+            [EditedPolicy.statement(allowing: ["events:PutEvents"], on: parts.inbox.arn)] + prepared.grants
+        let held: [JSONValue] = try putRole(local.role, adding: grants)
+        try putInnerRule(local.rule, to: prepared.target)
+        try onOwnersBus {
+            if let outer, outer.fields["EventPattern"] != .string(pattern) {
+                try parts.outerRule.put(rule.adding(["State": outer.fields["State"] ?? "ENABLED"]))
+            }
+            // Always, because this also repairs a role binding that is void or missing.
+            try parts.outerRule.put(target: target(["Arn": .string(parts.inbox.arn)], replacing: outer?.target))
+        }
+        if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try putRolePolicy(grants) }
+        try receiver.deleteLeftovers(of: parts, local)
+    }
+
+    /// Adds the remedy to a refusal by the policy of the bus.
+    private func onOwnersBus<Result>(_ calls: () throws -> Result) throws -> Result {
+        do { return try calls() } catch let failure as CallFailure where failure.isDeniedByResource {
+            let bus: BusAddress = parts.bus
+            throw SubscriptionFailure(
+                failure.message,
+                "Check the ARN of the bus. If it is right, ask its owner, account \(bus.account), to run:",
+                "  busbar subscription allow \(bus.name) --account \(home.account) --region \(bus.region)"
+            )
+        }
+    }
+
+    private func readOuterRule() throws -> SubscriptionRule.State? {
+        let taken: SubscriptionFailure = SubscriptionFailure(
+            "The bus has a rule \(parts.name) that belongs to another account or was not created by this command.",
+            "Choose another name, or check --region. Nothing was changed."
+        )
+        let rule: SubscriptionRule.State?
+        do { rule = try parts.outerRule.read() } catch {
+            guard error.isDeniedByResource, try !mayDescribe(parts.name),
+                try mayDescribe("\(parts.name)-\(RandomText.make(12, of: RandomText.identifier))")
+            else { throw error }
+            throw taken
+        }
+        if let rule, !parts.isOwn(outer: rule) { throw taken }
+        return rule
+    }
+
+    /// The policy of the bus lets a subscriber describe a rule that does not exist, but none of another account.
+    private func mayDescribe(_ name: String) throws(CallFailure) -> Bool {
+        let rule: SubscriptionRule = SubscriptionRule(name: name, bus: parts.bus, calls: parts.away)
+        do { _ = try parts.away.read(.events, "DescribeRule", rule.named) } catch {
+            guard error.kind == .denied else { throw error }
+            return false
+        }
+        return true
+    }
+
+    private func checkOwnership(of local: SubscriptionParts.Local) throws(SubscriptionFailure) {
+        try requireOwn(local.inbox, "a bus")
+        try requireOwn(local.rule?.fields, "a rule")
+        try requireOwn(local.role, "a role")
+        guard case .webhook(_, let connection) = receiver else { return }
+        try requireOwn(local.destination, "an API destination")
+        if connection == nil { try requireOwn(local.connection, "a connection") }
+    }
+
+    private func requireOwn(_ resource: JSONObject?, _ noun: String) throws(SubscriptionFailure) {
+        guard resource != nil, !parts.isOwn(resource) else { return }
+        throw SubscriptionFailure(
+            "Account \(home.account) has \(noun) \(parts.localName) whose description is not \(parts.mark.text).",
+            "Choose another name for the subscription. Nothing was changed."
+        )
+    }
+
+    private func warnOfFirstRole() throws(CallFailure) {
+        var certainty: String = "is"
+        do {
+            guard try home.list(.iam, "ListRoles", ["MaxItems": 1], "Roles").isEmpty else { return }
+        } catch {
+            guard error.kind == .denied else { throw error }
+            certainty = "may be"
+        }
+        home.warn(
+            "\(parts.localName) \(certainty) the first role of account \(home.account). After that, new targets, schedules, "
+                + "pipes and functions need roles that exist. Placeholder roles that are in use keep working."
+        )
+    }
+
+    /// Returns the statements that the role now has. It keeps the former ones, which a former target needs until it is replaced.
+    private func putRole(_ present: JSONObject?, adding grants: [JSONValue]) throws -> [JSONValue] {
+        let trust: JSONValue = EditedPolicy.statementForRules(action: "sts:AssumeRole", on: nil, if: parts.fromItsRules)
+        let document: JSONValue = .string(EditedPolicy([trust]).text)
+        var policy: EditedPolicy = EditedPolicy([])
+        if let present {
+            if try !EditedPolicy(parsing: present["AssumeRolePolicyDocument"]?.string).contains(trust) {
+                try home.change(.iam, "UpdateAssumeRolePolicy", parts.role.adding(["PolicyDocument": document]))
+            }
+            policy = try EditedPolicy(
+                parsing: home.read(.iam, "GetRolePolicy", parts.rolePolicy)?["PolicyDocument"]?.string
+            )
+        } else {
+            let fields: JSONObject = ["Description": parts.mark, "AssumeRolePolicyDocument": document]
+            try home.change(.iam, "CreateRole", parts.role.adding(fields))
+        }
+        let missing: [JSONValue] = grants.filter { !policy.contains($0) }
+        if !missing.isEmpty { try putRolePolicy(policy.statements + missing) }
+        return policy.statements + missing
+    }
+
+    private func putRolePolicy(_ statements: [JSONValue]) throws(CallFailure) {
+        let document: JSONValue = .string(EditedPolicy(statements).text)
+        try home.change(.iam, "PutRolePolicy", parts.rolePolicy.adding(["PolicyDocument": document]))
+    }
+
+    /// A dead-letter queue has the subscription's statement only while this rule's target names it, so a later run can find it.
+    private func putInnerRule(_ present: SubscriptionRule.State?, to fields: JSONObject) throws {
+        if present == nil {
+            try parts.innerRule.put(["EventPattern": Self.everyEvent, "Description": parts.mark, "OnlyIfNew": true])
+        }
+        if let former = parts.letterQueue(of: present?.target), former.name != letters?.name {
+            try former.stopAdmittingLetters(of: parts)
+        }
+        let wanted: JSONObject = target(fields, replacing: present?.target)
+        if !JSONValue.object(wanted).isEquivalent(to: .object(present?.target ?? [:])) {
+            try parts.innerRule.put(target: wanted)
+        }
+        try letters?.admitLetters(of: parts)
+    }
+
+    /// Keeps what the user has added to a target, such as a retry policy or an input transformer.
+    private func target(_ fields: JSONObject, replacing present: JSONObject?) -> JSONObject {
+        var target: JSONObject = present ?? ["Id": SubscriptionParts.targetID]
+        if target["Arn"] != fields["Arn"] {
+            target["SqsParameters"] = nil
+            target["HttpParameters"] = nil
+            target = target.adding(fields)
+        }
+        target["RoleArn"] = .string(parts.roleARN)
+        target["DeadLetterConfig"] = letters.map { .object(["Arn": .string($0.arn)]) }
+        return target
+    }
+}
