@@ -151,6 +151,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/subscribers.js")
 #embed "web/pages/subscribers.js"
     END
+    BEGIN("pages/subscriptions.js")
+#embed "web/pages/subscriptions.js"
+    END
     BEGIN("pages/targets.js")
 #embed "web/pages/targets.js"
     END
@@ -180,6 +183,30 @@ static const busbar_console_file files[] = {
     END
     BEGIN("styles/layout.css")
 #embed "web/styles/layout.css"
+    END
+    BEGIN("subscriptions/calls.js")
+#embed "web/subscriptions/calls.js"
+    END
+    BEGIN("subscriptions/dialog.js")
+#embed "web/subscriptions/dialog.js"
+    END
+    BEGIN("subscriptions/grants.js")
+#embed "web/subscriptions/grants.js"
+    END
+    BEGIN("subscriptions/parts.js")
+#embed "web/subscriptions/parts.js"
+    END
+    BEGIN("subscriptions/policies.js")
+#embed "web/subscriptions/policies.js"
+    END
+    BEGIN("subscriptions/receivers.js")
+#embed "web/subscriptions/receivers.js"
+    END
+    BEGIN("subscriptions/removal.js")
+#embed "web/subscriptions/removal.js"
+    END
+    BEGIN("subscriptions/setup.js")
+#embed "web/subscriptions/setup.js"
     END
     BEGIN("ui/broker-fields.js")
 #embed "web/ui/broker-fields.js"

@@ -17,6 +17,7 @@ import { rulePage } from "./pages/rule.js";
 import { scheduleGroupPage, schedulePage, schedulesPage } from "./pages/schedules.js";
 import { searchPage } from "./pages/search.js";
 import { sourcePage, sourcesPage } from "./pages/sources.js";
+import { subscriptionsPage } from "./pages/subscriptions.js";
 import { timelinePage } from "./pages/timeline.js";
 import { usagePage } from "./pages/usage.js";
 
@@ -42,6 +43,7 @@ export const sections = {
       icon: "bus",
       pages: { buses: busesPage, "buses/*": busPage, "buses/*/new-rule": rulePage, "buses/*/rules/*": rulePage },
     },
+    { title: "Subscriptions", icon: "rule", pages: { subscriptions: subscriptionsPage } },
     { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage, "pipes/*": pipePage } },
     { title: "Archives", icon: "archive", pages: { archives: archivesPage, "archives/*": archivePage } },
     { group: "Deliver", title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },

@@ -9,6 +9,7 @@ const services = {
   events: ["AWSEvents", "1.1"],
   sqs: ["AmazonSQS", "1.0"],
   monitoring: ["GraniteServiceVersion20100801", "1.0"],
+  kms: ["TrentService", "1.1"],
   logs: ["Logs_20140328", "1.1"],
   sources: ["BusbarSources", "1.1"],
   inspect: ["BusbarInspect", "1.1"],
@@ -20,10 +21,10 @@ const services = {
  * @param {string} service
  * @param {Parameters<typeof sign>[2]} unsigned
  * @param {AbortSignal} [signal]
+ * @param {string} [region]
  */
-async function signedText(service, unsigned, signal) {
-  const { signer, region } = tenant();
-  const options = await sign(signer, { service, region, time: now() }, unsigned);
+async function signedText(service, unsigned, signal, region = tenant().region) {
+  const options = await sign(tenant().signer, { service, region, time: now() }, unsigned);
   try {
     return await request(unsigned.url, { ...options, signal });
   } catch (error) {
@@ -50,14 +51,15 @@ export function callIAM(Action, fields) {
  * @param {string} operation
  * @param {Fields} [input]
  * @param {AbortSignal} [signal]
+ * @param {string} [region] By default, that of the session.
  * @returns {Promise<any>}
  */
-export async function call(service, operation, input = {}, signal = undefined) {
+export async function call(service, operation, input = {}, signal = undefined, region = undefined) {
   if (service === "scheduler" || service === "pipes")
-    return signed(service, restRequest(routes[service][operation], input), signal);
+    return signed(service, restRequest(routes[service][operation], input), signal, region);
   const [prefix, version] = services[service];
   const headers = { "content-type": `application/x-amz-json-${version}`, "x-amz-target": `${prefix}.${operation}` };
-  const output = await signed(service, { url: "/", headers, body: JSON.stringify(input) }, signal);
+  const output = await signed(service, { url: "/", headers, body: JSON.stringify(input) }, signal, region);
   // The console sends one entry at a time, so a failed entry is a failed call.
   const failed = output.FailedEntryCount > 0 && (output.FailedEntries ?? output.Entries)[0];
   if (failed) throw new APIError(failed.ErrorMessage, failed.ErrorCode, 200);

@@ -9,7 +9,7 @@ import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
 import { badge, button, card, empty, heading, link, muted } from "../ui/widgets.js";
 import { policyCard } from "./policy.js";
 import { sharingCard } from "./sharing.js";
-import { subscribersCard } from "./subscribers.js";
+import { allowedCard, subscribersCard } from "./subscribers.js";
 
 /** @param {string} state */
 export const stateBadge = (state) => (state === "DISABLED" ? badge("plain", "Disabled") : badge("good", "Enabled"));
@@ -126,6 +126,7 @@ export async function busPage(view) {
       prefixFilter(view),
     ),
     sharingCard(bus, view.reload),
+    allowedCard(bus, view.reload),
     subscribersCard(name),
     policyCard(bus.Policy, { Action: "events:PutEvents", Resource: bus.Arn }, { read, put }, view.reload),
   ];

@@ -21,7 +21,8 @@ export const authorizations = {
 export const authorizationOf = ({ AuthorizationType, AuthParameters }) =>
   AuthParameters?.ApiKeyAuthParameters?.ApiKeyName.toLowerCase() === signatureHeader ? "SIGNATURE" : AuthorizationType;
 
-const newSigningSecret = () => `whsec_${btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))))}`;
+export const newSigningSecret = () =>
+  `whsec_${btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))))}`;
 
 /** @param {boolean} isKept */
 function signingField(isKept) {

@@ -185,7 +185,7 @@ export const sourceCall = (operation, fields) => ({ service: "sources", operatio
  * @param {string} name
  * @param {string} text
  */
-function copyable(label, name, text) {
+export function copyable(label, name, text) {
   const control = input(name, text, { readonly: true, "aria-label": label });
   const copy = button("Copy", async () => {
     control.select();

@@ -1,26 +1,42 @@
-// The rules and targets that other accounts keep on a bus.
+// Who may subscribe to a bus, and the rules and targets that other accounts keep on it.
 import { call } from "../api/client.js";
+import { changesDialog } from "../subscriptions/dialog.js";
+import { membersOf, setAllowed } from "../subscriptions/grants.js";
 import { h } from "../ui/dom.js";
-import { number, sentence } from "../ui/format.js";
+import { count, date, number, sentence } from "../ui/format.js";
+import { field, input, required } from "../ui/forms.js";
 import { lazy } from "../ui/live.js";
 import { resource } from "../ui/names.js";
 import { table } from "../ui/table.js";
-import { badge, card, empty } from "../ui/widgets.js";
+import { badge, button, card, empty, muted } from "../ui/widgets.js";
+import { statementsOf } from "./policy.js";
 
 /** @type {Record<string, Parameters<typeof badge>[0]>} */
 const tones = { active: "good", void: "bad", withdrawn: "bad", guardrail: "bad" };
+
+/** @type {Record<string, string>} */
+const whenFull = { dropOldest: "Drops the oldest", refuseNew: "Refuses new events" };
+
+/** @param {Fields} missing The events that were discarded. */
+const missingEvents = ({ Count, From, Until }) => [
+  " ",
+  badge("warn", `${count(Count, "event")} discarded`),
+  h("small", "muted clamp", `From ${date(From * 1000)} until ${date(Until * 1000)}`),
+];
+
+/** @param {Fields} target As the inspection API describes it. */
+export const targetState = ({ state, reason, failure, Missing }) => [
+  badge(tones[state] ?? "plain", sentence(state)),
+  h("small", "muted clamp", reason ?? failure?.message),
+  Missing && missingEvents(Missing),
+];
 
 /** @type {Column<Fields>[]} */
 const columns = [
   { title: "Account", cell: (row) => row.account },
   { title: "Rule", cell: (row) => [resource(row.rule), h("small", "muted clamp", row.target)] },
-  {
-    title: "State",
-    cell: (row) => [
-      badge(tones[row.state] ?? "plain", sentence(row.state)),
-      h("small", "muted clamp", row.reason ?? row.failure?.message),
-    ],
-  },
+  { title: "State", cell: targetState },
+  { title: "When full", cell: ({ WhenFull }) => whenFull[WhenFull] ?? WhenFull ?? muted("–") },
   { title: "Waiting", isNumber: true, cell: (row) => number(row.waiting) },
 ];
 
@@ -47,3 +63,41 @@ export const subscribersCard = (bus) =>
     "Subscribers",
     lazy(() => subscriberTable(bus)),
   );
+
+/**
+ * @param {Fields} bus
+ * @param {() => void} done
+ */
+export function allowedCard({ Name, Arn, Policy }, done) {
+  const id = { pattern: "\\d{12}|o-[\\w\\-]{1,64}", title: "12 digits, or an ID such as o-a1b2c3", ...required };
+  const allow = () =>
+    changesDialog(`Allow a subscriber of ${Name}`, {
+      label: "Allow",
+      fields: [
+        field("Account or organization ID", input("id", "", id), "It can then receive every event of this bus."),
+        muted("It can manage only its own rules, and cannot put events. The other statements of the policy stay."),
+      ],
+      run: (changes, values) => setAllowed(changes, Name, values.id, true),
+      done,
+    });
+  /** @param {string} member */
+  const disallow = (member) =>
+    changesDialog(`Disallow ${member}?`, {
+      label: "Disallow",
+      style: "danger",
+      fields: h("p", "", "Its subscriptions stop. Their events become your dead letters until you delete their rules."),
+      run: (changes) => setAllowed(changes, Name, member, false),
+      done,
+    });
+  const rows = table(statementsOf(Policy).flatMap(membersOf), [
+    { title: "Account or organization", cell: (member) => member },
+    { title: "", cell: (member) => button("Disallow", () => disallow(member), "caution") },
+  ]);
+  return card(
+    "May subscribe",
+    rows
+      ? [rows, h("footer", "muted", "They subscribe to ", h("code", "", Arn))]
+      : empty("Nobody is listed", "Statements that were written by hand appear only in the policy."),
+    button("Allow a subscriber", allow),
+  );
+}

@@ -1,0 +1,101 @@
+// Who may subscribe to a bus. These are the statements of `busbar subscription allow`.
+import { call } from "../api/client.js";
+import { APIError } from "../api/http.js";
+import { tenant } from "../api/session.js";
+import { untilCurrent } from "./calls.js";
+import { EditedPolicy, isEquivalent } from "./policies.js";
+
+/** @typedef {import("./calls.js").Changes} Changes */
+
+const [accounts, organizations] = ["BusbarSubscribers", "BusbarSubscriberOrganizations"];
+const actions = [
+  ...["PutRule", "DescribeRule", "EnableRule", "DisableRule", "DeleteRule", "PutTargets", "ListTargetsByRule"],
+  ...["RemoveTargets", "TagResource", "UntagResource", "ListTagsForResource"],
+];
+// biome-ignore lint/suspicious/noTemplateCurlyInString: a policy variable
+const caller = "${aws:PrincipalAccount}";
+
+/**
+ * The accounts or organizations in a statement of this module.
+ * @param {Fields} statement
+ * @returns {string[]}
+ */
+export function membersOf({ Sid, Effect, Principal, Condition }) {
+  if (Effect !== "Allow") return [];
+  if (Sid === organizations) return [Condition?.StringEquals?.["aws:PrincipalOrgID"] ?? []].flat();
+  return Sid === accounts ? [Principal?.AWS ?? []].flat() : [];
+}
+
+/**
+ * Subscribers manage only the rules that they have created, and only with their own buses as targets.
+ * @param {string} bus Its ARN.
+ * @param {string} Sid
+ * @param {string[]} members
+ */
+const statementFor = (bus, Sid, members) => ({
+  Sid,
+  Effect: "Allow",
+  Principal: Sid === accounts ? { AWS: members } : "*",
+  Action: actions.map((name) => `events:${name}`),
+  Resource: ruleArn(bus, "*"),
+  Condition: {
+    StringEquals: { "events:creatorAccount": caller, ...(Sid === organizations && { "aws:PrincipalOrgID": members }) },
+    "ForAllValues:ArnLike": { "events:TargetArn": `arn:${bus.split(":")[1]}:events:*:${caller}:event-bus/*` },
+  },
+});
+
+/**
+ * @param {string} bus Its ARN.
+ * @param {string} name
+ */
+export const ruleArn = (bus, name) => `${bus.replace(/:event-bus\/default$|:event-bus(?=\/)/, ":rule")}/${name}`;
+
+/**
+ * Errs towards true, because the organization of an account is not known here.
+ * @param {Fields} statement
+ * @param {string} id
+ */
+function mayAllow({ Effect, Principal = "*", Action = "*" }, id) {
+  /** @param {string} action */
+  const covers = (action) => "events:puttargets".startsWith(action.toLowerCase().split(/[*?]/)[0]);
+  const principals = JSON.stringify(Principal);
+  return Effect === "Allow" && (principals.includes(id) || principals.includes("*")) && [Action].flat().some(covers);
+}
+
+/**
+ * @param {Changes} changes
+ * @param {string} EventBusName
+ * @param {EditedPolicy} policy
+ */
+async function write(changes, EventBusName, { text: Policy, original: ExpectedPolicy }) {
+  const input = { EventBusName, ...(Policy ? { Policy } : { RemoveAllPermissions: true }), ExpectedPolicy };
+  await changes.make("events", Policy ? "PutPermission" : "RemovePermission", input).catch((error) => {
+    if (!(error instanceof APIError && error.code.includes("PolicyLengthExceeded"))) throw error;
+    throw new Error("The policy would exceed its size limit. Allow an organization instead of its accounts.");
+  });
+}
+
+/**
+ * @param {Changes} changes
+ * @param {string} bus Its name.
+ * @param {string} id Of an account or an organization.
+ * @param {boolean} isAllowed
+ */
+export const setAllowed = (changes, bus, id, isAllowed) =>
+  untilCurrent(async () => {
+    if (id === tenant().account) throw new Error("This is your own account. Enter that of the subscriber.");
+    const { Arn, Policy } = await call("events", "DescribeEventBus", { Name: bus });
+    const [policy, sid] = [new EditedPolicy(Policy), id.startsWith("o-") ? organizations : accounts];
+    const present = policy.statements.find(({ Sid }) => Sid === sid);
+    const members = present ? membersOf(present) : [];
+    if (present && !isEquivalent(present, statementFor(Arn, sid, members)))
+      throw new Error(`The statement ${sid} has been edited. Change it with Edit policy, or give it another Sid.`);
+    for (const other of isAllowed ? [] : policy.statements.filter((one) => one !== present && mayAllow(one, id)))
+      changes.warnings.push(`The statement ${other.Sid ?? "without a Sid"} may still let ${id} subscribe.`);
+    if (members.includes(id) === isAllowed) return;
+    if (isAllowed) policy.enableVariables();
+    const wanted = isAllowed ? [...members, id] : members.filter((one) => one !== id);
+    const edited = wanted.length > 0 ? [statementFor(Arn, sid, wanted)] : [];
+    policy.statements.splice(present ? policy.statements.indexOf(present) : policy.statements.length, 1, ...edited);
+    await write(changes, bus, policy);
+  });
