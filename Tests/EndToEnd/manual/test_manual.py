@@ -44,6 +44,12 @@ def test_a_guide_prints_what_it_says(dev, workspace, name):
         pages.follow([setup, *pages.steps(text)], workspace.folder(), environment)
 
 
+def test_a_subscription_by_hand_prints_what_it_says(dev, workspace):
+    setup = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")
+    environment = os.environ | {"PATH": f"{Path(PYTHON).parent}:{os.environ['PATH']}", "no_proxy": "*"}
+    pages.follow([setup, *pages.steps(pages.read("docs/reference/subscription-calls.md"))], workspace.folder(), environment)
+
+
 def test_the_command_reference_is_current(workspace):
     workspace.script("command_reference.py")
 
