@@ -26,7 +26,9 @@ extension EventService {
                 .checking(Self.ordering, step: checkOrderChange).run(editTags),
             AWSOperation("UntagResource", on: tagged, audit: .change("ResourceARN TagKeys"), decode: Self.tags.removals)
                 .removingTags()
-                .validating { request throws(AWSError) in try Self.requireOwner(forTags: request.fields.removed, of: request) }
+                .validating { request throws(AWSError) in
+                    try Self.requireOwner(forTags: request.fields.removed, of: request)
+                }
                 .checking(Self.ordering, step: checkOrderChange).run(editTags),
             AWSOperation("ListTagsForResource", on: tagged, audit: .read).returning { [self] request throws(AWSError) in
                 var tags = try asking { () throws(CatalogError) in try catalog.tags(of: request.address) }
@@ -46,7 +48,9 @@ extension EventService {
     /// The order and ``WhenFull`` are part of what a rule does, so the caller must be allowed to put the rule with the pattern that it has.
     private func checkOrderChange(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
         let keys = request.fields.added.map(\.key) + request.fields.removed
-        guard case .rule(let name, let bus) = request.address, keys.contains(Rule.orderTag) || keys.contains(WhenFull.tag) else { return }
+        guard case .rule(let name, let bus) = request.address,
+            keys.contains(Rule.orderTag) || keys.contains(WhenFull.tag)
+        else { return }
         let pattern = try? catalog.state.existingRule(name, on: bus).pattern
         let conditions = Self.conditions(of: pattern, work: request.call.work)
         try request.access.require("events:PutRule", on: request.resource, conditions: conditions)
@@ -74,7 +78,9 @@ extension EventService {
     }
 
     /// Otherwise a subscriber could make the bus wait for it.
-    static func requireOwner<Address, Fields>(forTags keys: [String], of request: Request<Address, Fields>) throws(AWSError) {
+    static func requireOwner<Address, Fields>(forTags keys: [String], of request: Request<Address, Fields>)
+        throws(AWSError)
+    {
         guard keys.contains(WhenFull.tag), request.call.caller.account != request.resource.account else { return }
         throw AWSError(.accessDenied, "Only the account that owns the bus can set or remove the tag \(WhenFull.tag).")
     }

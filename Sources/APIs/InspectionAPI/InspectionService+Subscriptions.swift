@@ -142,7 +142,11 @@ extension InspectionService {
         }
         guard let receiver = AccountID(owning: target.arn) else { return }
         let rule: String = prepared.revision.ruleARN
-        let periods: [MissingPeriod] = router.keptLetters.missing.periods(ofRule: rule, of: prepared.account, to: receiver)
+        let periods: [MissingPeriod] = router.keptLetters.missing.periods(
+            ofRule: rule,
+            of: prepared.account,
+            to: receiver
+        )
         if !periods.isEmpty { output["missing"] = .array(periods.map { $0.json }) }
     }
 

@@ -85,7 +85,9 @@ package final class InspectionService: APIService {
             [router] text, call throws(AWSError) in
             let given = ARN(text).flatMap { QueueKey($0) }
             let key = QueueKey(region: call.region, account: call.caller.account, name: given?.name ?? text)
-            guard given == nil || given == key, TextPattern.name.matches(key.name) || includingKept && key.isKept && key == key.whole else {
+            guard given == nil || given == key,
+                TextPattern.name.matches(key.name) || includingKept && key.isKept && key == key.whole
+            else {
                 throw .validation("Name a queue of your account in \(call.region).")
             }
             return Resolved(key, in: router.queues)

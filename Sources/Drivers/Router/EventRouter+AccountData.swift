@@ -39,7 +39,8 @@ extension EventRouter {
         let subscribers: FeatureRequirement = FeatureRequirement(name: "subscribed-targets") { [context] account in
             context.catalog.state.hasSubscribers(account)
         }
-        let subscriberLetters: FeatureRequirement = FeatureRequirement(name: "subscriber-letters") { [context] account in
+        let subscriberLetters: FeatureRequirement = FeatureRequirement(name: "subscriber-letters") {
+            [context] account in
             let state: CatalogState = context.catalog.state
             return context.queues.keptQueues(of: account).contains { $0.key.receiver != nil && $0.size.count > 0 }
                 || state.index.revisions(of: account).contains { state.revision($0)?.target.hasSubscriberQueue == true }

@@ -165,7 +165,10 @@ extension Catalog {
                     )
                     revision.subscription = subscription
                     if let subscriber {
-                        revision.givesWay = rule.givesWay(replacing: index.map { rule.targets[$0] }, by: subscriber.account)
+                        revision.givesWay = rule.givesWay(
+                            replacing: index.map { rule.targets[$0] },
+                            by: subscriber.account
+                        )
                     }
                     if let index {
                         rule.targets[index] = revision

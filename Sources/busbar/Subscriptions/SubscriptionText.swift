@@ -17,12 +17,16 @@ enum SubscriptionText {
                     ShortText.name(text(target["target"]), in: target["account"]?.string), lastName(target["role"]),
                     text(target["failure"]?.object?["reason"]), text(target["whenFull"]),
                 ])
-                let lines: [String] = missing(of: target).map { "\(text(target["account"])) has missed \($0) of the rule \(name)." }
+                let lines: [String] = missing(of: target).map {
+                    "\(text(target["account"])) has missed \($0) of the rule \(name)."
+                }
                 losses += lines.filter { !losses.contains($0) }
             }
         }
         guard !losses.isEmpty else { return TextTable.lines(rows) }
-        return TextTable.lines(rows) + [""] + losses + ["Replay such a period from an archive of the bus, to that rule only."]
+        return TextTable.lines(rows) + [""] + losses + [
+            "Replay such a period from an archive of the bus, to that rule only."
+        ]
     }
 
     static func bindings(_ bindings: [JSONObject]) -> [String] {
@@ -38,7 +42,9 @@ enum SubscriptionText {
         ]
         if let queue = target["deadLetterQueue"]?.string { lines.append("  letters  \(queue)") }
         if let choice = target["whenFull"]?.string { lines.append("  if full  \(choice)") }
-        if let since = target["laggingSince"]?.integer { lines.append("  lagging  for \(ShortText.age(since, now: now))") }
+        if let since = target["laggingSince"]?.integer {
+            lines.append("  lagging  for \(ShortText.age(since, now: now))")
+        }
         lines += missing(of: target).map { "  missing  \($0); the owner of the bus can replay them from an archive" }
         if let reason = target["reason"]?.string { lines.append("  reason   \(reason)") }
         if let failure = target["failure"]?.object {

@@ -61,6 +61,24 @@ def test_a_subscriber_in_another_cell_has_its_own_dead_letter_queue(cluster):
     assert team.depth("dead") == 0
 
 
+def test_the_command_sets_up_a_queue_for_the_letters_of_both_hops():
+    node = start_node()
+    team, owner = Tenant(node, A), Tenant(node, B)
+    owner("events:CreateEventBus", Name="central")
+    command(owner, "subscription", "allow", "central", "--account", A)
+    options = ("--bus", CENTRAL, "--pattern", '{"source": ["shop"]}', "--queue", "orders", "--dead-letter-queue", "dead")
+    command(team, "subscription", "create", "orders", *options)
+    team("sqs:DeleteQueue", QueueUrl="orders")
+    events = {owner.put("shop", bus="central")}
+    team.await_depth("dead", 1)
+    team.client("iam").delete_role_policy(RoleName="subscription-orders", PolicyName="subscription")
+    events.add(owner.put("shop", bus="central"))
+    team.await_depth("dead", 2)
+    command(team, "subscription", "create", "orders", *options)
+    assert "2 letters sent" in command(team, "dlq", "redrive", "dead")
+    assert {json.loads(receive(team.client("sqs"), "orders")["Body"])["id"] for _ in events} == events
+
+
 @pytest.mark.long
 def test_a_suspended_subscriber_gives_way_once_the_owner_allows_it():
     """It takes the minute after which a subscriber lags."""

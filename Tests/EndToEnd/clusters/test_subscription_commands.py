@@ -385,8 +385,9 @@ def test_chromium_makes_the_same_steps_as_the_commands(webhook):
 
     create(team, "orders", "--queue", "orders")
     visit(owner, "buses/central")
+    browser.see("Drops the oldest")
     look("subscribers")
-    target = json.dumps({"state": "active", "Missing": {"Count": 3, "From": 1_000_000_000, "Until": 1_100_000_000}})
+    target = json.dumps({"state": "active", "missing": [{"count": 3, "from": 1_000_000_000_000, "until": 1_100_000_000_000}]})
     module = "import(new URL('pages/subscribers.js', document.querySelector('script').src))"
     shown = browser.evaluate(f"{module}.then(m => m.targetState({target}).flat().map(part => part.textContent).join())")
     assert re.search("3 events discarded.*2001.*until.*2004", shown)

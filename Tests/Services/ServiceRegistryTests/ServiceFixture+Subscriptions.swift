@@ -46,7 +46,9 @@ extension ServiceFixture {
     static let subscriberLetters = Self(evidence: "permission to subscribe is withdrawn") { client in
         try subscribedTargets.fill(client)
         try client.putEvent()
-        try client.host.advance { client.host.router.queues.keptQueues(of: client.account).contains { $0.size.count > 0 } }
+        try client.host.advance {
+            client.host.router.queues.keptQueues(of: client.account).contains { $0.size.count > 0 }
+        }
     } read: {
         try $0.send("inspect", "PeekDeadLetters", "'queue':'kept:bus/default'").body.contains("subscribe is withdrawn")
             ? "permission to subscribe is withdrawn" : ""
@@ -57,7 +59,9 @@ extension ServiceFixture {
         let router = client.host.router
         router.keptLetters.missing.note(envelope, ofRule: "r", of: client.account, to: client.account)
         try client.host.advance {
-            router.durableServices.all.contains { $0.name == "missing-periods" && $0.inventory(of: client.account).values.contains(1) }
+            router.durableServices.all.contains {
+                $0.name == "missing-periods" && $0.inventory(of: client.account).values.contains(1)
+            }
         }
     } read: {
         $0.host.router.keptLetters.missing.periods(ofRule: "r", of: $0.account, to: $0.account)

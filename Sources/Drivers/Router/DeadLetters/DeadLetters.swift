@@ -52,7 +52,11 @@ public final class DeadLetters {
         context.clock.inPieces(Array(state.revisions.keys)[...], for: .account(isForOwner ? account : nil)) { key in
             guard !isForOwner || state.revision(key)?.bus.account == account else { return }
             // The cell of a subscriber lists its queue.
-            if let subscription = state.revision(key)?.target.subscription, !state.accounts.contains(subscription.account) { return }
+            if let subscription = state.revision(key)?.target.subscription,
+                !state.accounts.contains(subscription.account)
+            {
+                return
+            }
             let letters = state.revision(key)?.target.definition["DeadLetterConfig"]?.object?["Arn"]?.string
             guard let queue = letters.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }) else { return }
             if account == nil || queue.account == account { named.insert(queue) }
@@ -134,7 +138,9 @@ public final class DeadLetters {
                 let letters = messages.map { message -> (MessageKey, StoredLetter?) in
                     let letter = StoredLetter(message)
                     let isOwn =
-                        request.owner.map { ARN(letter?.rule ?? "")?.account == $0.description || letter?.subscriber == $0 }
+                        request.owner.map {
+                            ARN(letter?.rule ?? "")?.account == $0.description || letter?.subscriber == $0
+                        }
                         ?? true
                     return (message.key, isOwn ? letter : nil)
                 }

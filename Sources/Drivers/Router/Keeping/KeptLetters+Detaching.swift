@@ -13,7 +13,9 @@ extension KeptLetters {
             !context.keyRing.isErased(bus)
         else { return completion(.success(())) }
         let parts: [QueueKey] = context.queues.keptPartitions(of: key)
-        guard parts.allSatisfy(isIdle) else { return completion(.failure(StoreError(.conflict, "\(key) is being written"))) }
+        guard parts.allSatisfy(isIdle) else {
+            return completion(.failure(StoreError(.conflict, "\(key) is being written")))
+        }
         var detached: QueueKey
         repeat {
             detached = key.detached(number: context.store.nextSequence())

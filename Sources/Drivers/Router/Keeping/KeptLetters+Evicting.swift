@@ -123,7 +123,12 @@ extension KeptLetters {
         guard let receiver = queue.receiver else { return }
         for stored in letters {
             let content: QueueMessageContent? = QueueMessageContent(encoded: stored.content)
-            let message: QueuedMessage = QueuedMessage(key: stored.key, sentAt: .zero, isReceived: false, content: content)
+            let message: QueuedMessage = QueuedMessage(
+                key: stored.key,
+                sentAt: .zero,
+                isReceived: false,
+                content: content
+            )
             guard let letter = StoredLetter(message) else { continue }
             missing.note(letter.event ?? [], ofRule: letter.rule, of: queue.account, to: receiver)
         }
@@ -165,7 +170,9 @@ extension KeptLetters {
         let idle: [KeptQueue] = context.queues.keptQueues(of: account).filter { isIdle($0.key) }
         let partitions: [KeptQueue] = idle.filter { $0.key.receiver != nil }
         var surplus: [KeptQueue] = partitions.count > Self.maximumPartitionsPerAccount ? partitions : []
-        if idle.count - partitions.count > Self.maximumQueuesPerAccount { surplus = idle.filter { $0.key.receiver == nil } }
+        if idle.count - partitions.count > Self.maximumQueuesPerAccount {
+            surplus = idle.filter { $0.key.receiver == nil }
+        }
         guard mayDelete(from: account), let queue = surplus.min(by: Self.isOlder) else { return }
         remove(queue.key) { [self] isGone in
             guard isGone else { return }

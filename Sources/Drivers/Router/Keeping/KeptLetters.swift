@@ -63,7 +63,8 @@ package final class KeptLetters {
             let isFirst: Bool = changing[queue] == nil
             changing[queue, default: []].append { [self] result in
                 // Letters must not wait for the end of a rolling upgrade.
-                if case .failure(let error) = result, error.message == StoreError.upgradeRequired, queue != queue.whole {
+                if case .failure(let error) = result, error.message == StoreError.upgradeRequired, queue != queue.whole
+                {
                     return keep(letters, in: queue.whole, ending: attempts, completion: completion)
                 }
                 guard case .success = result else { return completion(result) }

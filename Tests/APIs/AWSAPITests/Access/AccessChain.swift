@@ -93,7 +93,9 @@ struct AccessChain: CustomStringConvertible {
                 )
             }
         }
-        ending = stops[stops.count - 1].kind == .bus ? pick([.missingTarget, .missingTarget, .unboundSubscriber, .failingSubscriber]) : .missingTarget
+        ending =
+            stops[stops.count - 1].kind == .bus
+            ? pick([.missingTarget, .missingTarget, .unboundSubscriber, .failingSubscriber]) : .missingTarget
         for _ in 0..<pick([0, 1, 1, 1, 2]) {
             let party = pick(Party.allCases)
             let all: [Barrier] = [

@@ -202,6 +202,9 @@ import Testing
 
     @Test func anEdgeKeepsTheBackPressureOfItsUplink() throws {
         let scene = stuck(.ownerOnEdge)
+        scene.peers.adjust = { _, plan in plan.router.peers?.isEdge = !plan.uplinks.isEmpty }
+        scene.peers.restartAll()
+        scene.limitOwner(toMegabytes: 1)
         #expect(staysRefused(Publisher(scene)) && scene.keptCount() == 0)
     }
 

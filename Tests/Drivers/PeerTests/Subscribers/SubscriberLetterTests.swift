@@ -2,6 +2,7 @@ import Accounting
 import Assembly
 import EventModel
 import MemoryPorts
+import PeerProtocol
 import Queues
 import Router
 import RuleCatalog
@@ -58,7 +59,7 @@ import Testing
 
     @Test func aSubscriberNeverEvictsTheOwnersLargerLetters() {
         let scene = failing()[0]
-        for _ in 0..<8 { scene.peers.put(String(repeating: "x", count: 50_000), by: scene.owner, on: 0) }
+        for _ in 0..<8 { scene.peers.put(String(repeating: "x", count: 30_000), by: scene.owner, on: 0) }
         scene.peers.run(.seconds(1))
         let publisher = Publisher(scene)
         publisher.run(seconds: 20)

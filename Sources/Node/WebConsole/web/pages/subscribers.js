@@ -17,18 +17,18 @@ const tones = { active: "good", void: "bad", withdrawn: "bad", guardrail: "bad" 
 /** @type {Record<string, string>} */
 const whenFull = { dropOldest: "Drops the oldest", refuseNew: "Refuses new events" };
 
-/** @param {Fields} missing The events that were discarded. */
-const missingEvents = ({ Count, From, Until }) => [
+/** @param {Fields} period In which events were discarded. */
+const missingEvents = (period) => [
   " ",
-  badge("warn", `${count(Count, "event")} discarded`),
-  h("small", "muted clamp", `From ${date(From * 1000)} until ${date(Until * 1000)}`),
+  badge("warn", `${count(period.count, "event")} discarded`),
+  h("small", "muted clamp", `From ${date(period.from)} until ${date(period.until)}`),
 ];
 
 /** @param {Fields} target As the inspection API describes it. */
-export const targetState = ({ state, reason, failure, Missing }) => [
+export const targetState = ({ state, reason, failure, missing = [] }) => [
   badge(tones[state] ?? "plain", sentence(state)),
   h("small", "muted clamp", reason ?? failure?.message),
-  Missing && missingEvents(Missing),
+  missing.flatMap(missingEvents),
 ];
 
 /** @type {Column<Fields>[]} */
@@ -36,7 +36,7 @@ const columns = [
   { title: "Account", cell: (row) => row.account },
   { title: "Rule", cell: (row) => [resource(row.rule), h("small", "muted clamp", row.target)] },
   { title: "State", cell: targetState },
-  { title: "When full", cell: ({ WhenFull }) => whenFull[WhenFull] ?? WhenFull ?? muted("–") },
+  { title: "When full", cell: (row) => whenFull[row.whenFull] ?? muted("–") },
   { title: "Waiting", isNumber: true, cell: (row) => number(row.waiting) },
 ];
 
