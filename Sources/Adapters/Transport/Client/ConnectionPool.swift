@@ -43,6 +43,8 @@ final class ConnectionPool: ClientConnectionOwner {
     private var resumptions: [TLSResumption] = []
 
     private static let leavingFactor = 4
+    /// While tenants are added, a node has a new certificate every second, and a long poll may keep the connection of each one.
+    private static let leastLeavingOfPeer: Int = 128
     private static let leastIdleTime: UInt64 = 1_000_000_000
     /// Attempts are spread over this time, because many nodes may learn at once that a peer is back.
     private static let returnSpan = Duration.milliseconds(200)
@@ -250,8 +252,12 @@ final class ConnectionPool: ClientConnectionOwner {
         // Connections that are leaving can have long streams, so they do not count against the limit. Their own limit applies
         // to a peer that ends every connection.
         let leaving = connections.count { $0.phase == .leaving }
+        let leavingLimit: Int = max(
+            settings.connectionsPerPeer * Self.leavingFactor,
+            target.isPeer ? Self.leastLeavingOfPeer : 0
+        )
         return !isClosing && connections.allSatisfy { $0.phase == .open || $0.phase == .leaving }
-            && connections.count - leaving < limit && leaving < settings.connectionsPerPeer * Self.leavingFactor
+            && connections.count - leaving < limit && leaving < leavingLimit
     }
 
     private func connect() {
@@ -280,9 +286,9 @@ final class ConnectionPool: ClientConnectionOwner {
         requestsPerConnection = max(1, connection.room(limit: settings.requestsPerConnection))
         waiting.unblockAll()
         startWaiting()
-        guard !connection.hasFormerCertificate, let former = connections.first(where: \.hasFormerCertificate) else {
-            return
-        }
+        // Its own certificate may have been replaced during the handshake, but no other connection has a later one.
+        let others: [ClientConnection] = connections.filter { $0 !== connection && $0.hasFormerCertificate }
+        guard let former = others.min(by: { $0.stepBeganAt < $1.stepBeganAt }) else { return }
         sparePacing.succeeded()
         former.leaveForNewCertificate()
         renewConnections()
@@ -336,18 +342,16 @@ final class ConnectionPool: ClientConnectionOwner {
     /// How many connections take streams and were made with a former certificate of this node.
     var formerConnections: Int { connections.count { $0.hasFormerCertificate } }
 
-    /// Replaces connections that were made with a former certificate of this node, one by one: each one leaves when another one
-    /// with the present certificate is open. If the peer refuses the present certificate, the former connections stay, and further
-    /// attempts follow ``sparePacing``.
+    /// Replaces connections that were made with a former certificate of this node, one by one: the oldest leaves when another one
+    /// has opened, so their number does not grow. If the peer refuses the present certificate, the former connections stay, and
+    /// further attempts follow ``sparePacing``.
     private func renewConnections() {
         guard connections.contains(where: \.hasFormerCertificate) else { return }
         if renewalGeneration != shard.tls.generation {
             renewalGeneration = shard.tls.generation
             sparePacing.succeeded()
         }
-        guard shard.renewalsLeft > 0, sparePacing.notBefore <= shard.now,
-            mayConnect(limit: settings.connectionsPerPeer + 1)
-        else { return }
+        guard shard.renewalsLeft > 0, sparePacing.notBefore <= shard.now, mayConnect(limit: .max) else { return }
         shard.renewalsLeft -= 1
         connect()
     }
