@@ -99,7 +99,7 @@ package final class GossipNode {
                     metadata: ["accounts": "\(accounts.count)", "announced": "\(told.count)"]
                 )
             }
-            driver.describe { $0.accounts = told }
+            driver.announce(told)
         }
     }
 

@@ -101,6 +101,23 @@ import Testing
         #expect(heard)
     }
 
+    /// The bound holds for each account while more are added, and not only for the last one.
+    @Test(arguments: [20, 100, 300]) func eachOfAThousandNewAccountsIsKnownWithinSeconds(pause: Int) throws {
+        let scene = try Scene(3, seed: 67)
+        let host = try scene.node(2).driver
+        let others = try [0, 1].map { try scene.node($0).driver }
+        let accounts = try (1...1000).map { try #require(AccountID(number: 200_000_000_000 + UInt64($0))) }
+        let lag = 5_000 / pause
+        var late = 0
+        for step in 0..<accounts.count + lag {
+            if step < accounts.count { host.announce(Array(accounts[...step])) }
+            if step >= lag, others.contains(where: { $0.route(to: accounts[step - lag]) == nil }) { late += 1 }
+            scene.world.run(for: .milliseconds(pause))
+        }
+        #expect(late == 0)
+        #expect(others.allSatisfy { $0.counters.claimsOverRate == 0 })
+    }
+
     @Test func aCrashIsHeardAndTheDirectoryForgetsTheNode() throws {
         let scene = try Scene(4, seed: 62)
         scene.world.machines[1].crash()

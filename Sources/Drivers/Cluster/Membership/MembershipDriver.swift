@@ -27,6 +27,15 @@ public final class MembershipDriver {
     private var lastNow: Timestamp
     private var isRunning = false
     private var leaveCompletion: (() -> Void)?
+    /// The accounts that ``announce(_:)`` has put off, and the timer that announces them.
+    private var waitingAccounts: [AccountID] = []
+    private var announcementTimer: TimerToken?
+    /// When the announcements so far would have ended at one for each interval, in milliseconds of uptime.
+    private var announcedUntil: Int64 = 0
+
+    /// Half of ``MembershipConfiguration/changesPerMinutePerMember``. The rest is for certificates and the load.
+    private static let announcementInterval: Duration = .seconds(2)
+    private static let announcementsAtOnce: Int64 = 16
 
     /// Creates a driver that does nothing until ``start(seeds:)``.
     ///
@@ -73,6 +82,8 @@ public final class MembershipDriver {
         datagrams.onReceive = nil
         if let timer { clock.cancel(timer.token) }
         timer = nil
+        if let announcementTimer { clock.cancel(announcementTimer) }
+        announcementTimer = nil
     }
 
     /// Tells the other nodes that this node leaves, and completes when they have had time to receive it. The node then
@@ -146,6 +157,28 @@ public final class MembershipDriver {
         description.accounts = instance.ownDescription.accounts
         change(&description)
         perform(instance.changedDescription(description, now: clock.now))
+    }
+
+    /// Announces the accounts that this node hosts. After a burst of changes, further ones are announced together every two
+    /// seconds: other nodes drop claims that come too often, and cannot fetch a list that is replaced before they ask for it.
+    public func announce(_ accounts: [AccountID]) {
+        waitingAccounts = accounts
+        guard announcementTimer == nil else { return }
+        let now: Int64 = clock.uptime.milliseconds
+        let interval: Int64 = Self.announcementInterval.milliseconds
+        let wait: Int64 = announcedUntil - (Self.announcementsAtOnce - 1) * interval - now
+        guard wait <= 0 else {
+            announcementTimer = clock.schedule(after: .milliseconds(wait), for: .node) { [weak self] in
+                guard let self else { return }
+                announcementTimer = nil
+                announce(waitingAccounts)
+            }
+            return
+        }
+        let former: UInt64 = instance.own.incarnation
+        describe { $0.accounts = accounts }
+        // Accounts that wait for their certificate cause no claim.
+        if instance.own.incarnation != former { announcedUntil = max(announcedUntil, now) + interval }
     }
 
     /// The key of an identity.

@@ -137,7 +137,7 @@ public final class ForwardingNode: SimulatedNode, HTTPRequestHandler {
     /// Changes the accounts that the node hosts, and announces them.
     public func host(_ accounts: Set<AccountID>) {
         router.host(accounts)
-        gossip?.describe { $0.accounts = accounts.sorted() }
+        gossip?.announce(accounts.sorted())
         peers.announce()
     }
 
