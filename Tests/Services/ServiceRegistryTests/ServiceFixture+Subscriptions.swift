@@ -1,5 +1,9 @@
 import EventModel
+import Queues
 import Router
+import SansIO
+import ServiceKit
+import StorePorts
 import Testing
 
 /// The other side of these subscriptions is an account that no cell hosts.
