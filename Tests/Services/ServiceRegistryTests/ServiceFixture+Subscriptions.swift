@@ -46,16 +46,15 @@ extension ServiceFixture {
         try $0.send("inspect", "ListSubscribers").body
     }
 
-    /// The policy of the bus does not allow the subscription, so its event becomes a letter.
-    static let subscriberLetters = Self(evidence: "permission to subscribe is withdrawn") { client in
+    /// Neither the subscriber nor its permission exists, so the event becomes a letter.
+    static let subscriberLetters = Self(evidence: "999999999999:event-bus/default") { client in
         try subscribedTargets.fill(client)
         try client.putEvent()
         try client.host.advance {
             client.host.router.queues.keptQueues(of: client.account).contains { $0.size.count > 0 }
         }
     } read: {
-        try $0.send("inspect", "PeekDeadLetters", "'queue':'kept:bus/default'").body.contains("subscribe is withdrawn")
-            ? "permission to subscribe is withdrawn" : ""
+        try $0.keptLetters().map(\.target).joined()
     }
 
     static let missingPeriods = Self(evidence: "1767225600000") { client in

@@ -71,7 +71,7 @@ private struct SubscriberWay {
     let event: StoredEvent
 
     init?(of letter: StoredLetter, in subscriber: AccountID) {
-        guard let role = letter.attribute(StoredLetter.roleAttribute), let origin = letter.bus,
+        guard let role = letter.attribute(KeptDelivery.roleAttribute), let origin = letter.bus,
             let bus = BusAddress(arn: letter.target), bus.account == subscriber, let event = letter.kept?.event
         else { return nil }
         rule = letter.rule

@@ -92,11 +92,8 @@ public struct StoredLetter: Sendable {
     package var targetID: String? { kept?.targetID }
     package var hops: [String] { kept?.event.hops ?? [] }
 
-    /// The attribute that names the role of a subscription, in the letters for its dead-letter queue.
-    static let roleAttribute: String = "SUBSCRIPTION_ROLE_ARN"
-
     /// The account whose subscription has failed, if the letter was meant for its dead-letter queue.
-    var subscriber: AccountID? { attribute(Self.roleAttribute).flatMap { AccountID(owning: $0) } }
+    var subscriber: AccountID? { attribute(KeptDelivery.roleAttribute).flatMap { AccountID(owning: $0) } }
 
     /// The key of the event that a function's invocation or result contains.
     package var sourceKey: SourceKey? {

@@ -12,6 +12,8 @@ struct KeptDelivery: Equatable, Sendable {
     var acceptedAt: Timestamp
     var event: StoredEvent
 
+    /// The attribute that names the role of a subscription, in the letters for its dead-letter queue.
+    static let roleAttribute: String = "SUBSCRIPTION_ROLE_ARN"
     /// A hop with this beginning tells when the event of a repeated delivery was accepted first. Only targets with an input form
     /// need to know, and those are no buses, so nobody takes it for a bus.
     private static let timeMark = "accepted:"

@@ -164,7 +164,7 @@ extension TargetDispatcher {
             attributes.append(("RETRY_ATTEMPTS", String(letter.retries)))
         }
         if target.revision.target.hasSubscriberQueue, let role = target.roleARN {
-            attributes.append((StoredLetter.roleAttribute, role))
+            attributes.append((KeptDelivery.roleAttribute, role))
         }
         let kept = event.map { event in
             KeptDelivery(of: event, to: target, acceptedAt: context.clock.wallTime(of: attempt.acceptedAt))

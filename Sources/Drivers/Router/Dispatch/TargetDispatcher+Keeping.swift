@@ -39,7 +39,7 @@ extension TargetDispatcher {
                 case .success: final[index] = .kept(outcomes[index].reasonForDrop ?? "")
                 // The backlog may be what fills the store.
                 case .failure(let error) where givesWay && error.code == .full:
-                    final[index] = .refused("the store has no room for the letter")
+                    final[index] = .refused("the store has no capacity for the letter")
                 case .failure(let error): final[index] = .keepLater(error.reason)
                 }
             }

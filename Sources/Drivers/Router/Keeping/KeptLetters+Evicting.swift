@@ -122,15 +122,10 @@ extension KeptLetters {
     private func noteDeletion(of letters: [QueueMessage], from queue: QueueKey) {
         guard let receiver = queue.receiver else { return }
         for stored in letters {
-            let content: QueueMessageContent? = QueueMessageContent(encoded: stored.content)
-            let message: QueuedMessage = QueuedMessage(
-                key: stored.key,
-                sentAt: .zero,
-                isReceived: false,
-                content: content
-            )
-            guard let letter = StoredLetter(message) else { continue }
-            missing.note(letter.event ?? [], ofRule: letter.rule, of: queue.account, to: receiver)
+            guard let letter = QueueMessageContent(encoded: stored.content),
+                case .text(let rule)? = letter.attributes.first(where: { $0.name == "RULE_ARN" })?.value
+            else { continue }
+            missing.note(letter.undeliveredEvent?.envelope ?? [], ofRule: rule, of: queue.account, to: receiver)
         }
         let left: Int = letters.reduce(subscriberGrowth[queue.account] ?? 0) { $0 - $1.content.count }
         subscriberGrowth[queue.account] = left > 0 ? left : nil

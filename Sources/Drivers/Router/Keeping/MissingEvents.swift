@@ -9,6 +9,9 @@ import ServiceKit
 package final class MissingEvents {
     /// How long a period is shown after its latest discard.
     package static let retention: Duration = .seconds(30 * 86_400)
+    /// A subscriber can create ever new rules. Those beyond this number share one row, which is shown for all its rules.
+    private static let maximumRulesPerReceiver: Int = 64
+    private static let anyRule: String = "*"
     private static let writeInterval: Duration = .seconds(1)
     private static let retryDelay: Duration = .seconds(30)
     private static let sweepInterval: Duration = .seconds(86_400)
@@ -31,14 +34,19 @@ package final class MissingEvents {
 
     /// The periods in which a rule of `owner` has discarded events for `receiver`.
     package func periods(ofRule rule: String, of owner: AccountID, to receiver: AccountID) -> [MissingPeriod] {
-        current(key(ofRule: rule, of: owner, to: receiver)).periods
+        var record: MissingPeriods = current(key(ofRule: rule, of: owner, to: receiver))
+        for period in current(key(ofRule: Self.anyRule, of: owner, to: receiver)).periods { record.add(period) }
+        return record.periods
     }
 
     /// Notes one discarded event.
     package func note(_ envelope: [UInt8], ofRule rule: String, of owner: AccountID, to receiver: AccountID) {
         let now: Timestamp = context.clock.wall
         let time: Timestamp? = EnvelopeMember.time.text(in: envelope, from: 0).flatMap { Timestamp(rfc3339: $0) }
-        let key: ResourceKey = key(ofRule: rule, of: owner, to: receiver)
+        var key: ResourceKey = key(ofRule: rule, of: owner, to: receiver)
+        if unsaved[key] == nil, table[key] == nil, rowCount(of: receiver, in: owner) >= Self.maximumRulesPerReceiver {
+            key = self.key(ofRule: Self.anyRule, of: owner, to: receiver)
+        }
         var record: MissingPeriods = current(key)
         record.add(MissingPeriod(eventAt: time ?? now, discardedAt: now))
         unsaved[key] = record
@@ -46,7 +54,15 @@ package final class MissingEvents {
     }
 
     private func key(ofRule rule: String, of owner: AccountID, to receiver: AccountID) -> ResourceKey {
-        table.key("\(rule) \(receiver)", of: owner)
+        table.key("\(receiver) \(rule)", of: owner)
+    }
+
+    private func rowCount(of receiver: AccountID, in owner: AccountID) -> Int {
+        let prefix: String = "\(receiver) "
+        let names: [String] = table.names(of: owner)
+        let rest: ArraySlice<String> = names[names.orderedIndex { TextKey($0) < TextKey(prefix) }...]
+        let new: Int = unsaved.keys.count { $0.account == owner && $0.name.hasBytePrefix(prefix) && table[$0] == nil }
+        return rest.prefix { $0.hasBytePrefix(prefix) }.count + new
     }
 
     private func current(_ key: ResourceKey) -> MissingPeriods {
@@ -81,7 +97,7 @@ package final class MissingEvents {
             if unsaved[key] == record { unsaved[key] = nil }
             return save(key, after: Self.writeInterval)
         }
-        let fields: [String: String] = ["rule and receiver": key.name, "reason": "\(error)"]
+        let fields: [String: String] = ["receiver and rule": key.name, "reason": "\(error)"]
         context.warn("the period of discarded events is not stored", fields)
         // Only a failure of the store passes.
         if case .store = error { return save(key, after: Self.retryDelay) }

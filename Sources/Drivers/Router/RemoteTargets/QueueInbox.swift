@@ -65,7 +65,7 @@ struct QueueInbox: TargetInbox {
     /// Why this account was not entitled to the event of a subscription's dead letter; nil if it was, and for other messages.
     private func refusal(ofSubscriberLetter incoming: IncomingDelivery, to arn: ARN) -> PeerVerdict? {
         func attribute(_ name: String) -> String? { incoming.message.attributes.first { $0.name == name }?.value }
-        let claimedRole: String? = attribute(StoredLetter.roleAttribute)
+        let claimedRole: String? = attribute(KeptDelivery.roleAttribute)
         guard claimedRole != nil || incoming.message.isSubscriberLetter else { return nil }
         let rule: String = incoming.principal.sourceARN
         guard let role = claimedRole, attribute("RULE_ARN") == rule, let origin = BusAddress.rule(arn: rule)?.bus,

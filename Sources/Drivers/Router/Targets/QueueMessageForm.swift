@@ -72,7 +72,7 @@ extension TargetMessage {
         self.init(payload: delivery.payload, groupID: delivery.groupID, id: delivery.deduplicationID)
         attributes = delivery.attributes.map { Attribute(name: $0.name, value: $0.value) }
         keptDelivery = delivery.keptDelivery
-        isSubscriberLetter = attributes.contains { $0.name == StoredLetter.roleAttribute }
+        isSubscriberLetter = attributes.contains { $0.name == KeptDelivery.roleAttribute }
     }
 }
 

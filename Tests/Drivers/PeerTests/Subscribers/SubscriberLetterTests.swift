@@ -160,6 +160,19 @@ import Testing
         #expect(scene.received.sorted() == ["1", "3"] && scene.keptCount() == 1)
     }
 
+    @Test func everNewRulesTakeBoundedMemory() {
+        let scene = SubscriptionScene(.oneCell)
+        let missing = scene.ownerRouter.keptLetters.missing
+        let lose = { (numbers: Range<Int>) -> Int in
+            for number in numbers { missing.note([], ofRule: "r\(number)", of: scene.owner, to: scene.subscriber) }
+            scene.peers.run(.seconds(5))
+            return scene.ownerRouter.catalog.budget[scene.owner].bytes(for: .resources)
+        }
+        #expect(lose(0..<200) == lose(200..<400))
+        #expect(missing.periods(ofRule: "r399", of: scene.owner, to: scene.subscriber).map(\.count) == [336])
+        #expect(missing.periods(ofRule: "r399", of: scene.owner, to: PeerScene.c) == [])
+    }
+
     @Test func periodsCoverEveryEventAndStayFew() throws {
         var dice = SeededGenerator(seed: 1)
         var record = MissingPeriods()

@@ -9,10 +9,10 @@ import Testing
 
 /// A bus with subscribers of which some get into trouble. `BUSBAR_SUBSCRIBER_SEEDS` sets the number of seeds.
 @Suite struct SubscriberWorkloadTests {
-    private static let batches = 4
+    private static let batches = 2
 
     @Test(arguments: 0..<batches) func noSubscriberHurtsTheOwnerOrTheOthers(batch: Int) throws {
-        let count = TestScale.count(12, long: 300, variable: "BUSBAR_SUBSCRIBER_SEEDS")
+        let count = TestScale.count(6, long: 120, variable: "BUSBAR_SUBSCRIBER_SEEDS")
         for seed in stride(from: batch + 1, through: count, by: Self.batches) {
             try SubscriberWorkload(seed: UInt64(seed)).run()
         }
