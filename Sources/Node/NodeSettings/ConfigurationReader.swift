@@ -282,11 +282,11 @@ private enum WholeNumber {
             self = .misspelt("without the zero at its beginning: \(plain.isEmpty ? "0" : plain)")
         } else if isDecimal, text.first != "_" {
             self = Int(digits).map(Self.number) ?? .unreadable
-        } else if text.contains(":"), let number = node.int {
+        } else if text.contains(":"), let number = node.wholeNumber {
             // YAML 1.1 reads a number to the base of 60.
             self = .misspelt("without a colon, as one number such as \(number)")
         } else {
-            self = node.int.map(Self.number) ?? .unreadable
+            self = node.wholeNumber.map(Self.number) ?? .unreadable
         }
     }
 }

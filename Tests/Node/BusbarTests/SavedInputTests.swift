@@ -107,6 +107,12 @@ import Testing
         #expect(Self.problems(changed) == (problem.map { [$0] } ?? []))
     }
 
+    @Test(arguments: ["1" + String(repeating: ":00", count: 11), "999999999999999999:00:00"])
+    func aNumberInBase60ThatOverflowsIsRefused(number: String) {
+        let problems = Self.problems(Self.node + "\nstopTimeoutSeconds: \(number)")
+        #expect(problems.count == 1 && problems.allSatisfy { $0.contains("stopTimeoutSeconds must be") })
+    }
+
     @Test func aMissingCertificateMakesNoOtherKeyUnknown() {
         let text = Self.peer.replacing("central-1.pem", with: "missing.pem")
             .replacing("port: 42322", with: "port: 42322\n  accountEventsPerSecond: 100")

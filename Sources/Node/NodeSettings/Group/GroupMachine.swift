@@ -64,8 +64,8 @@ package struct GroupMachine: Sendable {
         let root: Node = try ConfigurationFile.root(of: text, file: file)
         guard root["group"]?["cells"]?.sequence?.compactMap(\.string) != cells else { return false }
         let port: Int =
-            try root["group"]?["port"]?.int
-            ?? Int(GroupPorts(of: name, first: name, firstPeerPort: root["peers"]?["port"]?.int ?? 0).api)
+            try root["group"]?["port"]?.wholeNumber
+            ?? Int(GroupPorts(of: name, first: name, firstPeerPort: root["peers"]?["port"]?.wholeNumber ?? 0).api)
         let line: String = GroupSettings(cells: cells, port: port).line
         let ended: String = text.utf8.last == 0x0A ? text : text + "\n"
         let section: Regex<Substring> = #/^group *:.*\n(?:[ \t].*\n)*/#.anchorsMatchLineEndings()

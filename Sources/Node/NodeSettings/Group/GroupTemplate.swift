@@ -35,12 +35,12 @@ package struct GroupTemplate {
     }
 
     package func ports(of cell: String) throws -> GroupPorts {
-        try GroupPorts(of: cell, first: machine.name, firstPeerPort: root["peers"]?["port"]?.int ?? 0)
+        try GroupPorts(of: cell, first: machine.name, firstPeerPort: root["peers"]?["port"]?.wholeNumber ?? 0)
     }
 
     /// Refuses more cells than the memory of the machine can hold.
     package func requireMemory(for count: Int) throws {
-        let megabytes: Int = root["memoryMegabytes"]?.int ?? NodeConfiguration.machineMemory.totalBytes >> 20
+        let megabytes: Int = root["memoryMegabytes"]?.wholeNumber ?? NodeConfiguration.machineMemory.totalBytes >> 20
         let least: Int = GroupSettings.leastMemoryBytes >> 20
         guard megabytes / count < least else { return }
         throw JoinFailure(
@@ -53,7 +53,7 @@ package struct GroupTemplate {
         let host: String = root["peers"]?["host"]?.string ?? "127.0.0.1"
         let listeners: [Node] = root["listeners"]?.sequence.map(Array.init) ?? []
         let sections: [Node] = ["admin", "monitoring", "webhooks", "enrollment"].compactMap { root[$0] }
-        let taken: [Int] = (listeners + sections).compactMap { $0["port"]?.int }
+        let taken: [Int] = (listeners + sections).compactMap { $0["port"]?.wholeNumber }
         for cell in cells {
             let block: GroupPorts = try ports(of: cell)
             var needed: [UInt16] = [block.api]
@@ -63,7 +63,8 @@ package struct GroupTemplate {
             }
             let clash: UInt16? =
                 needed.first { taken.contains(Int($0)) }
-                ?? (cell != machine.name && root["gossip"]?["port"]?.int == Int(block.gossip) ? block.gossip : nil)
+                ?? (cell != machine.name && root["gossip"]?["port"]?.wholeNumber == Int(block.gossip)
+                    ? block.gossip : nil)
             if let clash { throw JoinFailure("cell \(cell) needs port \(clash), which \(machine.name) has already") }
             let problems: [String] = AddressCheck.takenPorts(of: needed.map { .init(host: host, port: Int($0)) })
             if let problem = problems.first { throw JoinFailure("cell \(cell) \(problem)") }
