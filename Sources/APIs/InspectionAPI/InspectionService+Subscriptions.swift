@@ -97,7 +97,7 @@ extension InspectionService {
         var output: JSONObject = [
             "id": .string(target.id), "target": .string(target.arn),
             "state": rule.state == .disabled ? "disabled" : "active",
-            "waiting": .integer(router.targets.delivery.backlog(of: target.key).count),
+            "waiting": .integer(router.targets.waiting(forSubscriber: target.key)),
         ]
         output["role"] = target.definition["RoleArn"]
         output["deadLetterQueue"] = target.definition["DeadLetterConfig"]?.object?["Arn"]

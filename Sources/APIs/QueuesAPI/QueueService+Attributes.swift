@@ -70,13 +70,16 @@ extension QueueService {
             fault: { access.fault(inPolicy: $0, work: request.call.work) }
         )
         if let expected = request.call.input["ExpectedPolicy"] {
-            guard let text = expected.string, changes.count == 1, changes[0].name == "Policy" else {
+            // The changes also have what the queue's other attributes imply.
+            guard let text = expected.string, request.fields.count == 1,
+                let change = changes.first(where: { $0.name == "Policy" })
+            else {
                 throw AWSError(
                     .invalidParameterValue,
                     "ExpectedPolicy is a text, and needs Policy as the only attribute."
                 )
             }
-            return replacePolicy(of: queue.key, expecting: text, by: changes[0], reply)
+            return replacePolicy(of: queue.key, expecting: text, by: change, reply)
         }
         if try authorizeRedrive(changes, of: queue.key, request.access) {
             // Otherwise the caller could read the messages in a dead-letter queue of its own.

@@ -9,17 +9,19 @@ extension SubscriptionCommand {
     struct Grantee: ParsableArguments {
         @Argument(help: "The name or the ARN of your bus.")
         var bus: String
-        @Option(help: ArgumentHelp("The account of the subscriber.", valueName: "id"))
-        var account: String?
-        @Option(help: ArgumentHelp("All accounts of an organization, such as o-a1b2c3.", valueName: "id"))
-        var organization: String?
+        @Option(help: ArgumentHelp("The account of a subscriber. Can be repeated.", valueName: "id"))
+        var account: [String] = []
+        @Option(
+            help: ArgumentHelp("All accounts of an organization, such as o-a1b2c3. Can be repeated.", valueName: "id")
+        )
+        var organization: [String] = []
 
         func validate() throws {
-            guard (account == nil) != (organization == nil) else {
+            guard account.isEmpty != organization.isEmpty else {
                 throw ValidationError("Give either --account or --organization.")
             }
-            if let account, AccountID(account) == nil { throw ValidationError("--account takes 12 digits.") }
-            if let organization, organization.wholeMatch(of: /o-[A-Za-z0-9_\-]{1,64}/) == nil {
+            if account.contains(where: { AccountID($0) == nil }) { throw ValidationError("--account takes 12 digits.") }
+            if organization.contains(where: { $0.wholeMatch(of: /o-[A-Za-z0-9_\-]{1,64}/) == nil }) {
                 throw ValidationError("--organization takes the ID of an organization, such as o-a1b2c3.")
             }
             guard BusAddress(arn: bus) != nil || bus.wholeMatch(of: /[A-Za-z0-9._\-]+/) != nil else {
@@ -27,7 +29,7 @@ extension SubscriptionCommand {
             }
         }
 
-        func grant(_ options: SubscriptionChangeOptions) throws -> SubscriberGrant {
+        func grants(_ options: SubscriptionChangeOptions) throws -> [SubscriberGrant] {
             let given: BusAddress? = BusAddress(arn: bus)
             let calls: SubscriptionCalls = try options.calls(in: given?.region)
             let address: BusAddress = given ?? BusAddress(region: calls.region, account: calls.account, name: bus)
@@ -36,13 +38,13 @@ extension SubscriptionCommand {
                     "Only account \(address.account) can change the policy of this bus, and you are \(calls.account). Check --profile."
                 )
             }
-            guard account != calls.account.description else {
+            guard !account.contains(calls.account.description) else {
                 throw SubscriptionFailure(
                     "\(calls.account) is your own account. Give that of the subscriber, or check --profile."
                 )
             }
-            let kind: SubscriberGrant.Kind = account == nil ? .organization : .account
-            return SubscriberGrant(kind: kind, id: account ?? organization ?? "", bus: address, calls: calls)
+            let kind: SubscriberGrant.Kind = account.isEmpty ? .organization : .account
+            return (account + organization).map { SubscriberGrant(kind: kind, id: $0, bus: address, calls: calls) }
         }
     }
 
@@ -58,7 +60,7 @@ extension SubscriptionCommand {
         @OptionGroup var grantee: Grantee
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { try grantee.grant(options).allow() }
+        func run() throws { for grant in try grantee.grants(options) { try grant.allow() } }
     }
 
     struct Disallow: ParsableCommand {
@@ -70,7 +72,7 @@ extension SubscriptionCommand {
         @OptionGroup var grantee: Grantee
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { try grantee.grant(options).disallow() }
+        func run() throws { for grant in try grantee.grants(options) { try grant.disallow() } }
     }
 
     struct WhenFull: ParsableCommand {

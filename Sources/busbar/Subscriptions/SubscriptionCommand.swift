@@ -108,7 +108,9 @@ struct SubscriptionCommand: ParsableCommand {
                 output["letters"] = .array(sum.groups.map(JSONValue.object))
                 output["isCut"] = .bool(sum.isCut)
                 if sum.isCut { lines.append("The first \(sum.seen) dead letters:") }
-                lines += sum.groups.isEmpty ? ["There are no dead letters."] : sum.lines(account: nil, now: .system)
+                lines +=
+                    sum.groups.isEmpty
+                    ? ["The owner keeps no dead letters for you."] : sum.lines(account: nil, now: .system)
             }
             options.show(output, as: lines)
         }

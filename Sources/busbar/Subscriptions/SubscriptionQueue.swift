@@ -84,6 +84,13 @@ extension SubscriptionParts {
         ["ArnEquals": .object(["aws:SourceArn": .strings([outerRule.arn, innerRule.arn])])]
     }
 
+    /// The dead-letter queues of a name. A rule needs its queue in its own region, so there are two if the regions differ.
+    func letterQueues(named name: String?) -> [SubscriptionQueue] {
+        guard let name else { return [] }
+        let places: [SubscriptionCalls] = away.region == home.region ? [home] : [home, away]
+        return places.map { SubscriptionQueue(name: name, calls: $0) }
+    }
+
     /// The subscriber's queue that a target has for dead letters.
     func letterQueue(of target: JSONObject?) -> SubscriptionQueue? {
         guard let text: String = target?["DeadLetterConfig"]?.object?["Arn"]?.string, let arn = ARN(text) else {

@@ -58,7 +58,9 @@ struct SubscriptionRemoval {
     private func deleteInbox(_ local: SubscriptionParts.Local) throws {
         var isRuleGone: Bool = local.rule == nil
         if let rule = local.rule, parts.isOwn(rule.fields) {
-            try parts.letterQueue(of: rule.target)?.stopAdmittingLetters(of: parts)
+            for queue in parts.letterQueues(named: parts.letterQueue(of: rule.target)?.name) {
+                try queue.stopAdmittingLetters(of: parts)
+            }
             try parts.innerRule.delete(rule)
             isRuleGone = !rule.hasOtherTargets
         }

@@ -16,6 +16,7 @@ struct SubscriptionSetup {
     let letters: SubscriptionQueue?
 
     private var home: SubscriptionCalls { parts.home }
+    private var letterQueues: [SubscriptionQueue] { parts.letterQueues(named: letters?.name) }
 
     func run() throws {
         let outer: SubscriptionRule.State? = try onOwnersBus { try readOuterRule() }
@@ -44,7 +45,7 @@ struct SubscriptionSetup {
         // A rule without a target gets no events. If the owner refuses it, nothing is left behind.
         if outer == nil { try onOwnersBus { try parts.outerRule.put(rule.adding(["OnlyIfNew": true])) } }
         let prepared: SubscriptionReceiver.Prepared = try receiver.prepare(for: parts, local)
-        try letters?.createIfMissing()
+        for queue in letterQueues { try queue.createIfMissing() }
         if local.inbox == nil {
             try home.change(.events, "CreateEventBus", parts.named.adding(["Description": parts.mark]))
         }
@@ -57,7 +58,8 @@ struct SubscriptionSetup {
                 try parts.outerRule.put(rule.adding(["State": outer.fields["State"] ?? "ENABLED"]))
             }
             // Always, because this also repairs a role binding that is void or missing.
-            try parts.outerRule.put(target: target(["Arn": .string(parts.inbox.arn)], replacing: outer?.target))
+            let inbox: JSONObject = ["Arn": .string(parts.inbox.arn)]
+            try parts.outerRule.put(target: target(inbox, replacing: outer?.target, letters: letterQueues.last))
         }
         if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try putRolePolicy(grants) }
         try receiver.deleteLeftovers(of: parts, local)
@@ -164,17 +166,18 @@ struct SubscriptionSetup {
             try parts.innerRule.put(["EventPattern": Self.everyEvent, "Description": parts.mark, "OnlyIfNew": true])
         }
         if let former = parts.letterQueue(of: present?.target), former.name != letters?.name {
-            try former.stopAdmittingLetters(of: parts)
+            for queue in parts.letterQueues(named: former.name) { try queue.stopAdmittingLetters(of: parts) }
         }
-        let wanted: JSONObject = target(fields, replacing: present?.target)
+        let wanted: JSONObject = target(fields, replacing: present?.target, letters: letters)
         if !JSONValue.object(wanted).isEquivalent(to: .object(present?.target ?? [:])) {
             try parts.innerRule.put(target: wanted)
         }
-        try letters?.admitLetters(of: parts)
+        for queue in letterQueues { try queue.admitLetters(of: parts) }
     }
 
     /// Keeps what the user has added to a target, such as a retry policy or an input transformer.
-    private func target(_ fields: JSONObject, replacing present: JSONObject?) -> JSONObject {
+    private func target(_ fields: JSONObject, replacing present: JSONObject?, letters: SubscriptionQueue?) -> JSONObject
+    {
         var target: JSONObject = present ?? ["Id": SubscriptionParts.targetID]
         if target["Arn"] != fields["Arn"] {
             target["SqsParameters"] = nil

@@ -40,7 +40,9 @@ enum SubscriptionText {
             "target \(text(target["id"])): \(text(target["state"]))", "  bus      \(text(target["target"]))",
             "  role     \(text(target["role"]))", "  waiting  \(target["waiting"]?.integer ?? 0)",
         ]
-        if let queue = target["deadLetterQueue"]?.string { lines.append("  letters  \(queue)") }
+        if let queue = target["deadLetterQueue"]?.string {
+            lines.append("  letters  \(queue); `busbar dlq peek` shows them")
+        }
         if let choice = target["whenFull"]?.string { lines.append("  if full  \(choice)") }
         if let since = target["laggingSince"]?.integer {
             lines.append("  lagging  for \(ShortText.age(since, now: now))")
@@ -71,5 +73,6 @@ enum SubscriptionText {
 
     private static func state(of target: JSONObject) -> String {
         text(target["state"]) + (target["guardrail"]?.string.map { " \($0)" } ?? "")
+            + (target["laggingSince"] == nil ? "" : ", lagging")
     }
 }

@@ -292,6 +292,26 @@ def test_a_user_with_the_documented_actions_subscribes_to_the_default_bus_of_ano
     assert events.list_rules()["Rules"] == [] and inventory(team) == {"queue orders"}
 
 
+def test_each_region_has_a_dead_letter_queue_and_one_may_have_a_key(node):
+    team, owner = Tenant(node, A), Tenant(node, B)
+    bus = f"arn:aws:events:eu-west-1:{B}:event-bus/default"
+    allowed = command(owner, "allow", bus, "--account", A, "--account", C)
+    assert f"{A} can now" in allowed and f"{C} can now" in allowed
+    key = team.client("kms").create_key()["KeyMetadata"]["Arn"]
+    team.client("sqs").create_queue(QueueName="dead", Attributes={"KmsMasterKeyId": key})
+    create(team, "far", "--queue", "orders", "--dead-letter-queue", "dead", bus=bus)
+
+    def client(tenant, service):
+        return boto3.client(service, "eu-west-1", endpoint_url=tenant.origin, aws_access_key_id=tenant.key[0], aws_secret_access_key=tenant.key[1])
+
+    team.client("iam").delete_role_policy(RoleName="subscription-far", PolicyName="subscription")
+    client(owner, "events").put_events(Entries=[{"Source": "shop", "DetailType": "order", "Detail": '{"order": 7}'}])
+    assert json.loads(receive(client(team, "sqs"), "dead")["Body"])["detail"] == {"order": 7}
+    command(team, "delete", "far", "--bus", bus)
+    for sqs in (team.client("sqs"), client(team, "sqs")):
+        assert "Policy" not in sqs.get_queue_attributes(QueueUrl="dead", AttributeNames=["All"])["Attributes"]
+
+
 def test_the_demonstration_repairs_one_of_two_subscribers(workspace):
     script = 'set -euo pipefail; for name in common demonstration subscribers; do . "$1/$name.sh"; done; demonstrate_subscribers "$2"'
     child = workspace.run("bash", "-c", script, "run", pages.ROOT / "deploy/lib", BUSBAR, BUSBAR_AWS=AWS, TMPDIR=harness.WORK)

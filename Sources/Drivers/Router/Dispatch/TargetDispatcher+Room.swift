@@ -28,6 +28,12 @@ extension TargetDispatcher {
         }
         return others
     }
+
+    /// The number of deliveries that wait for a subscriber's target, including those of its earlier revisions.
+    package func waiting(forSubscriber target: UInt64) -> Int {
+        let earlier: [UInt64] = context.catalog.state.revision(target).map(retired.earlier) ?? []
+        return (earlier + [target]).reduce(0) { $0 + delivery.backlog(of: $1).count }
+    }
 }
 
 /// Target revisions that no rule has any more.
@@ -37,7 +43,7 @@ extension TargetDispatcher {
     package func retireUnused() {
         let state = context.catalog.state
         for key in context.catalog.takeNewlyRetired() {
-            retired.add(key, refusesNew ? state.revision(key) : nil)
+            retired.add(key, refusesNew || subscriber(of: key) != nil ? state.revision(key) : nil)
             alertSuccessors(of: key)
         }
         for key in retired.next() { forgetIfRetired(key) }
@@ -81,7 +87,7 @@ package struct RetiredRevisions {
     /// All revisions in the order in which they are looked at, from `position` on. Some may be gone.
     private(set) var line: [UInt64] = []
     private var position = 0
-    /// The revisions that share the queue limits of their replacement, by their target.
+    /// The revisions whose deliveries count for their replacement, by their target.
     private var byPlace: [Place: [UInt64]] = [:]
 
     var count: Int { keys.count }
@@ -94,7 +100,7 @@ package struct RetiredRevisions {
         keys.contains(revision.target.key) ? [] : byPlace[Place(revision)] ?? []
     }
 
-    /// Adds a revision. It is given if it shares the limits of its replacement.
+    /// Adds a revision. It is given if its deliveries count for its replacement.
     mutating func add(_ key: UInt64, _ revision: TargetRevision?) {
         guard keys.insert(key).inserted else { return }
         new.append(key)

@@ -26,8 +26,10 @@ package enum SubscriberCheck {
                 "subscriber \(subscriber) has lagged since \(CivilTime(router.clock.wallTime(of: since)).iso8601), and "
                 + "\(backlog.count) events with \(backlog.bytes >> 10) KB wait for it; the bus \(revision.bus.name) "
                 + "refuses events once account \(owner) has filled \(limit)"
+            let isDeleted: Bool = router.catalog.state.rule(revision.rule, on: revision.bus) == nil
             let remedy: String =
-                "Repair the subscriber, or let it give way. The owner of the bus runs: "
+                "Repair the subscriber, or let it give way. The owner of the bus "
+                + (isDeleted ? "creates a disabled rule with the name of this deleted one, and runs: " : "runs: ")
                 + "busbar subscription when-full \(revision.ruleARN) \(WhenFull.dropOldest.rawValue)"
             return Finding(.warning, "subscribers", revision.ruleARN, problem, remedy: remedy)
         }

@@ -54,6 +54,16 @@ import Testing
         #expect(try scene.described()["missing"] == nil)
     }
 
+    @Test func theBacklogIsStillShownAfterTheTargetHasChanged() throws {
+        let scene = stuck()
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 5)
+        scene.setSuspended(false)
+        scene.must("events:PutTargets", scene.target(nil, letterQueue("q", of: scene)))
+        let waiting = try scene.described()["waiting"]?.integer
+        #expect(scene.received.isEmpty && waiting == publisher.accepted.count)
+    }
+
     @Test func aSubscriberThatIsAwayLosesNothingWhileThereIsRoom() throws {
         let scene = stuck(.twoCells)
         let publisher = Publisher(scene)

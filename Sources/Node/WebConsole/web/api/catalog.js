@@ -10,9 +10,10 @@ const mostPages = 10;
  * An ARN in the signed-in account.
  * @param {string} service
  * @param {string} resource
+ * @param {string} [region]
  */
-export function ownArn(service, resource) {
-  const { user, region, account } = tenant();
+export function ownArn(service, resource, region = tenant().region) {
+  const { user, account } = tenant();
   return `arn:${user.split(":")[1]}:${service}:${service === "iam" ? "" : region}:${account}:${resource}`;
 }
 

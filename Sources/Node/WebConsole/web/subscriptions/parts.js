@@ -111,9 +111,18 @@ export async function deleteWebhook(changes, parts, local) {
   await deleteConnection(changes, parts, local);
 }
 
-/** @param {string} QueueUrl Its name. */
-export const queueAttributes = async (QueueUrl) =>
-  (await read("sqs", "GetQueueAttributes", { QueueUrl, AttributeNames: ["All"] }))?.Attributes;
+/**
+ * @param {string} QueueUrl Its name.
+ * @param {string} [region]
+ */
+export const queueAttributes = async (QueueUrl, region) =>
+  (await read("sqs", "GetQueueAttributes", { QueueUrl, AttributeNames: ["All"] }, region))?.Attributes;
+
+/**
+ * The regions with a dead-letter queue, because each rule needs one in its own region.
+ * @param {Parts} parts
+ */
+export const letterRegions = ({ inner, outer }) => [...new Set([regionOf(inner), regionOf(outer)])];
 
 /**
  * The name of the subscriber's queue that a target has for dead letters.
@@ -134,7 +143,18 @@ export function letterQueueOf(target) {
  */
 export async function admitLetters(changes, parts, queue, isAdmitted) {
   if (!queue) return;
-  const send = { ...allowRules, Action: "sqs:SendMessage", Resource: ownArn("sqs", queue) };
+  for (const region of letterRegions(parts)) await admitLettersIn(region, changes, parts, queue, isAdmitted);
+}
+
+/**
+ * @param {string} region
+ * @param {Changes} changes
+ * @param {Parts} parts
+ * @param {string} queue
+ * @param {boolean} isAdmitted
+ */
+async function admitLettersIn(region, changes, parts, queue, isAdmitted) {
+  const send = { ...allowRules, Action: "sqs:SendMessage", Resource: ownArn("sqs", queue, region) };
   const letters = { Sid: parts.Name, ...send, Condition: parts.fromItsRules };
   // A queue without a policy accepts the rules of its account. Its first policy must not end that.
   const own = {
@@ -143,12 +163,12 @@ export async function admitLetters(changes, parts, queue, isAdmitted) {
     Condition: { StringEquals: { "aws:SourceAccount": tenant().account } },
   };
   await untilCurrent(async () => {
-    const policy = new EditedPolicy((await queueAttributes(queue))?.Policy);
+    const policy = new EditedPolicy((await queueAttributes(queue, region))?.Policy);
     if (policy.has(letters) === isAdmitted) return;
     const rest = policy.statements.filter((one) => !isEquivalent(one, letters));
     if (isAdmitted) policy.statements = [...(rest.length > 0 ? rest : [own]), letters];
     else policy.statements = isEquivalent(rest, own) ? [] : rest;
     const input = { QueueUrl: queue, Attributes: { Policy: policy.text }, ExpectedPolicy: policy.original };
-    await changes.make("sqs", "SetQueueAttributes", input);
+    await changes.make("sqs", "SetQueueAttributes", input, region);
   });
 }

@@ -40,11 +40,12 @@ export async function checkReceiver({ function: FunctionName, connection }) {
  * Returns the attributes of a queue that has existed.
  * @param {Changes} changes
  * @param {string} QueueName
+ * @param {string} [region]
  */
-export async function ensureQueue(changes, QueueName) {
-  const present = await queueAttributes(QueueName);
+export async function ensureQueue(changes, QueueName, region) {
+  const present = await queueAttributes(QueueName, region);
   const Attributes = QueueName.endsWith(".fifo") ? { FifoQueue: "true", ContentBasedDeduplication: "true" } : undefined;
-  if (!present) await changes.make("sqs", "CreateQueue", { QueueName, Attributes });
+  if (!present) await changes.make("sqs", "CreateQueue", { QueueName, Attributes }, region);
   return present;
 }
 

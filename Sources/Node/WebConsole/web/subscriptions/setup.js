@@ -9,6 +9,7 @@ import {
   deleteConnection,
   deleteWebhook,
   letterQueueOf,
+  letterRegions,
   ownName,
   readLocal,
   readRule,
@@ -128,12 +129,12 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   const putTarget = ({ Name: Rule, EventBusName }, target) =>
     changes.make("events", "PutTargets", { Rule, EventBusName, Targets: [target] }, EventBusName.split(":")[3]);
   // This keeps what the user has added to a target, such as a retry policy or an input transformer.
-  /** @param {Fields} fields @param {Fields} [present] */
-  const targetWith = (fields, present = { Id: ownName }) => ({
+  /** @param {import("./parts.js").RuleName} rule @param {Fields} fields @param {Fields} [present] */
+  const targetWith = (rule, fields, present = { Id: ownName }) => ({
     ...present,
     ...(present.Arn !== fields.Arn && { SqsParameters: undefined, HttpParameters: undefined, ...fields }),
     RoleArn: parts.role,
-    DeadLetterConfig: letters ? { Arn: ownArn("sqs", letters) } : undefined,
+    DeadLetterConfig: letters ? { Arn: ownArn("sqs", letters, regionOf(rule)) } : undefined,
   });
 
   const rule = await onOwnersBus(parts, readOuterRule(parts));
@@ -147,14 +148,15 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   // A rule without a target gets no events. If the owner refuses it, nothing is left behind.
   if (!rule) await onOwnersBus(parts, putRule(outer, { EventPattern, OnlyIfNew: true }));
   const prepared = await prepareReceiver(changes, parts, local, receiver);
-  if (letters) await ensureQueue(changes, letters);
+  if (letters) for (const region of letterRegions(parts)) await ensureQueue(changes, letters, region);
   if (!local.inbox) await changes.make("events", "CreateEventBus", { Name, Description });
   const grants = [allowing("events:PutEvents", parts.inbox), ...prepared.grants];
   const held = await putRole(changes, parts, local.role, grants);
 
   if (!local.rule) await putRule(inner, { EventPattern: everyEvent, OnlyIfNew: true });
   // A dead-letter queue has the subscription's statement only while this target names it, so a later run can find it.
-  const [target, former] = [targetWith(prepared.fields, local.rule?.target), letterQueueOf(local.rule?.target)];
+  const target = targetWith(inner, prepared.fields, local.rule?.target);
+  const former = letterQueueOf(local.rule?.target);
   if (former !== letters) await admitLetters(changes, parts, former, false);
   if (!isEquivalent(target, local.rule?.target)) await putTarget(inner, target);
   await admitLetters(changes, parts, letters, true);
@@ -162,7 +164,7 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   if (rule && rule.EventPattern !== EventPattern)
     await onOwnersBus(parts, putRule(outer, { EventPattern, State: rule.State }));
   // Always, because this also repairs a role binding that is void or missing.
-  await onOwnersBus(parts, putTarget(outer, targetWith({ Arn: parts.inbox }, rule?.target)));
+  await onOwnersBus(parts, putTarget(outer, targetWith(outer, { Arn: parts.inbox }, rule?.target)));
   if (!isEquivalent(held, grants)) await putRolePolicy(changes, Name, grants);
   if (!receiver.url) await deleteWebhook(changes, parts, local);
   else if (receiver.connection && receiver.connection !== Name) await deleteConnection(changes, parts, local);
