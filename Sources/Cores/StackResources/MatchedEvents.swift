@@ -8,7 +8,6 @@ package struct MatchedEvents {
     private typealias Branch = [[UInt8]: Set<ValueMatcher>]
 
     package static var all: MatchedEvents { MatchedEvents(source: .object(JSONObject()), branches: [[:]]) }
-    package static var none: MatchedEvents { MatchedEvents(source: .bool(false), branches: []) }
 
     private static let maximumPairs: Int = 10_000
 
@@ -49,27 +48,11 @@ package struct MatchedEvents {
         }
     }
 
-    /// Whether each pair of branches has a field with different plain strings. Only an event with an array there can match both.
-    package func excludes(_ other: MatchedEvents) -> Bool {
-        if branches == [] || other.branches == [] { return true }
-        guard let own = branches, let others = other.branches, own.count * others.count <= Self.maximumPairs else {
-            return false
-        }
-        return own.allSatisfy { (fields: Branch) -> Bool in
-            others.allSatisfy { $0.contains { Self.areDifferentStrings($0.value, fields[$0.key]) } }
-        }
-    }
-
     /// For patterns that differ at most in the order of their members. It counts if a field is named twice, as beside and within `$or`.
     package static func orderMatters(_ one: JSONValue?, _ other: JSONValue?) -> Bool {
         guard let one, let other, one != other else { return false }
         let first: MatchedEvents = MatchedEvents(pattern: one)
         let second: MatchedEvents = MatchedEvents(pattern: other)
         return !first.covers(second) || !second.covers(first)
-    }
-
-    private static func areDifferentStrings(_ one: Set<ValueMatcher>, _ other: Set<ValueMatcher>?) -> Bool {
-        guard let other, one.isDisjoint(with: other) else { return false }
-        return one.union(other).allSatisfy { if case .string = $0 { true } else { false } }
     }
 }

@@ -16,11 +16,8 @@ package struct ResourceSite {
     package var callerARN: String
     /// What the stack still needs. An update or a deletion does not remove these.
     package var keptParts: SharedParts = SharedParts()
-    /// Whether an update may remove a target, a tag or a policy before it adds the next one, if a quota has no capacity for both,
-    /// and whether a role may lose its Deny before it is deleted.
+    /// Whether an update may remove a target, a tag or a policy before it adds the next one, if a quota has no capacity for both.
     package var acceptsGaps: Bool = false
-    /// The statements of ``PendingDeny``, by the marks of the new queues and buses.
-    package var pendingDenies: [TextKey: [JSONValue]] = [:]
     /// Copies of a site share them.
     let archives: CodeArchives = CodeArchives()
 
@@ -147,9 +144,6 @@ package protocol ResourceType: Sendable {
     /// The data that a deletion would destroy, such as "3 messages"; nil if there is none.
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String?
 
-    /// Whether a deletion must take a Deny from it while it can still be used.
-    func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool
-
     /// For a resource that counts as deleted, how its owner can still get it back with its data; nil if that is impossible.
     func revival(of identity: ResourceIdentity, at site: ResourceSite) throws(CallFailure) -> String?
 
@@ -158,7 +152,5 @@ package protocol ResourceType: Sendable {
 }
 
 extension ResourceType {
-    package func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool { false }
-
     package func revival(of identity: ResourceIdentity, at site: ResourceSite) throws(CallFailure) -> String? { nil }
 }

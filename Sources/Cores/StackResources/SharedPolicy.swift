@@ -31,9 +31,9 @@ extension SharedPolicy {
         throw CallFailure(.conflict, "Another writer keeps changing the policy.")
     }
 
-    func replacePendingDenies(with awaited: [JSONValue]) throws(CallFailure) {
+    func removePendingDenies() throws(CallFailure) {
         try edit { (present: PolicyStatements) throws(CallFailure) -> PolicyStatements in
-            try present.replacingPendingDenies(with: awaited)
+            present.removing(where: \.isPendingDeny)
         }
     }
 }

@@ -69,12 +69,11 @@ extension TableDrivenType {
         )
     }
 
-    package func createByTable(_ spec: ResourceSpec, adding fields: JSONObject = [:], at site: ResourceSite)
+    package func createByTable(_ spec: ResourceSpec, at site: ResourceSite)
         throws(CallFailure) -> ResourceIdentity
     {
         var input: JSONObject = request(for: try schema.restoringSecrets(in: spec.properties, from: [:]).withoutBlanks)
         input["Tags"] = row.tags?.form.json(spec.markedTags)
-        input.members += fields.members
         adjust(request: &input, live: nil)
         try site.caller.perform(row.service, row.create, input)
         return try settledIdentity(of: spec, at: site)

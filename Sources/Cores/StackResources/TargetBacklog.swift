@@ -6,12 +6,8 @@ package struct TargetBacklogs {
     package struct Target {
         package let arn: String
         package let count: Int
-        /// When the oldest event was accepted; nil if that is unknown.
-        package let oldest: Int?
     }
 
-    /// In milliseconds, by the node's clock.
-    package let time: Int
     package let targets: [Target]
     /// False if there are more than 50, or if the caller may not see some.
     package let isComplete: Bool
@@ -20,18 +16,16 @@ package struct TargetBacklogs {
 extension ResourceSite {
     package func targetBacklogs() throws(CallFailure) -> TargetBacklogs {
         let output: JSONObject = try caller.call(.inspect, "GetMap", ["limit": 1])
-        guard let time = output["time"]?.integer, let problems = output["problems"]?.array else {
+        guard let problems = output["problems"]?.array else {
             throw CallFailure(.uncertain, "GetMap returns no problems.")
         }
         let targets: [TargetBacklogs.Target] = problems.compactMap(\.object).map {
             TargetBacklogs.Target(
                 arn: $0["target"]?.string ?? "",
-                count: $0["waiting"]?.integer ?? 0,
-                oldest: $0["oldest"]?.integer
+                count: $0["waiting"]?.integer ?? 0
             )
         }
         return TargetBacklogs(
-            time: time,
             targets: targets.filter { $0.count > 0 },
             isComplete: output["hasMoreProblems"]?.bool == false
         )

@@ -13,16 +13,9 @@ struct AccessChange {
     /// The managed policies and groups that an identity gains or loses. Each may both allow and deny.
     var addedLinks: [JSONValue] = []
     var removedLinks: [JSONValue] = []
-    /// The parts that differ, of which each takes a call of its own.
-    var documents: Set<TextKey> = []
 
     var addsLink: Bool { !addedLinks.isEmpty }
     var removesLink: Bool { !removedLinks.isEmpty }
-    var mayGrantMore: Bool { addsAllow || removesDeny }
-    var mayGrantLess: Bool { removesAllow || addsDeny }
-
-    /// Whether it involves a Deny, and a part of it may grant what neither all nor none of it does.
-    var mixesDirections: Bool { mayGrantMore && mayGrantLess && (addsDeny || removesDeny) }
 
     /// Whether another change may have to wait for it.
     var restricts: Bool { addsDeny || removesAllow || addsLink || removesLink }
@@ -42,7 +35,6 @@ struct AccessChange {
         removesDeny = removesDeny || other.removesDeny
         addedLinks += other.addedLinks
         removedLinks += other.removedLinks
-        documents.formUnion(other.documents)
     }
 
     private func needs(_ other: AccessChange) -> Bool {
@@ -52,11 +44,6 @@ struct AccessChange {
 }
 
 extension AccessChange {
-    init(uniting changes: [AccessChange]) {
-        self.init()
-        for change in changes { formUnion(change) }
-    }
-
     init(of type: String, from former: JSONObject, to wanted: JSONObject) {
         self.init()
         guard Activity.hasStatements(type) else { return }
@@ -68,21 +55,6 @@ extension AccessChange {
         removesAllow = removed.hasAllow
         removesDeny = removed.hasDeny
         removedLinks = removed.links
-        documents = Self.documents(in: wanted, beyond: former).union(Self.documents(in: former, beyond: wanted))
-    }
-
-    private static func documents(in properties: JSONObject, beyond other: JSONObject) -> Set<TextKey> {
-        var found: Set<TextKey> = []
-        for member in properties.members where !Route.labels.contains(member.key) && other[member.key] != member.value {
-            guard let elements = member.value.array else {
-                found.insert(TextKey(member.key))
-                continue
-            }
-            for element in elements where other[member.key]?.array?.contains(element) != true {
-                found.insert(TextKey("\(member.key)/\((element.object?["PolicyName"] ?? element).text)"))
-            }
-        }
-        return found
     }
 
     /// What one set of properties has, and another lacks.
@@ -136,13 +108,6 @@ extension Entry {
 
 extension JSONValue {
     var elements: [JSONValue] { array ?? [self] }
-
-    /// The roles with which a resource with these properties acts.
-    var roles: [JSONValue] {
-        guard let object else { return (array ?? []).flatMap(\.roles) }
-        return [object["Role"], object["RoleArn"]].compactMap { $0 }
-            + Route.targetProperties.compactMap { object[$0] }.flatMap(\.roles)
-    }
 
     /// Those of all policies within this value.
     var statements: [JSONValue] {

@@ -49,17 +49,6 @@ struct Wanted {
         }
     }
 
-    /// With other properties in place of those of `settings`. The ones that differ have no secrets.
-    func replacingProperties(with properties: JSONObject) -> Wanted {
-        var result: Wanted = self
-        result.settings.properties = properties
-        result.known = properties
-        for member in properties.members where member.value == settings.properties[member.key] {
-            result.known[member.key] = known[member.key]
-        }
-        return result
-    }
-
     /// The properties that differ, or may.
     func changes(from former: Settings) -> [String] {
         settings.changes(from: former).filter { !unknown.contains($0) } + unknown

@@ -49,20 +49,7 @@ extension Entry {
     }
 
     /// For a policy with a Deny: whether it is attached to the resource, or names it.
-    func hasDeny(for entry: Entry) -> Bool { isPolicy(of: entry) || LingeringDenies(for: [entry]).isNamed(by: self) }
-
-    /// Whether a Deny of it names a function or a bus. What waits for a function, and the kept letters of a bus, outlast their deletion.
-    func protectsRemains(of entry: Entry) -> Bool {
-        (entry.type == Activity.function || entry.type == "AWS::Events::EventBus") && key != entry.key
-            && !isPolicy(of: entry)
-            && LingeringDenies(for: [entry]).isNamed(by: self)
-    }
-
-    /// The risk of deleting it together with such a Deny.
-    func riskOfRemains(deniedBy policy: Entry) -> String {
-        "Events that wait for \(logicalID), or its dead letters, outlast its deletion, but the Deny that \(policy.logicalID) has for it does not. "
-            + "To avoid that, keep a Deny that spells out its ARN, or let it drain and remove the Deny first."
-    }
+    func hasDeny(for entry: Entry) -> Bool { isPolicy(of: entry) || recordedDenies.contains { $0.names(entry) } }
 
     /// The properties of a policy without these holders in its lists, except those that `wanted` lists too.
     static func omitting(_ holders: Set<TextKey>, from properties: JSONObject, unlessIn wanted: JSONObject)
@@ -91,34 +78,6 @@ extension Entry {
 }
 
 extension [Entry] {
-    /// For resources that are deleted. Policies without a Deny go first, but of several with one, any may limit an Allow of another.
-    func risksOfMixedPolicies() -> [String] {
-        var documents: [TextKey: [JSONValue]] = [:]
-        let holders: Set<TextKey> = Set(compactMap(\.holderKey))
-        for entry in self {
-            for key in Set(entry.holderKeys).subtracting(holders) {
-                documents[key, default: []].append(.object(entry.latest.properties))
-            }
-        }
-        let risks: [String] = documents.sorted { $0.key < $1.key }.compactMap {
-            (key: TextKey, all: [JSONValue]) -> String? in
-            let denying: [JSONValue] = all.filter { !$0.denyStatements.isEmpty }
-            guard denying.count > 1, denying.contains(where: { $0.statements.count > $0.denyStatements.count }) else {
-                return nil
-            }
-            return
-                "Several policies of \(key.wrappedValue.replacing("\n", with: " ")) may have a Deny, and are deleted one by one, "
-                + "so an Allow may outlast its Deny. To avoid that, remove their Allows in an earlier deployment."
-        }
-        // The Deny of a queue limits the Allows of an identity, too.
-        let denying: [Entry] = filter { $0.deniesBeyond(self) }
-        guard risks.isEmpty, denying.count > 1, denying.contains(where: \.mayNeedDeny) else { return risks }
-        return [
-            "\(denying.map(\.logicalID).joined(separator: ", ")) have a Deny, and are deleted one by one, "
-                + "so an Allow may outlast its Deny. To avoid that, remove their Allows in an earlier deployment."
-        ]
-    }
-
     /// A deletion can fail at any resource, and none may then be left without its Denies.
     ///
     /// The policy of a queue or a bus that is not deleted keeps its turn, because IAM rewrites its statements for a deleted principal.
@@ -138,27 +97,6 @@ extension [Entry] {
             denies[entry] && !denies[other] && Activity.grantsAccess(first[other].type)
         }
         return ordered + filter(isLast)
-    }
-}
-
-extension [Step] {
-    /// For steps in the order of their execution: the new queues that can stay closed until their Deny is written.
-    /// A service may check the access to a queue that a resource names, such as a dead-letter queue, so no such resource may come first.
-    var closedQueues: [Entry] {
-        var usedIDs: Set<TextKey> = []
-        var usedNames: Set<TextKey> = []
-        var closed: [Entry] = []
-        for step in self {
-            for queue in step.guardedQueues.flatMap({ id in filter { $0.resource.logicalID == id } }) {
-                let isNamed: Bool = queue.change?.name.map { usedNames.contains(TextKey($0)) } ?? false
-                if !isNamed, !usedIDs.contains(TextKey(queue.resource.logicalID)) { closed.append(queue.entry) }
-            }
-            guard step.mayCheckQueues, !Activity.hasStatements(step.entry.type), step.entry.type != "AWS::Events::Rule"
-            else { continue }
-            usedIDs.formUnion(step.resource.source.dependencies.map { TextKey($0) })
-            usedNames.formUnion(step.namedQueues.map { TextKey($0) })
-        }
-        return closed
     }
 }
 

@@ -28,10 +28,6 @@ final class Deployer {
     private var wave: [Work] = []
     /// The entries of the wave for which no change has been sent yet.
     private var untouched: [TextKey: Prior] = [:]
-    /// The updates that the cleanup completes, because their resources keep a Deny or a filter until the commit.
-    private var postponed: [Work] = []
-    /// The updates that the cleanup completes last, because their resources keep a Deny for what it deletes.
-    private var lingering: [Work] = []
 
     private var site: ResourceSite { run.inspector.site }
 
@@ -46,13 +42,6 @@ final class Deployer {
         do throws(StackRun.Halt) {
             if let conflict = run.recheck(deployment.exports).first {
                 throw Self.failure(run.plan.name, conflict.message)
-            }
-            // Later, the wait could separate a rule from the change of its grants.
-            for step in deployment.steps {
-                try awaitInvocations(
-                    before: step,
-                    mayPostpone: step.filters != nil && deployment.steps.contains(where: step.mayBeSupplied)
-                )
             }
             for step in deployment.steps { try add(step) }
             try runWave()
@@ -99,19 +88,6 @@ final class Deployer {
             guard fixed.isEmpty || recorded.settled == nil else {
                 throw Self.failure(id, "\(fixed.joined(separator: ", ")) needs a replacement that was not planned")
             }
-            if step.access.removesDeny, let kept = keepingDenies(of: recorded, in: wanted.settings.properties) {
-                lingering.append(Work(step: step, wanted: wanted))
-                wanted = wanted.replacingProperties(with: kept)
-            }
-            let properties: JSONObject = wanted.settings.properties
-            if let interim = deployment.handover.interim(of: step, becoming: properties, leaving: leavingHolders) {
-                postponed.append(Work(step: step, wanted: wanted))
-                wanted = wanted.replacingProperties(with: interim)
-            }
-            if let interim = widened(step, from: recorded, to: properties) {
-                postponed.append(Work(step: step, wanted: wanted))
-                wanted = wanted.replacingProperties(with: interim)
-            }
             if step.kind == .compare, wanted.changes(from: recorded.latest).isEmpty { return }
         }
         for key in step.obstacles {
@@ -124,11 +100,6 @@ final class Deployer {
         run.record.entries[step.entry.key] = Self.intent(of: step, wanted.settings, from: recorded ?? step.entry)
         values.set(nil, of: id)
         wave.append(Work(step: step, wanted: wanted))
-    }
-
-    private func widened(_ step: Step, from entry: Entry, to wanted: JSONObject) -> JSONObject? {
-        guard step.filters != nil, deployment.steps.contains(where: step.mayBeSupplied) else { return nil }
-        return FilterChange(of: entry, becoming: wanted)?.interim(for: wanted)
     }
 
     private static func intent(of step: Step, _ settings: Settings, from recorded: Entry) -> Entry {
@@ -149,19 +120,10 @@ final class Deployer {
 
     private func evaluate(_ step: Step) throws(StackRun.Halt) -> Wanted {
         do throws(TemplateErrors) {
-            let known: KnownValues = step.isEarly ? deployment.values.adding(deployment.predictions) : values
-            return try deployment.blueprint.wanted(step.resource, as: step.entry, given: known, at: site)
+            return try deployment.blueprint.wanted(step.resource, as: step.entry, given: values, at: site)
         } catch {
             throw Self.failure(step.resource.logicalID, error.description)
         }
-    }
-
-    /// The cleanup waits for the backlog before the filters that are narrowed only then.
-    private func awaitInvocations(before step: Step, mayPostpone: Bool) throws(StackRun.Halt) {
-        guard step.narrowsRoute || step.changed.contains("DestinationConfig") else { return }
-        guard run.awaitInvocations(needing: step.entry) else { throw .interrupted }
-        guard !mayPostpone, let reason = run.backlog(before: step.entry) else { return }
-        throw run.isInterrupted() ? .interrupted : Self.failure(step.resource.logicalID, reason)
     }
 
     private func runWave() throws(StackRun.Halt) {
@@ -174,29 +136,19 @@ final class Deployer {
         for work in wave {
             guard !run.isInterrupted() else { throw .interrupted }
             let step: Step = work.step
-            try awaitInvocations(before: step, mayPostpone: step.filters != nil && postponedWork(of: step) != nil)
             let identity: ResourceIdentity
             do throws(CallFailure) {
                 identity = try step.kind == .create ? create(work) : update(work)
             } catch {
                 throw failure(step.resource.logicalID, error)
             }
-            if step.kind != .create, !step.isNew || step.reshapesEvents {
-                run.noteChange(of: step.entry, reshaping: step.reshapesEvents)
-            }
             run.record.entries[step.entry.key]?.identity = identity
             // Whatever earlier attempts have added is removed now.
             run.record.entries[step.entry.key]?.attempts = [work.wanted.settings]
             values.set(identity, of: step.resource.logicalID)
-            if postponedWork(of: step) == nil { reportDone(step) }
+            run.report(.done(step.change?.action ?? .update, logicalID: step.resource.logicalID, type: step.entry.type))
         }
         wave = []
-    }
-
-    private func postponedWork(of step: Step) -> Work? { postponed.first { $0.step.entry.key == step.entry.key } }
-
-    private func reportDone(_ step: Step) {
-        run.report(.done(step.change?.action ?? .update, logicalID: step.resource.logicalID, type: step.entry.type))
     }
 
     private func entry(of work: Work) -> Entry {
@@ -252,7 +204,7 @@ final class Deployer {
         let entry: Entry = entry(of: work)
         try run.checkLosses(of: entry, becoming: work.wanted.known)
         let prior: Prior? = untouched.removeValue(forKey: entry.key)
-        let goal: JSONObject = (postponedWork(of: work.step) ?? work).wanted.settings.properties
+        let goal: JSONObject = work.wanted.settings.properties
         let keepsDenying: Bool = entry.denies && !JSONValue.object(goal).denyStatements.isEmpty
         let spared: Set<TextKey> = keepsDenying ? leavingHolders : []
         let wanted: Wanted = work.wanted
@@ -274,17 +226,11 @@ final class Deployer {
         return identity
     }
 
-    /// What the cleanup will delete. That can fail, so these keep their Denies until then.
-    private var leaving: [Entry] {
-        let staying: Set<TextKey> = deployment.skipped.union(deployment.retained)
-            .union(deployment.steps.map(\.entry.key))
-        return run.record.entries.values.filter { !staying.contains($0.key) }
-    }
-
-    private var leavingHolders: Set<TextKey> { Set(leaving.filter { $0.role == .current }.compactMap(\.holderKey)) }
-
-    private func keepingDenies(of entry: Entry, in wanted: JSONObject) -> JSONObject? {
-        LingeringDenies(for: leaving).keeping(from: entry.versions, in: wanted, of: entry.type)
+    /// The queues and identities that leave the stack. They keep their Denies, because they may be retained, or resist deletion.
+    private var leavingHolders: Set<TextKey> {
+        let staying: Set<TextKey> = deployment.skipped.union(deployment.steps.map(\.entry.key))
+        let leaving: [Entry] = run.record.entries.values.filter { $0.role == .current && !staying.contains($0.key) }
+        return Set(leaving.compactMap(\.holderKey))
     }
 
     private func isUnchanged(_ entry: Entry, by work: Work) -> Bool {
@@ -313,11 +259,7 @@ final class Deployer {
         }
         var used: [TextKey: Entry] = [:]
         for step in deployment.steps { used[step.entry.key] = run.record.entries[step.entry.key] }
-        var committed: StackRecord = run.record.committing(deployment, entries: used, outputs: outputs)
-        for work in postponed {
-            committed.entries[work.step.entry.key]?.attempts = [work.wanted.settings]
-            committed.status = .cleaningUp
-        }
+        let committed: StackRecord = run.record.committing(deployment, entries: used, outputs: outputs)
         do throws(CallFailure) {
             try run.lease.write(committed, releasing: committed.status == .deployed)
         } catch {
@@ -394,7 +336,9 @@ final class Deployer {
             try site.persisting { () throws(CallFailure) in
                 let live: LiveResource? = try inspector.sight(entry).live
                 let spec: ResourceSpec = inspector.spec(entry, settings.properties)
-                if let live, step.resource.type.drift(of: live, from: spec).isEmpty { return }
+                if let live, step.resource.type.drift(of: live, from: spec).allSatisfy(step.leftDrift.contains) {
+                    return
+                }
                 try run.checkLosses(of: entry, becoming: revealed)
                 guard try inspector.converge(entry, to: settings, revealed: revealed) == nil,
                     step.entry.type.hasSuffix("Policy"), try inspector.occupant(of: entry, revealed) == nil
@@ -407,50 +351,9 @@ final class Deployer {
         }
     }
 
-    private func complete(_ work: Work) {
-        let entry: Entry = entry(of: work)
-        let inspector: Inspector = run.sparingInspector(for: entry)
-        let identity: ResourceIdentity?
-        do throws(CallFailure) {
-            try run.checkLosses(of: entry, becoming: work.wanted.known)
-            identity = try site.persisting { () throws(CallFailure) -> ResourceIdentity? in
-                try inspector.converge(entry, to: work.wanted.settings, revealed: work.wanted.known)
-            }
-        } catch {
-            return run.leave(entry, "is updated only in part: \(run.describe(error))")
-        }
-        guard let identity else { return run.leave(entry, "was deleted during the deployment") }
-        run.record.entries[entry.key]?.identity = identity
-        run.record.entries[entry.key]?.settled = work.wanted.settings
-        run.record.entries[entry.key]?.attempts = []
-        if postponedWork(of: work.step)?.wanted.settings == work.wanted.settings { reportDone(work.step) }
-    }
-
     private func cleanUp() throws(StackError) {
-        for work in postponed {
-            try run.checkContinuation()
-            if work.step.filters?.narrows == true {
-                try run.requireEndOfInvocations(needing: work.step.entry)
-                if let reason = run.backlog(before: work.step.entry) {
-                    run.leave(work.step.entry, "keeps its former filters: \(reason)")
-                    continue
-                }
-            }
-            complete(work)
-        }
-        // A resource that is updated only in part may still need them.
-        let unused: [Entry] = run.leftovers.isEmpty ? run.record.sortedEntries.filter { $0.role == .unused } : []
+        let unused: [Entry] = run.record.sortedEntries.filter { $0.role == .unused }
         try run.delete(unused)
-        for work in lingering where keepingDenies(of: entry(of: work), in: work.wanted.settings.properties) == nil {
-            try run.checkContinuation()
-            run.record.entries[work.step.entry.key]?.attempts = [work.wanted.settings]
-            do throws(CallFailure) {
-                try run.lease.write(run.record)
-                complete(work)
-            } catch {
-                run.leave(work.step.entry, "is updated only in part: \(run.describe(error))")
-            }
-        }
         if unused.contains(where: { $0.type.hasSuffix("Policy") }) {
             for step in deployment.steps where Activity.sharesPolicies(step.entry.type) {
                 try run.checkContinuation()

@@ -42,6 +42,8 @@ struct Inspector {
 
     var site: ResourceSite
     let names: StackNames
+    /// The properties that were changed outside the stack and stay so, by the key of their entry.
+    var leftDrift: [TextKey: [String]] = [:]
     /// The resources of the stack, by logical id.
     private var resources: [TextKey: [Entry]] = [:]
 
@@ -88,7 +90,13 @@ struct Inspector {
         var entry: Entry = entry
         var result: ResourceIdentity?
         let type: any ResourceType = try type(of: entry)
-        let goal: ResourceSpec = spec(entry, revealed)
+        let left: [String] = leftDrift[entry.key] ?? []
+        let owner: String = names.owner(of: entry)
+        func update(_ live: LiveResource, from had: JSONObject) throws(CallFailure) -> ResourceIdentity {
+            let former: ResourceSpec = ResourceSpec(owner: owner, properties: live.keeping(left, in: had))
+            let goal: ResourceSpec = ResourceSpec(owner: owner, properties: live.keeping(left, in: revealed))
+            return try type.update(live, from: former, to: goal, at: site)
+        }
         let formers: [Settings] = entry.versions.reversed().filter { $0 != target }
         // What one version has added looks like another's work to the next, until that version has been passed too.
         var queue: ArraySlice<Settings> = formers[...]
@@ -97,7 +105,7 @@ struct Inspector {
             guard let live = try sight(entry, as: former).live else { continue }
             let had: JSONObject = Entry.omitting(spared, from: former.properties, unlessIn: revealed)
             do throws(CallFailure) {
-                result = try type.update(live, from: spec(entry, had), to: goal, at: site)
+                result = try update(live, from: had)
                 if entry.identity != nil { entry.identity = result }
             } catch {
                 guard error.kind == .conflict, deferrals > 0 else { throw error }
@@ -106,15 +114,13 @@ struct Inspector {
             }
         }
         guard result == nil, let live = try sight(entry, as: target).live else { return result }
-        return try type.update(live, from: spec(entry, target.properties), to: goal, at: site)
+        return try update(live, from: target.properties)
     }
 
     enum Deletion {
         case done
         case nothingFound
         /// With the description of the data that must stay.
-        /// See ``ResourceType/outlastsItsDeny(_:at:)``.
-        case exposing
         case withheld(String)
     }
 
@@ -130,7 +136,6 @@ struct Inspector {
             {
                 return .withheld(contents)
             }
-            if !site.acceptsGaps, try type.outlastsItsDeny(live, at: site) { return .exposing }
             result = .done
             var whole: ResourceSpec = spec(entry, settings.properties).adopting(policies, at: site)
             if Activity.mergesStatements(entry.type), var document = whole.properties["PolicyDocument"]?.object {

@@ -25,18 +25,6 @@ struct KnownValues {
         )
     }
 
-    func adding(_ predictions: [Prediction]) -> KnownValues {
-        var result: KnownValues = self
-        for prediction in predictions {
-            let attributes: JSONObject = ["Arn": .string(prediction.arn)]
-            result.resources[TextKey(prediction.logicalID)] = Values(
-                reference: prediction.reference,
-                attributes: attributes
-            )
-        }
-        return result
-    }
-
     func resolve(_ reference: ResourceReference) -> JSONValue? {
         guard let values = resources[TextKey(reference.logicalID)] else { return nil }
         guard let attribute = reference.attribute else { return values.reference.map(JSONValue.string) }

@@ -4,11 +4,24 @@ import StackCalls
 import StackResources
 import StackTemplates
 
-/// What others have changed in the stack's resources, or have connected to them. The other risks follow from the record alone.
+/// What others have changed in the stack's resources, or have connected to them.
 extension Planner {
-    /// Their repair changes no behavior, or only puts back what is missing. A shorter retention has its own consent.
-    private static let harmlessDrift: [String] =
-        ["Description", "Policy"] + Retention.properties + AccessChange.links + Placement.holderLists
+    /// Their repair only puts back statements and attachments, any of which may have a Deny.
+    private static let restoredDrift: [String] = ["Policy"] + AccessChange.links + Placement.holderLists
+    /// Overwriting them is no risk. A shorter retention has its own consent.
+    private static let harmlessDrift: [String] = ["Description"] + Retention.properties + restoredDrift
+
+    /// The part of the `drift` that stays: all that the template does not change, and that lacks no Deny.
+    func leftDrift(among drift: [String], of entry: Entry, live: LiveResource, becoming wanted: Wanted) -> [String] {
+        guard !request.repairsDrift, !Activity.mergesStatements(entry.type) else { return [] }
+        let changed: [String] = entry.versions.flatMap(wanted.changes)
+        let left: [String] = drift.filter {
+            !changed.contains($0) && !Self.restoredDrift.contains($0) && !live.lacksDeny(in: $0, of: wanted.known)
+        }
+        // A policy has one document for all its holders, and a connection hides the secrets that an update would have to repeat.
+        let isWrittenWhole: Bool = entry.type.hasSuffix("Policy") || !Activity.showsSecrets(entry.type)
+        return isWrittenWhole && (!changed.isEmpty || left != drift) ? [] : left
+    }
 
     /// Notes a risk if the step undoes a change that may be a fix, or takes a deployed property away because it is skipped.
     mutating func noteRisksOfOverwriting(by step: Step, _ wanted: Wanted, live: LiveResource) {
@@ -19,10 +32,10 @@ extension Planner {
             from: survey.inspector.spec(step.entry, wanted.known)
         )
         let drift: [String] =
-            Activity.mergesStatements(step.entry.type)
-            ? [] : change.drift + driftAfterInterruption(of: step, in: live) + step.entry.outsideSettings(in: live)
+            Activity.mergesStatements(step.entry.type) ? [] : change.drift + step.entry.outsideSettings(in: live)
         var undone: [String] = drift.filter {
             !Self.harmlessDrift.contains($0) && (differing.contains($0) || wanted.unknown.contains($0))
+                && ($0 != Entry.boundary || live.properties[$0] != nil)
                 && !Self.keepsEdits(
                     of: step.entry.earliest.properties[$0],
                     in: live.properties[$0],
@@ -47,17 +60,6 @@ extension Planner {
         }
     }
 
-    /// A property that an interrupted command was changing may be in between, so only the others tell.
-    private func driftAfterInterruption(of step: Step, in live: LiveResource) -> [String] {
-        let entry: Entry = step.entry
-        guard entry.role == .current, !entry.attempts.isEmpty else { return [] }
-        return step.resource.type.drift(of: live, from: survey.inspector.spec(entry, entry.earliest.properties)).filter
-        {
-            (name: String) -> Bool in
-            entry.attempts.allSatisfy { !$0.changes(from: entry.earliest).contains(name) }
-        }
-    }
-
     /// For policies: whether the wanted one has the statements that were added by hand, and lacks the Allows that were removed.
     private static func keepsEdits(of recorded: JSONValue?, in live: JSONValue?, wanted: JSONValue?) -> Bool {
         guard let before = recorded?.statements, !before.isEmpty, let goal = wanted?.statements else { return false }
@@ -69,86 +71,50 @@ extension Planner {
             && before.allSatisfy { has(present, $0) || !has(goal, $0) || !$0.denyStatements.isEmpty }
     }
 
-    /// What is new follows the template, so it lacks the changes by hand of the resource whose place it may take.
-    mutating func risksOfDroppedChanges() throws(StackError) -> [String] {
-        let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
-        var risks: [String] = []
-        for entry in leavingEntries where entry.role == .current && !newTypes.isEmpty {
-            // What stays is not read unless a resource of its type is new.
-            guard survey.deletes(entry) || newTypes.contains(entry.type), !request.abandons.contains(entry.logicalID),
-                !Activity.mergesStatements(entry.type), entry.type != "AWS::Lambda::Version",
-                let type = ResourceTypes.named(entry.type), let live = try survey.sight(entry).live
-            else { continue }
-            let specs: [ResourceSpec] = entry.versions.map { survey.inspector.spec(entry, $0.properties) }
-            let drifts: [[String]] = specs.map { type.drift(of: live, from: $0) }
-            var changed: [String] = (drifts.first ?? []).filter { (name: String) -> Bool in
-                name != "Description" && drifts.allSatisfy { $0.contains(name) }
-            }
-            changed += entry.outsideSettings(in: live)
-            let keys: Set<TextKey> = Set(specs.flatMap(\.tags).map { TextKey($0.key) })
-            if !changed.contains("Tags"), live.tags.contains(where: { !keys.contains(TextKey($0.key)) }) {
-                changed.append("Tags")
-            }
-            guard !changed.isEmpty else { continue }
-            risks.append(
-                "\(entry.logicalID) was changed outside the stack (\(changed.joined(separator: ", "))), and a successor would lack that. "
-                    + "To avoid that, first deploy the change in the template, or undo it yourself."
-            )
-        }
-        return risks
-    }
-
-    /// The targets that others have given a rule, and the readers of a queue that is about to be filtered.
-    mutating func risksOfOutsideUsers() throws(StackError) -> [String] {
-        let hasNewRule: Bool = steps.contains { $0.isNew && $0.entry.type == "AWS::Events::Rule" }
-        var risks: [String] = []
-        for entry in leavingSubjects
-        where hasNewRule && entry.role == .current && !request.abandons.contains(entry.logicalID) {
-            guard entry.type == "AWS::Events::Rule", !entry.isRetained, let live = try survey.sight(entry).live else {
-                continue
-            }
+    /// The targets that others have given a rule which is deleted while another is added.
+    func risksOfOutsideTargets() -> [String] {
+        guard steps.contains(where: { $0.isNew && $0.entry.type == Activity.rule }) else { return [] }
+        return leavingEntries.filter { $0.type == Activity.rule && survey.deletes($0) }.compactMap {
+            (entry: Entry) -> String? in
             let own: [String] = entry.versions.flatMap { Self.targetIDs(in: $0.properties) }
-            let others: [String] = Self.targetIDs(in: live.properties).filter { !own.contains($0) }.map {
-                "the target \($0)"
+            let others: [String] = Self.targetIDs(in: survey.seen(entry)?.properties ?? [:]).filter {
+                !own.contains($0)
             }
-            guard !others.isEmpty else { continue }
-            risks.append(
-                "\(entry.logicalID) has what the stack did not add, and what its successor would lack: \(others.joined(separator: ", ")). "
-                    + "To avoid that, add the new one beside it, and move that first."
-            )
+            guard !others.isEmpty else { return nil }
+            return "\(entry.logicalID) has what the stack did not add, and what its successor would lack: "
+                + "\(others.map { "the target " + $0 }.joined(separator: ", ")). To avoid that, add the new one beside it, and move that first."
         }
-        for step in steps where step.change != nil {
-            guard let queue = step.reader?.queue, queue.string?.hasBytePrefix("arn:") == true,
-                step.kind == .create || FilteredReader(of: step.entry.type, step.entry.earliest.properties) == nil
-            else { continue }
-            let others: [String] = try otherReaders(of: queue, beside: step.entry)
-            guard !others.isEmpty else { continue }
-            risks.append(
-                "\(step.resource.logicalID) deletes what its filters do not match, but its queue has other readers: "
-                    + "\(others.joined(separator: ", ")). To avoid that, give it a queue of its own."
-            )
-        }
-        return risks
     }
 
-    private mutating func otherReaders(of queue: JSONValue, beside entry: Entry) throws(StackError) -> [String] {
+    /// For a pipe or a mapping that begins to filter the queue.
+    mutating func warningsOfOtherReaders(of queue: JSONValue, beside step: Step) throws(StackError) -> Warnings {
         let site: ResourceSite = survey.inspector.site
-        let found: [QueueReader]? = try survey.read(entry) { () throws(CallFailure) -> [QueueReader]? in
+        let found: [QueueReader]? = try survey.readIfAllowed(step.entry) { () throws(CallFailure) -> [QueueReader] in
             do throws(CallFailure) {
                 return try site.readers(of: queue)
             } catch {
-                guard error.kind == .denied || error.kind == .missing else { throw error }
-                return error.kind == .denied ? nil : []
+                guard error.kind == .missing else { throw error }
+                return []
             }
         }
-        guard let found else { return ["perhaps some that you may not list"] }
+        let deed: String = "\(step.resource.logicalID) deletes what its filters do not match"
+        guard let found else {
+            return Warnings(notes: ["\(deed), and the other readers of its queue cannot be listed."])
+        }
         var own: Set<TextKey> = Set(former.entries.values.compactMap(\.identity?.reference).map { TextKey($0) })
         // An interrupted command has not recorded the identities of its last resources.
         for entry in former.sortedEntries where entry.identity == nil && !found.isEmpty {
             guard !request.abandons.contains(entry.logicalID), let live = try survey.sight(entry).live else { continue }
             own.insert(TextKey(live.identity.reference))
         }
-        return found.filter { !own.contains(TextKey($0.reference)) }.map { "\($0.kind) \($0.reference)" }
+        let others: [String] = found.filter { !own.contains(TextKey($0.reference)) }.map {
+            "\($0.kind) \($0.reference)"
+        }
+        guard !others.isEmpty else { return Warnings() }
+        let list: String = others.joined(separator: ", ")
+        return Warnings(risks: [
+            "\(deed), but its queue has other readers: \(list). To avoid that, give it a queue of its own."
+        ])
     }
 
     private static func targetIDs(in properties: JSONObject) -> [String] {
@@ -157,6 +123,23 @@ extension Planner {
 }
 
 extension LiveResource {
+    /// `wanted` with the present values of the properties in `left`, so that an update leaves those as they are.
+    func keeping(_ left: [String], in wanted: JSONObject) -> JSONObject {
+        var result: JSONObject = wanted
+        for name in left { result[name] = properties[name] }
+        return result
+    }
+
+    /// Whether a Deny or the boundary that `wanted` has in a property is missing.
+    fileprivate func lacksDeny(in property: String, of wanted: JSONObject) -> Bool {
+        guard property != Entry.boundary else { return properties[property] == nil }
+        let documents: [JSONValue] =
+            [properties[property] ?? .null] + (property == "PolicyDocument" ? otherDocuments : [])
+        return (wanted[property]?.denyStatements ?? []).contains { (deny: JSONValue) -> Bool in
+            documents.contains { !$0.denyStatements.contains { PropertyShape.document.matches($0, deny) } }
+        }
+    }
+
     /// For a policy or a group: whether somebody has written a Deny into what goes with it.
     func hasEditedDeny(of entry: Entry, type: any ResourceType) -> Bool {
         // The edited statements of a queue stay.

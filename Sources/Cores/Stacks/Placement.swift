@@ -108,6 +108,7 @@ struct Placement {
 
 /// What the order of a deployment needs to know about a type.
 enum Activity {
+    static let rule: String = "AWS::Events::Rule"
     static let archive: String = "AWS::Events::Archive"
     static let function: String = "AWS::Lambda::Function"
     static let managedPolicy: String = "AWS::IAM::ManagedPolicy"
@@ -144,9 +145,12 @@ enum Activity {
         type.hasSuffix("Policy") && (type.hasBytePrefix("AWS::SQS::") || type.hasBytePrefix("AWS::Events::"))
     }
 
-    /// Whether the deliveries that wait for a worker or for a retry fail without it.
-    static func isNeededByRetries(_ type: String) -> Bool {
-        publishesCode(type) || [function, "AWS::Lambda::Permission", "AWS::Events::ApiDestination"].contains(type)
+    /// Whether deliveries can wait for it.
+    static func isTarget(_ type: String) -> Bool {
+        let others: [String] = [
+            "AWS::Events::ApiDestination", "AWS::Events::EventBus", "AWS::Logs::LogGroup", "AWS::SQS::Queue",
+        ]
+        return publishesCode(type) || type == function || others.contains(type)
     }
 
     /// Whether it has data, or gives access to data, until it is deleted.

@@ -2,71 +2,54 @@ import EventModel
 import SansIO
 import StackResources
 
-/// What a plan does to the routes and the access that other stacks may share with it. Nothing orders the changes of two stacks
-/// other than their sequence, and no route is followed from one to the other.
+/// The Denies and rules that a plan gives up and gains. Nothing orders the changes of two stacks other than their sequence.
 struct PlanEffects {
-    var widensRoutes: Bool = false
-    var narrowsRoutes: Bool = false
-    var changesSenders: Bool = false
-    var removesResources: Bool = false
-    var createsResources: Bool = false
-    /// The buses on which a rule or an archive loses events, and those on which one may take more. An unknown one is empty.
-    var narrowedBuses: Set<TextKey> = []
-    var widenedBuses: Set<TextKey> = []
-    var access: AccessChange = AccessChange()
-
-    fileprivate func mayLoseEvents(before later: PlanEffects) -> Bool {
-        (narrowsRoutes && (later.widensRoutes || later.changesSenders))
-            || (changesSenders && (later.widensRoutes || later.narrowsRoutes))
+    struct Part {
+        /// Such as "the rule Orders".
+        let title: String
+        /// A Deny without its `Sid`, or the bus and the pattern of a rule.
+        let content: JSONValue
     }
 
-    fileprivate func mayLiftDeny(before later: PlanEffects) -> Bool {
-        if access.removesDeny, later.removesResources { return true }
-        if removesResources || createsResources, later.access.addsDeny { return true }
-        return access.mayGrantMore && later.access.mayGrantLess
-            && AccessChange(uniting: [access, later.access]).mixesDirections
+    var lost: [Part] = []
+    var gained: [Part] = []
+
+    fileprivate static func parts(of entry: Entry, in properties: JSONObject) -> [Part] {
+        if entry.type == Activity.rule, let pattern = properties["EventPattern"] {
+            let content: JSONValue = .array([properties["EventBusName"] ?? "default", pattern])
+            return [Part(title: "the rule \(entry.logicalID)", content: content)]
+        }
+        return JSONValue.object(properties).denyStatements.map {
+            Part(title: NamedDeny(statement: $0, carrier: entry).title, content: $0.withoutSid)
+        }
     }
 }
 
 extension Planner {
-    func effects(deleting deleted: [Entry], writes: [AccessWrite], senders: [ChangedSender]) -> PlanEffects {
-        let dropsReceiver: Bool = deleted.contains { $0.identity != nil && forwarding.route(of: $0).bus != nil }
-        // What a reader deletes depends on its filters, and on what its function reports.
-        let dropsReader: Bool = senders.contains {
-            FilteredReader(of: $0.entry.type, $0.entry.earliest.properties) != nil
-        }
-        let changesReports: Bool = steps.contains { $0.changed.contains("FunctionResponseTypes") }
-        let narrows: Bool = steps.contains { $0.narrowsRoute || $0.matching?.changesTargets == true }
+    var effects: PlanEffects {
+        let changed: [Step] = steps.filter { $0.change != nil }
+        let formers: [Entry] = leavingEntries.filter(survey.deletes) + changed.filter { !$0.isNew }.map(\.entry)
+        let before: [PlanEffects.Part] = formers.flatMap { PlanEffects.parts(of: $0, in: $0.earliest.properties) }
+        let after: [PlanEffects.Part] = changed.flatMap { PlanEffects.parts(of: $0.entry, in: $0.goal) }
         return PlanEffects(
-            widensRoutes: changesReports || steps.contains(where: \.widensRoute),
-            narrowsRoutes: dropsReceiver || dropsReader || changesReports || narrows,
-            changesSenders: !senders.isEmpty,
-            removesResources: !leavingSubjects.isEmpty,
-            createsResources: steps.contains { $0.isNew && (Activity.holdsData($0.entry.type) || $0.isUsableAtOnce) },
-            narrowedBuses: Set(
-                steps.filter(\.narrowsRoute).compactMap(\.route.bus)
-                    + deleted.compactMap { forwarding.route(of: $0).bus }
-            ),
-            widenedBuses: Set(steps.filter(\.widensRoute).compactMap(\.route.bus)),
-            access: AccessChange(uniting: writes.map(\.access))
+            lost: before.filter { !after.map(\.content).contains($0.content) },
+            gained: after.filter { !before.map(\.content).contains($0.content) }
         )
     }
 }
 
 extension StackPlan {
     /// Whether another stack of its app may have to take something over first.
-    package var mayHandOver: Bool { !effects.narrowedBuses.isEmpty || effects.access.removesDeny }
+    package var mayHandOver: Bool { !effects.lost.isEmpty }
 
-    /// For the plan of a stack of the same app that is not deployed with it.
+    /// For the plan of a stack of the same app that is deployed later, or not at all.
     package func withRisks(leavingOut other: StackPlan) -> StackPlan {
-        let taken: Set<TextKey> = other.effects.widenedBuses
-        let losesEvents: Bool = effects.narrowedBuses.contains { taken.contains($0) || taken.contains(TextKey("")) }
-        guard losesEvents || (effects.access.removesDeny && other.effects.access.addsDeny) else { return self }
         var result: StackPlan = self
-        result.risks.append(
-            "\(name) gives up \(losesEvents ? "events" : "a Deny") that \(other.name) may be about to take over. "
-                + "To avoid that, deploy \(other.name) first."
-        )
+        for part in effects.lost where other.effects.gained.contains(where: { $0.content == part.content }) {
+            result.risks.append(
+                "\(name) gives up \(part.title) before \(other.name) has it. To avoid that, deploy \(other.name) first, with --stack."
+            )
+        }
         return result
     }
 }
@@ -75,24 +58,7 @@ extension [StackPlan] {
     /// For the plans of an app, in the order of their execution.
     package func withRisksOfSequence() -> [StackPlan] {
         enumerated().map { (index: Int, plan: StackPlan) -> StackPlan in
-            var result: StackPlan = plan
-            for later in self[(index + 1)...] {
-                let advice: String = "To avoid that, deploy one stack at a time with --stack, and begin with"
-                if plan.effects.mayLoseEvents(before: later.effects) {
-                    result.risks.append(
-                        "\(plan.name) changes senders or rules before \(later.name) does, so events may find no rule in between. "
-                            + "\(advice) what adds to rules and filters. Change senders next, and narrow or remove rules last. "
-                            + "A new export that the first step needs takes a deployment of its own."
-                    )
-                }
-                if plan.effects.mayLiftDeny(before: later.effects) {
-                    result.risks.append(
-                        "\(plan.name) changes access or resources before \(later.name) does, so a Deny may be missing in between. "
-                            + "\(advice) what adds Denies. Remove Denies last."
-                    )
-                }
-            }
-            return result
+            self[(index + 1)...].reduce(plan) { $0.withRisks(leavingOut: $1) }
         }
     }
 }

@@ -78,11 +78,9 @@ extension Planner {
         foreseen.set(live.identity, of: resource.logicalID)
         existing.set(live.identity, of: resource.logicalID)
         let isSettled: Bool = entry.role == .current && entry.attempts.isEmpty
-        let spec: ResourceSpec = survey.inspector.spec(
-            entry,
-            Activity.showsSecrets(entry.type) ? blueprint.vault.reveal(settings) : settings.properties
-        )
-        let drift: [String] = isSettled ? resource.type.drift(of: live, from: spec) : []
+        let found: [String] = outsideChanges(of: recorded, in: live, seenAs: settings, type: resource.type)
+        let left: [String] = leftDrift(among: found, of: entry, live: live, becoming: wanted)
+        let drift: [String] = found.filter { !left.contains($0) }
         var reasons: [String] = given + Self.reasons(for: wanted.changes(from: entry.earliest), in: wanted)
         if live.hasAssumedTargets, wanted.changes(from: entry.earliest).contains("Tags") {
             // If the bus's policy lacks the actions on tags too, a rollback could no longer read the rule.
@@ -92,18 +90,22 @@ extension Planner {
             }
         }
         if !isSettled, given.isEmpty { reasons.append("an earlier command has not finished with it") }
-        reasons += live.losses(
-            of: blueprint.vault.comparable(entry),
-            type: resource.type,
-            wanted: wanted.known,
-            unknown: wanted.unknown
-        )
+        if !reasons.isEmpty || !drift.isEmpty {
+            reasons += live.losses(
+                of: blueprint.vault.comparable(entry),
+                type: resource.type,
+                wanted: live.keeping(left, in: wanted.known),
+                unknown: wanted.unknown
+            )
+        }
         var step: Step = Step(resource: resource, entry: entry, kind: isSettled && drift.isEmpty ? .compare : .update)
         step.live = live
+        step.leftDrift = left
         if !reasons.isEmpty || !drift.isEmpty {
             step.change = change(entry.role == .new ? .create : .update, step, wanted, reasons: reasons, drift: drift)
-            step.change?.contents = try survey.loss(of: entry, live: live, type: resource.type, becoming: wanted)
-            step.isBoundary = try survey.isBoundary(entry)
+            if !left.contains(where: Retention.properties.contains) {
+                step.change?.contents = try survey.loss(of: entry, live: live, type: resource.type, becoming: wanted)
+            }
             noteRisksOfOverwriting(by: step, wanted, live: live)
             if step.change?.removesDeny == false {
                 step.entry.adopt(drift, from: live, becoming: wanted, type: resource.type)
@@ -111,6 +113,20 @@ extension Planner {
             }
         }
         add(step, wanted)
+    }
+
+    /// The drift of a committed resource. A property that an interrupted command was changing may be in between, so it does not count.
+    private func outsideChanges(
+        of entry: Entry,
+        in live: LiveResource,
+        seenAs settings: Settings,
+        type: any ResourceType
+    ) -> [String] {
+        guard entry.role == .current, entry.identity != nil else { return [] }
+        let properties: JSONObject =
+            Activity.showsSecrets(entry.type) ? blueprint.vault.reveal(settings) : settings.properties
+        let attempted: [String] = entry.attempts.flatMap { $0.changes(from: entry.earliest) }
+        return type.drift(of: live, from: survey.inspector.spec(entry, properties)).filter { !attempted.contains($0) }
     }
 
     private mutating func placeAnew(_ resource: Declared, reasons: [String]) throws(StackError) {
@@ -232,10 +248,6 @@ extension Planner {
 
     private mutating func add(_ planned: Step, _ wanted: Wanted) {
         var step: Step = planned
-        if step.entry.type == "AWS::Events::EventBus" {
-            let id: String = step.resource.logicalID
-            busNames[TextKey(id)] = TextKey(wanted.known["Name"]?.string ?? id)
-        }
         let placement: Placement = Placement(step.resource.type.schema)
         let places: [TextKey] = placement.places(of: wanted.value, node: step.resource.properties)
         for place in places where placement.isExclusive {
@@ -244,31 +256,30 @@ extension Planner {
                 problems.append(step.resource.error("it has the same name as \(other)"))
             }
         }
-        step.source = FilterChange.source(of: step.entry.type, in: wanted.known)
-        step.isRunning = Activity.brake(of: step.entry.type).map { wanted.known[$0.key] != $0.value } ?? false
-        step.reader = FilteredReader(of: step.entry.type, wanted.settings.properties)
         if step.change != nil {
-            step.route = route(of: step, wanted)
             step.newNeeds = Set(step.resource.source.dependencies).filter { (id: String) -> Bool in
                 steps.contains { $0.isNew && $0.resource.logicalID == id }
             }
             step.noteChanges(becoming: wanted, vault: blueprint.vault)
             step.hasOnlyNewHolders = hasOnlyNewHolders(step)
-            step.isEarly = canPrecedeAll(step)
-            predictARN(of: step, wanted)
-            if Activity.mergesStatements(step.entry.type), !step.denies.isEmpty {
-                step.guardedHolders = holderIDs(of: step).filter(step.newNeeds.contains)
-            }
-            if step.changesCode {
-                step.busesOfCode = forwarding.extending(forwarding.route(of: step.entry), of: step.entry).targets
-            }
-            risksOfSteps += risksOfRivals(of: step, wanted)
             account(for: wanted, of: step)
-            handover.note(wanted, of: step)
         }
         keyAliases.note(wanted, of: step)
         taken.insert(step.entry.key)
         steps.append(step)
+    }
+
+    /// For a policy: whether it applies only to new resources.
+    private func hasOnlyNewHolders(_ step: Step) -> Bool {
+        let properties: [TemplateNode] = (Placement.parentProperties + ["Queue"]).compactMap {
+            step.resource.properties[$0]
+        }
+        let holders: [TemplateNode] = properties.flatMap { $0.list ?? [$0] }
+        guard !holders.isEmpty else { return step.isNew && step.entry.type == Activity.managedPolicy }
+        return holders.allSatisfy { (holder: TemplateNode) -> Bool in
+            let ids: [String] = blueprint.references(in: holder).map(\.logicalID)
+            return !ids.isEmpty && step.newNeeds.isSuperset(of: ids)
+        }
     }
 
     private func change(

@@ -20,7 +20,6 @@ struct Planner {
     let blueprint: Blueprint
     /// The logical ids that are deployed or kept.
     let declared: Set<TextKey>
-    let forwarding: Forwarding
     /// As the deployment first writes it.
     var record: StackRecord
     var survey: Survey
@@ -39,13 +38,8 @@ struct Planner {
     var holders: [TextKey: [Entry]] = [:]
     var nextGenerations: [TextKey: Int]
     var addedBytes: Int = 0
-    var handover: Handover = Handover()
     var keyAliases: KeyAliases = KeyAliases()
     var risksOfSteps: [String] = []
-    var notesOfSteps: [String] = []
-    var predictions: [Prediction] = []
-    /// By logical id.
-    var busNames: [TextKey: TextKey] = [:]
 
     init(_ request: StackRequest, record: StackRecord, digester: any SecretDigester, at site: ResourceSite)
         throws(StackError)
@@ -75,7 +69,6 @@ struct Planner {
         self.record = record
         self.survey = survey
         former = record
-        forwarding = Forwarding(record.sortedEntries, at: site)
         problems = selection.problems
         nextGenerations = record.generations
         let ids: [String] = selection.resources.map(\.logicalID) + selection.kept.map(\.logicalID)
@@ -88,11 +81,7 @@ struct Planner {
         var retained: Set<TextKey> = []
         let removals: [StackChange] = try planRemovals(retained: &retained)
         let losses: Survey.Losses = try survey.losses()
-        let risksOfRestrictions: [String] = try risksOfDetachedPolicies()
-        let risksOfUsers: [String] = try risksOfOutsideUsers()
-        let risksOfChanges: [String] = try risksOfDroppedChanges()
-        risksOfSteps += risksOfChanges + risksOfRestrictions + risksOfUsers + (try risksOfTakeovers())
-        risksOfSteps += risksOfRenamings() + risksOfSpelledTargets()
+        let warnings: Warnings = try warnings()
         problems += losses.problems + keyAliases.problems
         let outputs: [StackOutput] = plannedOutputs()
         let exports: ExportUse = ExportUse(from: former.outputs, to: outputs, importing: binding.imported)
@@ -101,44 +90,38 @@ struct Planner {
         record.failure = nil
         record.pendingExports = exports.pendingExports
         record.pendingImports = exports.imports
-        let leaving: [Entry] = leavingEntries
-        for index in steps.indices {
-            steps[index].losesTarget =
-                steps[index].matching?.losesTarget(besides: leaving + functions(behind: steps[index])) == true
-        }
         let ordered: [Step] = steps.inExecutionOrder()
         let deployment: Deployment = Deployment(
             blueprint: blueprint,
             steps: ordered,
             values: existing,
-            predictions: predictions,
             skipped: Set(selection.kept.map(\.key)),
             retained: retained,
             parameters: parameters,
             exports: exports,
-            isForeseen: binding.isForeseen,
-            handover: handover
+            isForeseen: binding.isForeseen
         )
         checkSize(of: deployment, outputs: outputs)
         guard problems.isEmpty else { throw StackError.refusal(of: request.name, problems) }
         let changes: [StackChange] = obstacles + ordered.compactMap(\.change) + removals
         let entries: [TextKey: Entry] = Dictionary(steps.map { ($0.entry.key, $0.entry) }) { first, _ in first }
-        let warnings: Warnings = warnings(of: ordered, retained: retained)
         return StackPlan(
             name: request.name,
             isNew: stored == nil,
             changes: changes,
             unchangedCount: steps.count { $0.change == nil },
-            notes: notes(for: stored) + notesOfSteps + warnings.notes + losses.notes,
+            notes: notes(for: stored) + warnings.notes + losses.notes,
             risks: warnings.risks + losses.risks,
-            effects: warnings.effects,
+            leftDrift: steps.filter { !$0.leftDrift.isEmpty }.map {
+                StackDrift(logicalID: $0.resource.logicalID, properties: $0.leftDrift)
+            },
+            effects: effects,
             outputs: outputs,
             unusedWords: selection.skips.unused + request.abandons.filter { survey.entries(of: $0).isEmpty },
             isEmpty: stored != nil && changes.isEmpty
                 && record.committing(deployment, entries: entries, outputs: outputs) == former,
             needsConsent: changes.contains { $0.contents != nil || $0.removesDeny || needsConsent($0) },
             version: stored?.version ?? 0,
-            updatedAt: stored?.summary.updatedAt,
             former: former,
             record: record,
             deployment: deployment
@@ -202,7 +185,7 @@ struct Planner {
     private mutating func planRemovals(retained: inout Set<TextKey>) throws(StackError) -> [StackChange] {
         var changes: [StackChange] = []
         let removed: [Entry] = former.sortedEntries.filter { !taken.contains($0.key) }
-        for entry in removed.inDeletionOrder(at: survey.inspector.site).withDeniesLast() {
+        for entry in removed.inDeletionOrder().withDeniesLast() {
             let index: Int? = replaced[entry.key]
             let isReplaced: Bool = index.map { steps[$0].entry.type == entry.type } ?? false
             let isKept: Bool = index.map { steps[$0].resource.source.updateReplacePolicy != .delete } ?? false

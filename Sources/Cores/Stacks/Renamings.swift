@@ -2,78 +2,98 @@ import EventModel
 import SansIO
 import StackResources
 
-/// Anything in any account may name a resource by its ARN, a pattern, its id, its tags or its key, and would not follow a change of them.
-/// No search finds all those users and Denies, so only the user can tell that there are none.
+/// A Deny may name a resource by its ARN or test its tags, and does not follow a change of them.
+///
+/// One that the command has read is a risk. No search finds all the others, so they are a note.
 extension Planner {
-    private struct Renaming {
-        /// What `--accept` takes.
-        let word: String
-        let text: String
-    }
-
-    func risksOfRenamings() -> [String] {
-        (replacements + changedProperties + changedTags)
-            .filter { (renaming: Renaming) -> Bool in !request.accepts.contains { $0 == "*" || $0 == renaming.word } }
-            .map { "\($0.text) If nothing outside the template relies on that, add --accept \($0.word)." }
-    }
-
-    /// A rule, a queue or a function that spells out the ARN of a resource does not notice its deletion.
-    func risksOfSpelledTargets() -> [String] {
-        leavingSubjects.filter(survey.deletes).compactMap { (entry: Entry) -> String? in
-            guard let arn = entry.identity?.attributes["Arn"]?.string else { return nil }
-            let users: [Step] = steps.filter { (step: Step) -> Bool in
-                let text: String = JSONValue.object(step.change == nil ? step.entry.latest.properties : step.goal).text
-                return !Activity.hasStatements(step.entry.type)
-                    && ["\"", ":"].contains { text.contains("\"" + arn + $0) }
-            }
-            guard !users.isEmpty, !steps.contains(where: { $0.obstacles.contains(entry.key) }) else { return nil }
-            return
-                "\(entry.logicalID) is deleted, but these still spell out its ARN: \(users.map(\.resource.logicalID).joined(separator: ", ")). "
-                + "To avoid that, change them too."
+    func warningsOfRenamings() -> Warnings {
+        let denies: [NamedDeny] = survey.denies(of: former.sortedEntries)
+        var warnings: Warnings = Warnings()
+        var renamed: [String] = []
+        for entry in former.sortedEntries where entry.role == .current && !isAccepted(entry.logicalID) {
+            let successors: [String] = successors(of: entry)
+            guard !successors.isEmpty else { continue }
+            renamed.append(entry.logicalID)
+            guard let loss = loss(of: entry, to: successors, among: denies) else { continue }
+            warnings.risks.append(
+                "\(entry.logicalID) gets another name, but \(loss). To avoid that, add the new one with that protection, "
+                    + "and remove this one in a later deployment. Or add --accept \(entry.logicalID)."
+            )
         }
-    }
-
-    /// Removing a resource while another of its type is added counts as replacing it. The alias of a key is a name of that key.
-    private var replacements: [Renaming] {
-        // The successors of these are changes of code or of routes, and nothing names them.
-        let unnamed: [String] = ["AWS::Lambda::Version", Activity.invokeConfig, "AWS::Logs::Delivery"]
-        let newTypes: [String] = steps.filter(\.isNew).map(\.entry.type)
-        let leaving: [Entry] = leavingEntries
-        let policies: [Entry] = leaving.filter { $0.type == Activity.managedPolicy && record.entries[$0.key] != nil }
-        return (leavingSubjects + policies).compactMap { (entry: Entry) -> Renaming? in
-            let id: String = entry.logicalID
-            guard entry.role == .current, !unnamed.contains(entry.type) else { return nil }
-            guard !newTypes.contains(entry.type) else {
-                let text: String =
-                    "\(id) is replaced, or removed while another \(entry.type) is added. The Denies, Allows, senders and waiting events that name it "
-                    + "do not follow. To avoid that, add the new one, move them, and remove this one in a later deployment."
-                return Renaming(word: id, text: text)
-            }
-            guard entry.type == "AWS::KMS::Alias", survey.deletes(entry),
-                !leaving.contains(where: { $0.type == "AWS::KMS::Key" && survey.deletes($0) && $0.mayNeedAlias(entry) })
-            else { return nil }
-            return Renaming(word: id, text: "The alias \(id) is deleted, by which a Deny may name its key.")
-        }
-    }
-
-    private var changedProperties: [Renaming] {
-        steps.filter { !$0.isNew }.compactMap { (step: Step) -> Renaming? in
-            let former: JSONObject = step.entry.earliest.properties
-            let keys: [String] = (KeyAliases.properties + ["TargetKeyId"]).filter { former[$0]?.isBlank == false }
-            let id: String = step.resource.logicalID
-            return (keys + ["Path"]).first(where: step.changed.contains).map {
-                Renaming(word: id, text: "A Deny may hold only with the present \($0) of \(id), which changes.")
+        var retagged: Set<TextKey> = []
+        for step in steps where !step.isNew && step.changed.contains("Tags") {
+            for key in step.changedTags where !isAccepted("tag:" + key.text) {
+                retagged.insert(key)
+                guard let deny = denies.first(where: { $0.tests(tag: key.text, of: step.entry) }) else { continue }
+                warnings.risks.append(
+                    "The tag \(key.text) of \(step.resource.logicalID) changes, and \(deny.title) tests it. "
+                        + "If that is intended, add --accept tag:\(key.text)."
+                )
             }
         }
+        if !renamed.isEmpty {
+            let ids: String = renamed.joined(separator: ", ")
+            warnings.notes.append(
+                "Guardrails, policies and senders outside the stack keep the former names of: \(ids)."
+            )
+        }
+        if !retagged.isEmpty {
+            let keys: String = retagged.sorted().map(\.text).joined(separator: ", ")
+            warnings.notes.append(
+                "Guardrails and policies outside the stack may test these tags, which change: \(keys)."
+            )
+        }
+        return warnings
     }
 
-    private var changedTags: [Renaming] {
-        let retagged: [Step] = steps.filter { !$0.tagChange.lostKeys.isEmpty }
-        return Set(retagged.flatMap(\.tagChange.lostKeys)).sorted().map { (key: TextKey) -> Renaming in
-            let ids: [String] = retagged.filter { $0.tagChange.lostKeys.contains(key) }.map(\.resource.logicalID)
-            let text: String =
-                "A policy may test the tag \(key.text) of \(ids.joined(separator: ", ")), which changes or goes."
-            return Renaming(word: "tag:" + key.text, text: text)
+    private func isAccepted(_ word: String) -> Bool { request.accepts.contains { $0 == "*" || $0 == word } }
+
+    /// The ARNs that may take the place of the entry's, as far as their names tell. Removing a resource while another of its type
+    /// is added counts as replacing it.
+    private func successors(of entry: Entry) -> [String] {
+        guard let arn = entry.arn, !Activity.grantsAccess(entry.type), entry.type != "AWS::Lambda::Version" else {
+            return []
         }
+        if let step = steps.first(where: { $0.entry.key == entry.key }) {
+            guard step.changesARN, let name = entry.name, let kind = arn.split(separator: "/").first else { return [] }
+            return [String(kind) + (step.goal["Path"]?.string ?? "/") + name]
+        }
+        guard !taken.contains(entry.key), record.entries[entry.key] != nil || request.abandons.contains(entry.logicalID)
+        else { return [] }
+        let heirs: [Step] =
+            replaced[entry.key].map { [steps[$0]] } ?? steps.filter { $0.isNew && $0.entry.type == entry.type }
+        return heirs.map { (heir: Step) -> String in
+            guard let name = entry.name, arn.hasSuffix(name), let next = heir.change?.name, next != name else {
+                return String(arn.prefix { $0 != "/" }) + "/" + Step.unknownValue
+            }
+            return String(arn.dropLast(name.count)) + next
+        }
+    }
+
+    /// What the entry has, and its successors would lack. Its own policies stay with it, and the template gives them theirs.
+    private func loss(of entry: Entry, to successors: [String], among denies: [NamedDeny]) -> String? {
+        let isReplaced: Bool = !taken.contains(entry.key)
+        for deny in denies {
+            let isOwn: Bool = deny.carrier.key == entry.key || deny.carrier.isPolicy(of: entry)
+            if isOwn, deny.isForeign, isReplaced { return "\(deny.title) does not follow" }
+            if !isOwn, !survey.deletes(deny.carrier), deny.names(entry, butNot: successors) {
+                return "\(deny.title) names the former one, and does not cover both"
+            }
+        }
+        guard isReplaced, survey.seen(entry)?.boundary(besides: entry.versions.map(\.properties)) != nil else {
+            return nil
+        }
+        return "the permissions boundary that somebody has given it does not follow"
+    }
+}
+
+extension Step {
+    /// The keys of the tags that it gains or loses, or that get another value.
+    fileprivate var changedTags: [TextKey] {
+        let present: [Tag] = live?.tags ?? []
+        let wanted: [Tag] = ResourceSpec(owner: "", properties: goal).tags
+        let own: [Tag] = entry.versions.flatMap { ResourceSpec(owner: "", properties: $0.properties).tags }
+        let removed: [Tag] = own.merging([], removing: wanted.map(\.key))
+        return Set((wanted.filter { !present.contains($0) } + removed).map { TextKey($0.key) }).sorted()
     }
 }

@@ -78,50 +78,31 @@ struct Rollback {
         run.retained = Set(kept.map(\.key))
         let doomed: [Entry] = entries.filter { $0.role == .new }
         let isActive: (Entry) -> Bool = { Activity.sends($0.type) }
-        let site: ResourceSite = run.inspector.site
-        let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder(at: site)
+        let changed: [Entry] = entries.filter { $0.role == .current && !$0.attempts.isEmpty }.inDeletionOrder()
             .reversed()
-        let active: [Entry] = doomed.filter(isActive).inDeletionOrder(at: site)
+        let active: [Entry] = doomed.filter(isActive).inDeletionOrder()
         let grants: [Entry] = grants(among: doomed, limitedBy: changed)
-        let undone: [Entry] = Self.order(restoring: changed, deleting: active) + grants
-        var lingering: [TextKey] = []
-        let forwarding: Forwarding = Forwarding(entries, at: site)
-        let ordered: [Entry] = undone.withRulesAfterSenders(
-            restoring: Set(changed.map(\.key)),
-            through: forwarding,
-            at: site
-        )
-        run.invocations.forwarding = forwarding
-        run.invocations.endOfEarlier = nil
-        for entry in ordered.withoutGaps() {
+        for entry in (order(restoring: changed, deleting: active) + grants).withoutGaps() {
             guard entry.role != .new else {
                 try run.delete([entry])
                 continue
             }
             let leftoverCount: Int = run.leftovers.count
-            if let reason = try obstacle(toRestoring: entry) {
+            if let reason = obstacle(toRestoring: entry) {
                 run.leave(entry, "is not restored: \(reason)")
-            } else if try restoreKeepingDenies(entry) {
-                lingering.append(entry.key)
+            } else {
+                try restore(entry)
             }
             // What follows may take its place, protect it or grant it access.
             guard run.leftovers.count == leftoverCount else {
                 run.report(.note("The rollback stops at \(entry.logicalID). What it has not reached stays as it is."))
                 return try conclude()
             }
-            run.noteChange(of: entry, reshaping: entry.undoingOfRule?.changesTargets ?? true)
         }
         // An active entry that is not deleted may still refer to a new resource.
         let stuck: [Entry] = run.record.sortedEntries.filter { $0.role == .new && isActive($0) }
         let passive: [Entry] = doomed.filter { !isActive($0) && !grants.contains($0) }
         try run.delete(passive, except: Set(stuck.flatMap(\.dependencies).map { TextKey($0) }))
-        for entry in lingering.compactMap({ run.record.entries[$0] }) where keepingDenies(of: entry) == nil {
-            if let reason = try obstacle(toRestoring: entry) {
-                run.leave(entry, "is not restored: \(reason)")
-                continue
-            }
-            try restore(entry)
-        }
         reportWaitingEvents(of: passive, from: changed + active)
         for entry in entries where entry.role == .unused && !entry.attempts.isEmpty && entry.settled == nil {
             run.report(.note("\(entry.logicalID) was not made by this deployment, and stays as it is now."))
@@ -129,61 +110,39 @@ struct Rollback {
         try conclude()
     }
 
-    /// The order before any delay. `senders` are the new resources that move events.
-    private static func order(restoring changed: [Entry], deleting senders: [Entry]) -> [Entry] {
-        let hasNewRule: Bool = senders.contains { $0.type == "AWS::Events::Rule" }
-        let code: [String] = changed.filter { $0.type == Activity.function || Activity.publishesCode($0.type) }
-            .map(\.logicalID)
-        // A rule returns before the new one that has taken over its events is deleted, and a pattern before its target's former code runs.
-        let patterns: [Entry] = changed.filter { (entry: Entry) -> Bool in
-            guard entry.type == "AWS::Events::Rule", let rule = entry.undoingOfRule else { return false }
-            if hasNewRule, rule.widens || rule.addsTargets { return true }
-            return (hasNewRule || entry.dependencies.contains(where: code.contains))
-                && entry.latest.properties["EventPattern"] != entry.earliest.properties["EventPattern"]
+    /// Additions come before removals here too: a rule gets its events back before the one that has taken them over gives them up.
+    /// `senders` are the new resources that move events.
+    private func order(restoring changed: [Entry], deleting senders: [Entry]) -> [Entry] {
+        func turn(of entry: Entry) -> Int {
+            if Activity.hasStatements(entry.type) {
+                return entry.undoing.addsAllow && !entry.undoing.removesAllow ? 0 : 1
+            }
+            let attempts: [JSONObject] = entry.attempts.map(vault.comparable)
+            return RuleChange(of: entry.type, from: attempts, to: vault.comparable(entry.earliest))?.turn ?? 1
         }
-        let grants: [Entry] = changed.filter { $0.undoing.addsAllow && !$0.undoing.removesAllow }
-        // So does a rule for which such a pattern waits.
-        let takers: [Entry] = changed.filter { (entry: Entry) -> Bool in
-            guard let taker = entry.undoingOfRule, !patterns.contains(entry) else { return false }
-            return patterns.contains { $0.undoingOfRule?.mayHandEvents(to: taker) == true }
-        }
-        let early: [Entry] = patterns.isEmpty ? [] : grants + takers + patterns
-        let keys: Set<TextKey> = Set(early.map(\.key))
-        // A function keeps its new destinations while anything invokes it.
-        let configs: [Entry] = senders.filter { $0.type == Activity.invokeConfig }
-        let others: [Entry] = senders.filter { $0.type != Activity.invokeConfig }
-        return early + others + changed.filter { !keys.contains($0.key) } + configs
+        let isEarly: (Entry) -> Bool = { Activity.brake(of: $0.type) != nil && $0.type != Activity.rule }
+        let restored: [Entry] = (0...2).flatMap { (next: Int) -> [Entry] in changed.filter { turn(of: $0) == next } }
+        return senders.filter(isEarly) + restored + senders.filter { !isEarly($0) }
     }
 
     /// The order of the rollback is safe only if nothing is skipped. So what protects a leftover stays too.
-    private func obstacle(toRestoring entry: Entry) throws(StackError) -> String? {
+    private func obstacle(toRestoring entry: Entry) -> String? {
         if entry.undoing.removesDeny || entry.undoing.removesLink, let grant = run.leftGrant {
             return "it may have a Deny that limits an Allow of \(grant), which stays"
         }
-        if entry.undoing.removesDeny, let subject = stayingSubject(of: entry) {
-            return "it may have a Deny for \(subject.logicalID), which stays"
-        }
-        let narrowsFilters: Bool = FilterChange(of: entry, becoming: entry.earliest.properties)?.narrows == true
-        let rule: RuleChange? = entry.undoingOfRule
-        let new: [Entry] = run.record.entries.values.filter { $0.role == .new }
-        let narrows: Bool = narrowsFilters || rule?.narrows == true || rule?.losesTarget(besides: new) == true
-        if narrows, run.isFedByLeftover(entry) {
-            return "a resource that stays may send what only its new form matches"
-        }
-        guard narrows || entry.type == Activity.invokeConfig else { return nil }
-        try run.requireEndOfInvocations(needing: entry)
-        return run.backlog(before: entry)
+        guard entry.undoing.removesDeny, let subject = stayingSubject(of: entry) else { return nil }
+        return "it has a Deny for \(subject.logicalID), which stays"
     }
 
-    /// A new resource that will not be deleted, and that a Deny of an identity may name by a wildcard.
+    /// A new resource that will not be deleted, and that a new Deny of the policy names. One that is attached to it stays anyway.
     private func stayingSubject(of policy: Entry) -> Entry? {
         let former: [JSONValue] = JSONValue.object(policy.earliest.properties).denyStatements
-        let added: [JSONValue] = policy.attempts.flatMap { JSONValue.object($0.properties).denyStatements }
-            .filter { !former.contains($0) }
-        guard policy.type.hasBytePrefix("AWS::IAM::"), added.contains(where: \.mayDenyByPattern) else { return nil }
+        let added: [NamedDeny] = policy.recordedDenies.filter { !former.contains($0.statement) }
         let inspector: Inspector = run.inspector
         return run.record.sortedEntries.first { (entry: Entry) -> Bool in
-            guard entry.role == .new, entry.mayNeedDeny else { return false }
+            guard entry.role == .new, !policy.isPolicy(of: entry), added.contains(where: { $0.names(entry) }) else {
+                return false
+            }
             if run.retained.contains(entry.key) { return true }
             guard Activity.holdsData(entry.type) else { return false }
             do throws(CallFailure) {
@@ -234,37 +193,13 @@ struct Rollback {
         }
     }
 
-    /// The former properties with the Denies that name a new resource, which may turn out to stay; nil if there are none.
-    private func keepingDenies(of entry: Entry) -> JSONObject? {
-        LingeringDenies(for: run.record.entries.values.filter { $0.role == .new })
-            .keeping(from: entry.attempts, in: entry.earliest.properties, of: entry.type)
-    }
-
-    /// True if the entry is restored except for such Denies.
-    private func restoreKeepingDenies(_ entry: Entry) throws(StackError) -> Bool {
-        guard let properties = keepingDenies(of: entry) else {
-            try restore(entry)
-            return false
-        }
-        let interim: Settings = Settings(properties: properties, secrets: entry.earliest.secrets)
-        var intent: Entry = entry
-        intent.attempts = entry.attempts.filter { $0 != interim } + [interim]
-        run.record.entries[entry.key] = intent
-        try writeRecord()
-        try restore(intent, to: interim)
-        return run.record.entries[entry.key]?.attempts == [interim]
-    }
-
-    private func restore(_ entry: Entry, to interim: Settings? = nil) throws(StackError) {
+    private func restore(_ entry: Entry) throws(StackError) {
         // A new queue or identity may turn out to stay, so it keeps its Denies until it is deleted.
         let new: Set<TextKey> = Set(run.record.entries.values.filter { $0.role == .new }.compactMap(\.holderKey))
         try run.checkContinuation()
         let keepsDenying: Bool = entry.denies && !JSONValue.object(entry.earliest.properties).denyStatements.isEmpty
-        restore(entry, to: interim, sparing: keepsDenying ? new : [])
-    }
-
-    private func restore(_ entry: Entry, to interim: Settings?, sparing spared: Set<TextKey>) {
-        let settled: Settings = interim ?? entry.earliest
+        let spared: Set<TextKey> = keepsDenying ? new : []
+        let settled: Settings = entry.earliest
         let whole: JSONObject = entry.keepingOutsideParts(in: vault.reveal(settled))
         let restored: JSONObject = run.plan.keepingRetention(of: entry, in: whole)
         let identity: ResourceIdentity?
@@ -277,8 +212,7 @@ struct Rollback {
             return run.leave(entry, "is not restored: \(run.describe(error))")
         }
         if let identity { run.record.entries[entry.key]?.identity = identity }
-        run.record.entries[entry.key]?.attempts = interim.map { [$0] } ?? []
-        guard interim == nil else { return }
+        run.record.entries[entry.key]?.attempts = []
         run.record.entries[entry.key]?.outsideParts = [:]
         let skipped: String = "\(entry.logicalID) is not restored, because somebody has deleted or changed it."
         run.report(.note(identity == nil ? skipped : "Restored \(entry.logicalID) (\(entry.type))"))

@@ -2,90 +2,51 @@ import EventModel
 import SansIO
 import StackResources
 
-/// How an update changes the events that a rule or an archive takes from its bus. It may see a change where there is none.
+/// How an update changes the events that a rule, an archive, a pipe or a mapping passes on. It may see a change where there is none.
 struct RuleChange {
-    private struct Side {
-        let events: MatchedEvents
-        /// Their ARNs.
-        let targets: [JSONValue]
-        /// The targets with their inputs and parameters, and without what concerns only failures and access.
-        let deliveries: [JSONValue]
+    private static let pipe: String = "AWS::Pipes::Pipe"
+    private static let mapping: String = "AWS::Lambda::EventSourceMapping"
 
-        init(of type: String, _ properties: JSONObject) {
-            targets = (properties["Targets"]?.array ?? []).compactMap { $0.object?["Arn"] }
-            deliveries = (properties["Targets"]?.array ?? []).map { (target: JSONValue) -> JSONValue in
-                var delivery: JSONObject = target.object ?? [:]
-                for name in ["Id", "RetryPolicy", "DeadLetterConfig", "RoleArn"] { delivery[name] = nil }
-                return .object(delivery)
+    /// Whether it may begin to match some events, or gains a target.
+    let widens: Bool
+    /// Whether it may stop matching some events, or loses a target.
+    let narrows: Bool
+
+    /// Nil for other types. After an interruption, the resource may have any of the `versions`.
+    init?(of type: String, from versions: [JSONObject], to wanted: JSONObject) {
+        guard [Activity.rule, Activity.archive, Self.pipe, Self.mapping].contains(type) else { return nil }
+        widens = versions.contains { !Self.covers($0, wanted, of: type) }
+        narrows = versions.contains { !Self.covers(wanted, $0, of: type) }
+    }
+
+    /// Additions come before removals: 0 if it only adds, 2 if it only removes, and otherwise 1.
+    var turn: Int { widens == narrows ? 1 : widens ? 0 : 2 }
+
+    /// The ARN of the queue of a pipe or a mapping; nil for other types.
+    static func queue(of type: String, in properties: JSONObject) -> JSONValue? {
+        type == pipe ? properties["Source"] : type == mapping ? properties["EventSourceArn"] : nil
+    }
+
+    /// A pipe or a mapping deletes the messages that match none of them.
+    static func filters(in properties: JSONObject) -> [JSONValue] {
+        (properties["SourceParameters"]?.object ?? properties)["FilterCriteria"]?.object?["Filters"]?.array ?? []
+    }
+
+    private static func covers(_ wide: JSONObject, _ narrow: JSONObject, of type: String) -> Bool {
+        func targets(in properties: JSONObject) -> [JSONValue] {
+            (properties["Targets"]?.array ?? []).compactMap { $0.object?["Arn"] }
+        }
+        let passed: [MatchedEvents] = events(of: type, in: wide)
+        return targets(in: narrow).allSatisfy(targets(in: wide).contains)
+            && events(of: type, in: narrow).allSatisfy { (events: MatchedEvents) -> Bool in
+                passed.contains { $0.covers(events) }
             }
-            if properties["State"] == "DISABLED" {
-                events = .none
-            } else if let pattern = properties["EventPattern"], !pattern.isBlank {
-                events = MatchedEvents(pattern: pattern)
-            } else {
-                events = type == Activity.archive ? .all : .none
-            }
-        }
     }
 
-    private let type: String
-    /// After an interruption, the resource may have any of them.
-    private let formers: [Side]
-    private let wanted: Side
-
-    /// Nil for other types.
-    init?(of type: String, from versions: [JSONObject], to properties: JSONObject) {
-        guard type == "AWS::Events::Rule" || type == Activity.archive else { return nil }
-        self.type = type
-        formers = versions.map { Side(of: type, $0) }
-        wanted = Side(of: type, properties)
-    }
-
-    /// Whether it may stop matching some events.
-    var narrows: Bool { formers.contains { !wanted.events.covers($0.events) } }
-    /// Whether it may begin to match some events.
-    var widens: Bool { formers.contains { !$0.events.covers(wanted.events) } }
-
-    /// Whether a former target goes, or gets its events in another form.
-    var changesTargets: Bool { formers.contains { !$0.deliveries.allSatisfy(wanted.deliveries.contains) } }
-    var addsTargets: Bool { formers.contains { !wanted.targets.allSatisfy($0.targets.contains) } }
-
-    /// Whether a former target goes that is not among the `leaving` resources.
-    func losesTarget(besides leaving: [Entry]) -> Bool {
-        let lost: [JSONValue] = formers.flatMap(\.targets).filter { !wanted.targets.contains($0) }
-        guard !lost.isEmpty else { return false }
-        let known: LingeringDenies = LingeringDenies(for: leaving)
-        return lost.contains { !known.names(leaving: $0.string ?? "") }
-    }
-
-    /// Whether it may give up events that the other takes over. If it changes first, neither has them in between.
-    func mayHandEvents(to other: RuleChange) -> Bool {
-        guard type == other.type else { return false }
-        return formers.contains { (former: Side) -> Bool in
-            !former.events.excludes(other.wanted.events)
-                && other.formers.contains { mayHand(from: former, to: other.wanted, after: $0) }
-        }
-    }
-
-    private func mayHand(from former: Side, to taker: Side, after formerTaker: Side) -> Bool {
-        let gives: Bool = !wanted.events.covers(former.events) && !wanted.events.covers(taker.events)
-        let takes: Bool = !formerTaker.events.covers(taker.events) && !formerTaker.events.covers(former.events)
-        guard !gives || !takes else { return true }
-        return former.targets.contains { (target: JSONValue) -> Bool in
-            taker.targets.contains(target) && (gives || !wanted.targets.contains(target))
-                && (takes || !formerTaker.targets.contains(target))
-        }
-    }
-}
-
-extension Entry {
-    /// What its restoration does; nil unless it is a rule or an archive. A secret pattern is known only to equal itself.
-    var undoingOfRule: RuleChange? {
-        func properties(_ settings: Settings) -> JSONObject {
-            var result: JSONObject = settings.properties
-            if let digest = settings.secrets["EventPattern"] { result["EventPattern"] = digest }
-            return result
-        }
-        return RuleChange(of: type, from: attempts.map(properties), to: properties(earliest))
+    private static func events(of type: String, in properties: JSONObject) -> [MatchedEvents] {
+        guard properties["State"] != "DISABLED" else { return [] }
+        let given: [JSONValue?] = [properties["EventPattern"]] + filters(in: properties).map { $0.object?["Pattern"] }
+        let patterns: [JSONValue] = given.compactMap { $0 }.filter { !$0.isBlank }
+        return patterns.isEmpty && type != Activity.rule ? [.all] : patterns.map { MatchedEvents(pattern: $0) }
     }
 }

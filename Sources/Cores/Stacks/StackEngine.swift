@@ -15,8 +15,6 @@ package final class StackEngine {
     private let holder: String
     private let digester: any SecretDigester
     private let leaseDuration: Duration
-    /// The seconds since 1970.
-    private let now: () -> Double
     private let report: (StackProgress) -> Void
     private let isInterrupted: () -> Bool
     private var random: any RandomNumberGenerator
@@ -28,7 +26,6 @@ package final class StackEngine {
         digester: any SecretDigester,
         random: any RandomNumberGenerator,
         leaseDuration: Duration = .seconds(30),
-        now: @escaping () -> Double,
         report: @escaping (StackProgress) -> Void = { _ in },
         isInterrupted: @escaping () -> Bool = { false }
     ) {
@@ -38,7 +35,6 @@ package final class StackEngine {
         self.digester = digester
         self.random = random
         self.leaseDuration = .seconds(leaseDuration.components.seconds)
-        self.now = now
         self.report = report
         self.isInterrupted = isInterrupted
     }
@@ -72,7 +68,7 @@ package final class StackEngine {
             inspector: Inspector(of: record, named: name, at: site)
         )
         var changes: [StackChange] = []
-        for entry in former.sortedEntries.inDeletionOrder(at: site).withDeniesLast() {
+        for entry in former.sortedEntries.inDeletionOrder().withDeniesLast() {
             let isAbandoned: Bool = abandonsAll || abandoning.contains(entry.logicalID)
             let removal: Survey.Removal = try survey.removal(
                 of: entry,
@@ -103,13 +99,13 @@ package final class StackEngine {
             unchangedCount: 0,
             notes: stored.notes(on: former) + notes + losses.notes,
             risks: losses.risks,
+            leftDrift: [],
             effects: PlanEffects(),
             outputs: [],
             unusedWords: abandoning.filter { $0 != Self.everything && survey.entries(of: $0).isEmpty },
             isEmpty: false,
             needsConsent: true,
             version: stored.version,
-            updatedAt: stored.summary.updatedAt,
             former: former,
             record: record,
             deployment: nil
@@ -136,7 +132,6 @@ package final class StackEngine {
             consent: consent,
             lease: lease,
             site: site,
-            changedAt: plan.updatedAt.map { site.clock.elapsed - .seconds(max(0, now() - $0)) },
             report: report,
             isInterrupted: isInterrupted
         )

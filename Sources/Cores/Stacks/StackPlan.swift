@@ -50,6 +50,12 @@ package struct StackChange: Equatable, Sendable {
     }
 }
 
+/// The properties of one resource that were changed outside the stack.
+package struct StackDrift: Equatable, Sendable {
+    package let logicalID: String
+    package let properties: [String]
+}
+
 /// An output of a stack.
 package struct StackOutput: Equatable, Sendable {
     package let name: String
@@ -74,8 +80,10 @@ package struct StackPlan {
     package let changes: [StackChange]
     package let unchangedCount: Int
     package let notes: [String]
-    /// Where events or messages can be lost, or a Deny can lapse, unless the user knows better.
+    /// Where events are lost, a Deny is lifted or the work of others is undone. Each names its evidence.
     package internal(set) var risks: [String]
+    /// What was changed outside the stack, and stays so.
+    package let leftDrift: [StackDrift]
     let effects: PlanEffects
     package let outputs: [StackOutput]
     /// The skips and abandons that concern nothing in this stack.
@@ -86,8 +94,6 @@ package struct StackPlan {
     package let needsConsent: Bool
     /// The version of the record that was planned with; zero for a new stack.
     let version: Int
-    /// When that version was written, in seconds since 1970.
-    let updatedAt: Double?
     /// The record as it is stored.
     let former: StackRecord
     /// The record as the command first writes it.
@@ -106,7 +112,6 @@ struct Deployment {
     var steps: [Step]
     /// The references to the resources that exist already.
     var values: KnownValues
-    var predictions: [Prediction]
     /// The entries of skipped resources, which stay in the stack untouched.
     var skipped: Set<TextKey>
     /// The entries that leave the stack at the commit, and are not deleted.
@@ -114,5 +119,4 @@ struct Deployment {
     var parameters: [StackRecord.Parameter]
     var exports: ExportUse
     var isForeseen: Bool
-    var handover: Handover
 }

@@ -24,8 +24,10 @@ package struct StackRequest {
     package var skips: [String]
     /// The logical ids of resources that the stack forgets instead of deleting them.
     package var abandons: [String]
-    /// The logical ids of resources whose names may change, `tag:KEY` for a tag, or `*`. All other risks remain.
+    /// The logical ids of resources whose names may change in spite of a Deny, `tag:KEY` for a tag, or `*`. All other risks remain.
     package var accepts: [String] = []
+    /// Whether drift is also undone in the properties that the template does not change.
+    package var repairsDrift: Bool = false
     /// The outputs of stacks that are deployed before this one. A plan that relies on them cannot be applied.
     package var foreseenExports: [StackOutput] = []
 

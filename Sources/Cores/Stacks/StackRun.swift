@@ -28,10 +28,6 @@ final class StackRun {
     var retained: Set<TextKey> = []
     /// What could not be deleted or restored.
     var leftovers: [TemplateError] = []
-    var invocations: RunningInvocations
-    /// The buses to which those may still send, and the keys of the pipes and mappings.
-    private var fedBuses: Set<TextKey> = []
-    private var fedReaders: Set<TextKey> = []
     /// The logical id of one of them that may allow what a Deny is meant to limit.
     private(set) var leftGrant: String?
 
@@ -40,24 +36,23 @@ final class StackRun {
         consent: StackConsent,
         lease: StackLease,
         site: ResourceSite,
-        changedAt: Duration?,
         report: @escaping (StackProgress) -> Void,
         isInterrupted: @escaping () -> Bool
     ) {
         var leased: ResourceSite = site
         leased.caller = lease
         leased.acceptsGaps = consent.acceptsRisks
-        let names: StackNames = StackNames(stack: plan.name, token: plan.record.token)
-        let copies: DenyCopies = DenyCopies(names: names, callerARN: site.callerARN)
-        leased.pendingDenies = copies.statements(for: plan.deployment?.steps ?? [])
         self.plan = plan
         self.consent = consent
         self.lease = lease
         self.report = report
         self.isInterrupted = isInterrupted
-        inspector = Inspector(of: plan.record, named: plan.name, at: leased)
+        var inspector: Inspector = Inspector(of: plan.record, named: plan.name, at: leased)
+        for step in plan.deployment?.steps ?? [] where !step.leftDrift.isEmpty {
+            inspector.leftDrift[step.entry.key] = step.leftDrift
+        }
+        self.inspector = inspector
         record = plan.record
-        invocations = RunningInvocations(of: plan.former.sortedEntries, changedAt: changedAt, at: site)
     }
 
     /// Takes the lease, if the record is still the one that was planned with.
@@ -128,39 +123,25 @@ final class StackRun {
         let denying: [Entry] = entries.filter(\.denies)
         // An identity that a deployment or its rollback gives up still has the Denies that the stack now gives to others.
         let recorded: [Entry] = plan.deployment == nil ? denying : record.sortedEntries.filter(\.denies)
-        for entry in entries.inDeletionOrder(at: inspector.site).withDeniesLast() {
+        for entry in entries.inDeletionOrder().withDeniesLast() {
             try checkContinuation()
             let reason: String?
             if retained.contains(entry.key) {
                 reason = "it stays in the stack, because of its DeletionPolicy"
             } else if entry.denies, let holder = staying.first(where: entry.hasDeny) {
                 reason = "it has a Deny for \(holder.logicalID), which stays"
-            } else if entry.deniesBeyond(entries), let subject = staying.first(where: entry.mayLimit) {
-                reason = "it may have a Deny for \(subject.logicalID), which stays"
-            } else if isRollingBack, entry.type == Activity.function,
-                record.entries.values.contains(where: { $0.protectsRemains(of: entry) })
-            {
-                reason = "events may be waiting for it, which would outlast its Deny"
             } else if entry.denies, let leftGrant {
                 reason = "its Deny may limit an Allow of \(leftGrant), which stays"
             } else if needed.contains(TextKey(entry.logicalID))
                 || retained.contains(where: { record.entries[$0]?.relies(on: entry) == true })
             {
                 reason = "a resource that stays needs it"
-            } else if let user = staying.first(where: { $0.mayNeedAlias(entry) }) {
-                reason = "a Deny may name the key of \(user.logicalID), which stays, by it"
-            } else if let bus = route(of: entry).bus, fedBuses.contains(bus) {
-                reason = "a resource that stays sends to its bus"
             } else {
                 let isIdentity: Bool = entry.holderKey != nil && entry.type.hasBytePrefix("AWS::IAM::")
                 let policies: [Entry] =
                     isIdentity && (entry.role == .unused || isRollingBack)
                     ? recorded : denying.filter { $0.isPolicy(of: entry) }
-                // The messages of a pipe or a mapping stay in their queue.
-                let waits: Bool = entry.queue == nil || wouldStrand(entry)
-                if waits { try requireEndOfInvocations(needing: entry) }
-                reason = (waits ? backlog(before: entry) : nil) ?? obstacle(toDeleting: entry, with: policies)
-                noteChange(of: entry)
+                reason = obstacle(toDeleting: entry, with: policies)
             }
             guard let reason else { continue }
             try checkContinuation()
@@ -191,16 +172,6 @@ final class StackRun {
         return record.entries.values.contains { $0.type == Activity.archive && $0.role == .current } ? .keys : .nominal
     }
 
-    /// Whether the command may remove a Deny of an identity.
-    private var removesDenies: Bool {
-        let isOfIAM: (Entry) -> Bool = { $0.type.hasBytePrefix("AWS::IAM::") }
-        let steps: [Step] = (plan.deployment?.steps ?? []).filter { isOfIAM($0.entry) }
-        if isRollingBack { return steps.contains { $0.access.addsDeny || $0.access.addsLink } }
-        let used: Set<TextKey> = Set(steps.map(\.entry.key))
-        return steps.contains { $0.access.removesDeny || $0.access.removesLink }
-            || plan.former.sortedEntries.contains { isOfIAM($0) && $0.denies && !used.contains($0.key) }
-    }
-
     /// Deletes a resource and its entry, or says why not.
     func obstacle(toDeleting entry: Entry, with policies: [Entry] = []) -> String? {
         let allowed: DataConsent = dataConsent
@@ -215,13 +186,7 @@ final class StackRun {
             return describe(error)
         }
         switch deletion {
-        case .exposing:
-            return "its sessions would be without its Deny for a moment (--accept-risks)"
         case .withheld(let contents):
-            if removesDenies {
-                let limit: String = "only if it names its ARN, or is in its own policy. Check who can read it."
-                report(.note("A Deny that this command removes stays in force for \(entry.logicalID) \(limit)"))
-            }
             let rule: String = isRollingBack ? "a rollback does not destroy" : "only --delete-data destroys"
             return "it holds \(contents), which \(rule)"
         case .nothingFound where entry.identity == nil:
@@ -247,7 +212,7 @@ final class StackRun {
     }
 
     /// Refuses an update that would undo a Deny, a boundary or a longer retention that somebody has set since the plan. No consent covers that.
-    func checkLosses(of entry: Entry, becoming wanted: JSONObject) throws(CallFailure) {
+    func checkLosses(of entry: Entry, becoming goal: JSONObject) throws(CallFailure) {
         let type: any ResourceType = try inspector.type(of: entry)
         let retention: Retention? = Retention(type.schema)
         let hasDenies: Bool = Activity.sharesPolicies(entry.type) || entry.type == "AWS::KMS::Key"
@@ -257,6 +222,7 @@ final class StackRun {
             try inspector.sight(entry).live
         }
         guard let live else { return }
+        let wanted: JSONObject = live.keeping(inspector.leftDrift[entry.key] ?? [], in: goal)
         let recorded: Entry = plan.deployment?.blueprint.vault.comparable(entry) ?? entry
         if hasDenies, !live.losses(of: recorded, type: type, wanted: wanted, seen: seen).isEmpty {
             throw CallFailure(.refused, "It would lose a Deny or a boundary that the plan has not found. Deploy again.")
@@ -269,17 +235,7 @@ final class StackRun {
         throw CallFailure(.refused, "It would lose a longer retention that the plan has not found. Deploy again.")
     }
 
-    private func route(of entry: Entry) -> Route { Route(of: entry.type, recorded: entry.versions, at: inspector.site) }
-
-    /// Whether something that could not be deleted or restored may send to a rule, an archive, a pipe or a mapping.
-    func isFedByLeftover(_ entry: Entry) -> Bool {
-        fedReaders.contains(entry.key) || route(of: entry).bus.map(fedBuses.contains) == true
-    }
-
     func leave(_ entry: Entry, _ reason: String) {
-        let reach: Forwarding.Reach = invocations.forwarding.reach(of: entry)
-        fedBuses.formUnion(route(of: entry).targets.union(reach.buses.keys))
-        fedReaders.formUnion(reach.readers)
         if entry.mayKeepAllow(inRollback: isRollingBack) { leftGrant = leftGrant ?? entry.logicalID }
         let subject: String = entry.name.map { "\(entry.logicalID) (\($0))" } ?? entry.logicalID
         leftovers.append(TemplateError(line: nil, "\(subject) \(reason)"))
@@ -291,43 +247,6 @@ final class StackRun {
         guard isInterrupted() else { return }
         try finish()
         throw unfinished("It was interrupted.")
-    }
-
-    /// Waits until no running invocation needs the resource as it is. False if the command is interrupted, or cannot renew its lease.
-    func awaitInvocations(needing entry: Entry) -> Bool {
-        let clock: any BlockingClock = inspector.site.clock
-        guard !plan.isDeletion, !consent.acceptsRisks, let end = invocations.end(ofThoseNeeding: entry),
-            clock.elapsed < end
-        else {
-            return true
-        }
-        let seconds: Int64 = (end - clock.elapsed + .milliseconds(999)).components.seconds
-        report(
-            .note("Waiting \(seconds) s for events in functions and pipes that may need \(entry.logicalID) as it is.")
-        )
-        while clock.elapsed < end {
-            guard !isInterrupted() else { return false }
-            do throws(CallFailure) {
-                try lease.renewIfDue()
-            } catch {
-                report(.note("The lease of the stack was not renewed: \(error)"))
-                return false
-            }
-            // Much shorter than the shortest lease.
-            clock.pause(for: .milliseconds(250))
-        }
-        return true
-    }
-
-    /// The same for the steps that end the command if they cannot go on.
-    func requireEndOfInvocations(needing entry: Entry) throws(StackError) {
-        guard !awaitInvocations(needing: entry) else { return }
-        try checkContinuation()
-        throw unfinished("It could not wait for running invocations.")
-    }
-
-    func noteChange(of former: Entry, reshaping: Bool = false) {
-        invocations.noteChange(of: former, reshaping: reshaping, at: inspector.site.clock.elapsed)
     }
 
     /// Writes the record, and releases the lease.

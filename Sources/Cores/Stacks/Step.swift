@@ -28,42 +28,18 @@ struct Step {
     var obstacles: [TextKey] = []
     /// Whether the plan has found the place empty, and nobody else would choose it.
     var isPlaceReserved: Bool = false
-    /// Whether it comes before all others, and is evaluated with the deployment's predictions.
-    var isEarly: Bool = false
     /// Whether it is created without being started.
     var isBraked: Bool = false
-    /// Empty if the plan expects no change.
-    var route: Route = Route()
-    /// For a function whose code changes: the buses to which that may send new kinds of events.
-    var busesOfCode: Set<TextKey> = []
     var access: AccessChange = AccessChange()
     /// The properties that the template gives it if it changes, with ``unknownValue`` for what is not known yet.
     var goal: JSONObject = [:]
-    /// The Denies that the template gives it.
-    var denies: [JSONValue] = []
-    /// See ``Planner/hasOnlyNewHolders(_:)``.
+    /// For a policy: whether it applies only to new resources.
     var hasOnlyNewHolders: Bool = false
-    /// The logical ids of the new queues and buses to which it gives a Deny.
-    var guardedHolders: [String] = []
-    /// The names of the queues whose ARNs it has, with or without a reference.
-    var namedQueues: [String] = []
-    /// Whether its service may check the access to the queues that it names.
-    var mayCheckQueues: Bool = true
-    /// Whether it, or one of its targets, stops acting with a role.
-    var changesRole: Bool = false
-    /// For a managed policy that is updated: whether anybody uses it as a permissions boundary.
-    var isBoundary: Bool = false
-    var tagChange: TagChange = TagChange()
-    /// Whether it is a rule that loses a target which does not leave the stack.
-    var losesTarget: Bool = false
-    var filters: FilterChange?
-    /// For a pipe or a mapping, as the template wants it: its queue, whether it runs, and its filters if it does.
-    var source: JSONValue?
-    var isRunning: Bool = false
-    var reader: FilteredReader?
-    /// For a mapping that changes or is new.
-    var reportsFailures: Bool?
     var matching: RuleChange?
+    /// For what receives or sends events, as in ``RuleChange/turn``; nil for other types, and if the plan expects no change.
+    var turn: Int?
+    /// The properties that were changed outside the stack, and stay so.
+    var leftDrift: [String] = []
     /// The properties that an update changes, or may change, also from what an interrupted command has written.
     var changed: [String] = []
     /// The ARN of a user or a group has its path.
@@ -73,9 +49,7 @@ struct Step {
 
     /// Whether it is in use, and begins to use a resource that is created: a queue its dead-letter queue, or a function its role.
     fileprivate var adopts: Bool { !isNew && !newNeeds.isEmpty && !Activity.sharesPolicies(entry.type) }
-    var guardedQueues: [String] { entry.type.hasBytePrefix("AWS::SQS::") ? guardedHolders : [] }
-    fileprivate var isRule: Bool { entry.type == "AWS::Events::Rule" }
-    fileprivate var isArchive: Bool { entry.type == Activity.archive }
+    fileprivate var isRule: Bool { entry.type == Activity.rule }
     /// Also if an earlier command has created it.
     var isNew: Bool { kind == .create || entry.role != .current }
 
@@ -85,95 +59,40 @@ struct Step {
         return !(Activity.grantsAccess(entry.type) && hasOnlyNewHolders) && !Activity.publishesCode(entry.type)
     }
 
-    /// Whether a function or an alias that is in use may send or return something else afterwards.
-    var changesCode: Bool {
-        let shaping: [String] = ["Code", "Environment", "Handler", "Runtime", "FunctionVersion", "RoutingConfig"]
-        return kind != .create && entry.type.hasBytePrefix("AWS::Lambda::") && changed.contains(where: shaping.contains)
-    }
-
-    /// Whether it is in use, and may send events in another form or to another place afterwards.
-    var reshapesEvents: Bool {
-        let shaping: [String] =
-            Route.targetProperties + ["TargetParameters", "Enrichment", "EnrichmentParameters", "FunctionName"]
-        return changesCode || (matching?.changesTargets ?? changed.contains(where: shaping.contains))
-    }
-
-    /// Whether it is in use, and drops events afterwards that it takes now.
-    var narrowsRoute: Bool {
-        matching?.narrows == true || losesTarget || filters?.narrows == true
-    }
-
-    /// Whether it may take events that nothing has taken before.
-    var widensRoute: Bool {
-        guard change != nil else { return false }
-        return filters != nil || (matching.map { $0.widens || $0.addsTargets } ?? (route.bus != nil || reader != nil))
-    }
-
-    /// Whether it is a sender that is stopped or disabled.
-    var stops: Bool { !isRunning && Activity.brake(of: entry.type).map { changed.contains($0.key) } == true }
-
     /// Notes what the write changes. Others may name a new identity, bus or key literally, so it does not wait for a Deny.
     mutating func noteChanges(becoming wanted: Wanted, vault: SecretVault) {
-        reportsFailures = FilterChange.reportsFailures(entry.type, wanted.known)
-        let properties: JSONObject = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
-        denies = JSONValue.object(properties).denyStatements
-        goal = properties
-        // The variables of a function are not checked.
-        mayCheckQueues = entry.type != Activity.function || properties["DeadLetterConfig"]?.isBlank == false
-        let arns: [Substring] = JSONValue.object(properties).text.split(separator: "\"").filter { $0.contains(":sqs:") }
-        namedQueues = arns.compactMap { $0.split(separator: ":").last }.map(String.init)
-        guard kind != .create || Activity.grantsAccess(entry.type) else { return }
+        goal = wanted.value.json(replacingUnknown: .string(Self.unknownValue)).object ?? [:]
+        let isCode: Bool = entry.type == Activity.function || entry.type == "AWS::Lambda::Alias"
+        if isNew, isRule || entry.type == Activity.archive {
+            turn = 0
+        } else if Activity.sends(entry.type) || (isCode && !isNew) {
+            turn = 1
+        }
         guard kind != .create else {
-            access = AccessChange(of: entry.type, from: [:], to: properties)
+            if Activity.grantsAccess(entry.type) { access = AccessChange(of: entry.type, from: [:], to: goal) }
             return
         }
         // After an interruption, the resource may have any of them.
         let formers: [JSONObject] = ([entry.settled ?? Settings()] + entry.attempts).map(vault.comparable)
-        for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: properties)) }
-        if let live, let drift = change?.drift, !drift.isEmpty,
-            AccessChange(of: entry.type, from: live.properties, to: properties).addsDeny
+        for former in formers { access.formUnion(AccessChange(of: entry.type, from: former, to: goal)) }
+        if let live, change?.drift.isEmpty == false,
+            AccessChange(of: entry.type, from: live.properties, to: goal).addsDeny
         {
             access.addsDeny = true
-            access.documents.formUnion(drift.map { TextKey($0) })
         }
-        filters = FilterChange(of: entry, becoming: properties)
         changed = entry.versions.flatMap(wanted.changes)
-        matching = RuleChange(of: entry.type, from: entry.versions.map(vault.comparable), to: properties)
-        tagChange = TagChange(from: formers, present: live?.tags ?? [], to: properties)
-        let roles: [JSONValue] = JSONValue.object(properties).roles
-        changesRole = formers.contains { !JSONValue.object($0).roles.allSatisfy(roles.contains) }
-        changesARN = entry.versions.contains { $0.properties["Path"] != properties["Path"] }
+        changesARN = entry.versions.contains { $0.properties["Path"] != goal["Path"] }
+        guard !isNew else { return }
+        matching = RuleChange(of: entry.type, from: formers, to: goal)
+        turn = matching?.turn ?? turn
     }
 
-    /// Whether the other step may change what its queue receives.
-    func mayBeSupplied(by other: Step) -> Bool {
-        other.change != nil && other.entry.key != entry.key
-            && (Activity.sends(other.entry.type) || other.entry.type == Activity.function)
-    }
-
-    /// Whether the other step should precede it, because it may take over its events.
-    fileprivate func mayHandEvents(to other: Step) -> Bool {
-        guard let matching, let others = other.matching, route.bus != nil, route.bus == other.route.bus,
-            entry.key != other.entry.key
-        else { return false }
-        return matching.mayHandEvents(to: others)
-    }
-
-    /// Whether its new code may send events that only the other's new pattern matches.
-    fileprivate func mayEmit(for other: Step) -> Bool {
-        guard let bus = other.route.bus, busesOfCode.contains(bus) else { return false }
-        return other.isNew || other.matching?.widens == true
-    }
-
+    /// Additions come before removals, both of access and of routes.
     fileprivate func prefersToFollow(_ other: Step) -> Bool {
-        if mayEmit(for: other) { return true }
-        if mayHandEvents(to: other), !other.mayHandEvents(to: self) { return true }
         if access.waits(for: other.access) || (adopts && other.access.addsDeny) { return true }
         if adopts, other.access.addsAllow, !newNeeds.isDisjoint(with: other.newNeeds) { return true }
-        let maySupply: Bool = filters == nil && Activity.sends(entry.type) && !isBraked
-        if maySupply, other.filters != nil, !other.route.feeds(route) { return true }
-        if isArchive, other.isArchive, !isNew, other.isNew, route.bus == other.route.bus { return true }
-        return !isBraked && route.feeds(other.route)
+        guard let turn, let others = other.turn else { return false }
+        return turn > others
     }
 
     /// Whether a dependent needs only its name and ARN, which an update keeps.
@@ -181,10 +100,8 @@ struct Step {
         guard kind != .create, !changesARN, !Activity.sends(entry.type), !Activity.grantsAccess(entry.type),
             !dependent.resource.source.dependsOn.contains(resource.logicalID)
         else { return false }
-        if Activity.grantsAccess(dependent.entry.type) { return true }
-        if Activity.sends(dependent.entry.type), !dependent.isBraked { return route.feedsDirectly(dependent.route) }
-        let isDelayed: Bool = adopts || !route.targets.isEmpty || (!busesOfCode.isEmpty && dependent.change == nil)
-        return isDelayed && !Activity.publishesCode(dependent.entry.type)
+        return Activity.grantsAccess(dependent.entry.type)
+            || (adopts && !Activity.sends(dependent.entry.type) && !Activity.publishesCode(dependent.entry.type))
     }
 
     /// What no delay of `earlier` may reverse. `functions` has the logical ids of functions and their parts.
@@ -197,8 +114,7 @@ struct Step {
         if earlier.entry.type == Activity.invokeConfig {
             return earlier.resource.source.dependencies.contains { functions.contains($0) && needs.contains($0) }
         }
-        let yields: Bool = change != nil && !isNew && earlier.isNew && route.bus != nil
-        return Activity.grantsAccess(earlier.entry.type) || (yields && route.bus == earlier.route.bus)
+        return Activity.grantsAccess(earlier.entry.type)
     }
 }
 
@@ -251,146 +167,28 @@ extension [Step] {
             for index in part.sorted(by: { ranks[$0] < ranks[$1] }) {
                 var step: Step = self[index]
                 step.isBraked = isEarly[index] && movesEvents[index] && step.kind == .create
+                if step.isBraked { step.turn = nil }
                 ordered.append(step)
                 guard step.isBraked else { continue }
-                starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare, route: step.route))
+                starts.append(Step(resource: step.resource, entry: step.entry, kind: .compare, turn: self[index].turn))
             }
             return ordered + starts
         }
         let all: [Step] = steps(at: indices.filter { !isLast[$0] }) + steps(at: indices.filter { isLast[$0] })
-        return all.withCodeAfterFilters().withSafeDelays().withEarlyDenies()
+        return all.withAdditionsFirst()
     }
 
-    /// The logical ids of functions and their parts.
-    private var functions: Set<String> {
-        Set(filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }.map(\.resource.logicalID))
-    }
-
-    /// New code may send what only new filters match. The other delays matter more, so they come afterwards.
-    private func withCodeAfterFilters() -> [Step] {
-        guard contains(where: \.changesCode), contains(where: { $0.filters != nil }) else { return self }
-        let functions: Set<String> = functions
-        return delaying { (step: Int, earlier: Int) -> Bool in
-            self[step].staysBehind(self[earlier], functions: functions)
-        } preferably: { (step: Int, other: Int) -> Bool in
-            self[step].changesCode && self[other].filters != nil
-        }
-    }
-
-    /// Delays what sends to a bus until the rules of that bus are complete and enabled, and what opens access until the Denies are there.
-    private func withSafeDelays() -> [Step] {
-        let functions: Set<String> = functions
-        let hasSender: Bool = contains { !$0.route.targets.isEmpty || !$0.busesOfCode.isEmpty }
-        let isAwaited: [Bool] = map {
-            ($0.route.bus != nil && (hasSender || $0.isArchive)) || $0.access.restricts || $0.access.addsAllow
-                || $0.filters != nil || $0.matching != nil
-        }
+    private func withAdditionsFirst() -> [Step] {
+        let functions: Set<String> = Set(
+            filter { $0.entry.type.hasBytePrefix("AWS::Lambda::") }.map(\.resource.logicalID)
+        )
+        let isAwaited: [Bool] = map { $0.turn != nil || $0.access.restricts || $0.access.addsAllow }
         guard isAwaited.contains(true) else { return self }
         return delaying { (step: Int, earlier: Int) -> Bool in
             self[step].staysBehind(self[earlier], functions: functions)
         } preferably: { (step: Int, other: Int) -> Bool in
             isAwaited[other] && self[step].prefersToFollow(self[other])
         }
-    }
-
-    /// For steps in the order of their execution: where a new resource is used before the Deny that is meant for it.
-    func risksOfAdoptions() -> [String] {
-        enumerated().filter(\.element.access.addsDeny).compactMap { (index: Int, step: Step) -> String? in
-            let early: [Step] = self[..<index].filter {
-                $0.adopts && !Activity.sends($0.entry.type) && !$0.newNeeds.isDisjoint(with: step.newNeeds)
-            }
-            guard !early.isEmpty else { return nil }
-            let ids: String = early.map(\.resource.logicalID).joined(separator: ", ")
-            return
-                "The change of \(ids) must precede that of \(step.resource.logicalID). In between, a Deny may be missing. "
-                + "To avoid that, add the Deny in an earlier deployment."
-        }
-    }
-
-    /// For steps in the order of their execution: where events may move between existing rules or archives, and reach neither.
-    func risksOfHandovers() -> [String] {
-        let rules: [Step] = filter { $0.matching != nil }
-        return rules.enumerated().compactMap { (index: Int, step: Step) -> String? in
-            let takers: [String] = rules[index...].filter(step.mayHandEvents).map(\.resource.logicalID)
-            guard !takers.isEmpty else { return nil }
-            return
-                "Events may move from \(step.resource.logicalID) to \(takers.joined(separator: ", ")), and reach neither "
-                + "in between. To avoid that, add to patterns and targets in one deployment, and remove from them in the next."
-        }
-    }
-
-    /// For steps in the order of their execution: where new code runs before a rule for its events. A function's own rules follow it anyway.
-    func risksOfNewCode() -> [String] {
-        enumerated().filter { !$0.element.busesOfCode.isEmpty }.compactMap { (index: Int, step: Step) -> String? in
-            var parts: [String] = [step.resource.logicalID]
-            for other in self
-            where Activity.publishesCode(other.entry.type)
-                && other.resource.source.dependencies.contains(where: parts.contains)
-            {
-                parts.append(other.resource.logicalID)
-            }
-            let late: [Step] = self[index...].filter {
-                step.mayEmit(for: $0) && !$0.isBraked
-                    && !$0.resource.source.dependencies.contains(where: parts.contains)
-            }
-            guard !late.isEmpty else { return nil }
-            let ids: String = late.map(\.resource.logicalID).joined(separator: ", ")
-            return "The new code of \(step.resource.logicalID) may send events before \(ids) can match them. "
-                + "To avoid that, change the rules and the code in separate deployments."
-        }
-    }
-
-    /// For steps in the order of their execution: where their dependencies have forced an order that is not safe.
-    func warningsOfOrder() -> Warnings {
-        var warnings: Warnings = Warnings()
-        var braked: [TextKey: Step] = [:]
-        var senders: [String] = []
-        var started: [Step] = []
-        for next in self {
-            let id: String = next.resource.logicalID
-            if next.isBraked { braked[TextKey(id)] = next }
-            let step: Step = braked[TextKey(id)] ?? next
-            guard !next.isBraked, step.change != nil else { continue }
-            if Activity.grantsAccess(step.entry.type), !senders.isEmpty {
-                let delay: String =
-                    "Because of DependsOn, \(id) takes effect only after \(senders.joined(separator: ", "))."
-                if step.access.addsDeny {
-                    warnings.risks.append("\(delay) Events in between can arrive before its Deny does.")
-                } else {
-                    warnings.notes.append("\(delay) Events in between can be refused and become dead letters.")
-                }
-            }
-            let changedRules: [String] = started.filter { $0.isRule && !$0.isNew && $0.route.bus == step.route.bus }
-                .map(\.resource.logicalID)
-            if step.isRule, step.isNew, !changedRules.isEmpty {
-                warnings.risks.append(
-                    "Because of its dependencies, the rule \(id) starts only after the change of "
-                        + "\(changedRules.joined(separator: ", ")). Events that it takes over can be lost in between."
-                )
-            }
-            // The rules of a new bus have no events to pass on yet.
-            let isBusNew: Bool = contains {
-                $0.entry.type == "AWS::Events::EventBus" && step.newNeeds.contains($0.resource.logicalID)
-            }
-            let feeders: [Step] = started.filter {
-                $0.route.feeds(step.route) && !(isBusNew && $0.route.bus == step.route.bus)
-            }
-            if !feeders.isEmpty {
-                let ids: String = feeders.map(\.resource.logicalID).joined(separator: ", ")
-                let delay: String =
-                    "Because of a cycle or its dependencies, \(id) is ready only after its bus gets events from \(ids)."
-                // Such events would have had no route before the deployment either.
-                if step.isNew, feeders.allSatisfy({ $0.isNew && ($0.isRule || $0.entry.type == Activity.invokeConfig) })
-                {
-                    warnings.notes.append("\(delay) It misses those of the time in between.")
-                } else {
-                    warnings.risks.append("\(delay) Events in between can be lost.")
-                }
-            }
-            if Activity.brake(of: step.entry.type) != nil { senders.append(id) }
-            if Activity.sends(step.entry.type) || !step.route.targets.isEmpty { started.append(step) }
-        }
-        return warnings
     }
 
     /// A bus or a queue may name its key by an alias, without a reference. Nothing that moves events is brought forward for that.
@@ -407,14 +205,13 @@ extension [Step] {
 
 extension [Entry] {
     /// What moves events comes first, and everything else before its dependencies. A forged record may have cycles, which come last.
-    func inDeletionOrder(at site: ResourceSite) -> [Entry] {
-        let configs: [Entry] = filter { $0.type == Activity.invokeConfig }
-        let active: [Entry] = (filter { Activity.brake(of: $0.type) != nil } + configs).withRulesAfterSenders(at: site)
+    func inDeletionOrder() -> [Entry] {
+        // A rule outlasts what may send to its bus, and a function keeps its destinations while anything invokes it.
+        let senders: [Entry] = filter { Activity.brake(of: $0.type) != nil && $0.type != Activity.rule }
+        let active: [Entry] =
+            senders + filter { $0.type == Activity.rule } + filter { $0.type == Activity.invokeConfig }
         let passive: [Entry] = filter { !Activity.sends($0.type) }
-        let needs: [[String]] = passive.map { (entry: Entry) -> [String] in
-            entry.dependencies
-                + (entry.type == "AWS::KMS::Key" ? [] : passive.filter(entry.mayNeedAlias).map(\.logicalID))
-        }
+        let needs: [[String]] = passive.map(\.dependencies)
         var indexes: [TextKey: [Int]] = [:]
         var dependents: [TextKey: Int] = [:]
         for (index, entry) in passive.enumerated() {

@@ -28,12 +28,9 @@ struct Survey {
     private var deleted: [TextKey: [Entry]] = [:]
     /// The deleted ones with a Deny of somebody else.
     private var edited: [Entry] = []
-    /// The logical ids of those that lose a Deny before they are deleted.
-    private var exposed: [String] = []
     /// The logical ids of those that only resemble what an interrupted command was about to create.
     private var unproven: [String] = []
     private let names: StackNames
-    private let forwarding: Forwarding
     /// Whether the resources of the template are done.
     private var isRemoving: Bool = false
     private var entriesByID: [TextKey: [Entry]] = [:]
@@ -43,7 +40,6 @@ struct Survey {
         self.inspector = inspector
         names = StackNames(stack: "", token: record.token)
         let entries: [Entry] = record.sortedEntries
-        forwarding = Forwarding(entries, at: inspector.site)
         for role in Entry.Role.allCases {
             for entry in entries where entry.role == role {
                 entriesByID[TextKey(entry.logicalID), default: []].append(entry)
@@ -53,6 +49,9 @@ struct Survey {
 
     /// After its removal.
     func deletes(_ entry: Entry) -> Bool { deleted[TextKey(entry.logicalID)]?.contains { $0.key == entry.key } == true }
+
+    /// Nil unless the plan has read it, and has found it.
+    func seen(_ entry: Entry) -> LiveResource? { sightings[entry.key]?.live }
 
     /// The current one first.
     func entries(of logicalID: String) -> [Entry] { entriesByID[TextKey(logicalID)] ?? [] }
@@ -94,14 +93,10 @@ struct Survey {
             let contents: String? = try read(entry) { () throws(CallFailure) -> String? in
                 try inspector.type(of: entry).contents(of: live, at: inspector.site)
             }
-            let isExposed: Bool = try read(entry) { () throws(CallFailure) -> Bool in
-                try inspector.type(of: entry).outlastsItsDeny(live, at: inspector.site)
-            }
             if isUnproven(entry, live: live) { unproven.append(entry.logicalID) }
             if let type = ResourceTypes.named(entry.type), live.hasEditedDeny(of: entry, type: type) {
                 edited.append(entry)
             }
-            if isExposed { exposed.append(entry.logicalID) }
             deleted[TextKey(entry.logicalID), default: []].append(entry)
             return Removal(action: .delete, contents: contents)
         }
@@ -121,29 +116,13 @@ struct Survey {
             else { continue }
             result.notes.append("The statements of \(entry.logicalID) that were edited outside the stack stay.")
         }
-        result.risks += removed.risksOfMixedPolicies() + (try risksOfVanishedKeys())
-        result.risks += (retained + abandoned).risksOfOutlasting(removed, through: forwarding)
+        result.risks += try risksOfVanishedKeys()
         result.risks += edited.map(\.riskOfEditedDeny)
         result.risks += unproven.map {
             "A command ended while it was creating \($0), which has no mark, so somebody else may have made it. "
                 + "To avoid deleting it, keep it with --abandon \($0)."
         }
-        result.risks += exposed.map {
-            "The role \($0) must lose its policies before it can be deleted, so its sessions are without its Deny for a moment. "
-                + "To avoid that, remove all that allows them access, and then the Deny, in earlier deployments."
-        }
-        let denying: [Entry] = removed.filter(\.denies)
-        for policy in denying where Activity.mergesStatements(policy.type) {
-            guard !removed.contains(where: policy.isPolicy) else { continue }
-            for entry in removed where entry.holderKey != nil && LingeringDenies(for: [entry]).isNamed(by: policy) {
-                result.risks.append(
-                    "\(policy.logicalID), which has a Deny for \(entry.logicalID), is deleted before it."
-                )
-            }
-        }
-        for policy in removed {
-            result.risks += removed.filter(policy.protectsRemains).map { $0.riskOfRemains(deniedBy: policy) }
-        }
+        let denying: [Entry] = removed.filter { $0.deniesBeyond(removed) }
         for (index, entry) in (retained + abandoned).enumerated() {
             for policy in denying where policy.hasDeny(for: entry) {
                 result.risks.append(
@@ -217,15 +196,6 @@ struct Survey {
         return risks
     }
 
-    /// A read with the entry's identity would repeat the recorded count.
-    func isBoundary(_ entry: Entry) throws(StackError) -> Bool {
-        guard entry.type == Activity.managedPolicy else { return false }
-        let live: LiveResource? = try read(entry) { () throws(CallFailure) -> LiveResource? in
-            try inspector.occupant(of: entry, entry.latest.properties)
-        }
-        return live?.identity.attributes["PermissionsBoundaryUsageCount"]?.spelling.map { $0 != "0" } ?? false
-    }
-
     /// See ``ResourceType/revival(of:at:)``.
     func revival(of entry: Entry) throws(StackError) -> String? {
         guard let identity = entry.identity else { return nil }
@@ -242,6 +212,18 @@ struct Survey {
             let remedy: String = isRemoving ? "--abandon \(id) forgets it" : "--skip \(id) leaves it alone"
             let hint: String = entry.versions.isEmpty ? "" : " (\(remedy))"
             throw StackError(.unavailable, "Nothing has changed, because \(id) cannot be read\(hint): \(error)")
+        }
+    }
+
+    /// For what is not the stack's own; nil if the caller may not read it.
+    func readIfAllowed<Value>(_ entry: Entry, _ work: () throws(CallFailure) -> Value) throws(StackError) -> Value? {
+        try read(entry) { () throws(CallFailure) -> Value? in
+            do throws(CallFailure) {
+                return try work()
+            } catch {
+                guard error.kind == .denied else { throw error }
+                return nil
+            }
         }
     }
 

@@ -36,31 +36,34 @@ package struct StackSession {
             digester: ScryptDigester(),
             random: SystemRandomNumberGenerator(),
             leaseDuration: lease,
-            now: { Date().timeIntervalSince1970 },
             report: { console.say($0.description) },
             isInterrupted: { console.isInterrupted }
         )
     }
 
-    /// Shows what a deployment would change, and returns whether it would change anything.
+    /// Shows what a deployment would change, and returns whether it would change anything, or there is drift.
     package func diff(_ project: StackProject) throws -> Bool {
         let plans: [StackPlan] = try preview(project)
         for plan in plans {
             if isJSON { console.show(StackReport.json(plan, outputs: plan.outputs).text) } else { show(plan) }
         }
-        return plans.contains { !$0.isEmpty }
+        return plans.contains { !$0.isEmpty || !$0.leftDrift.isEmpty }
     }
 
     package func deploy(_ project: StackProject, permissions: Permissions) throws {
         let isSingle: Bool = project.stacks.count == 1 && project.unselected.isEmpty
         try checkPlaces(of: project)
         // What would stop a later stack must be known before the first one changes.
-        if !isSingle { for plan in try preview(project) { try check(plan, permissions) } }
+        if !isSingle {
+            for plan in try preview(project, repairing: permissions.acceptsRisks) { try check(plan, permissions) }
+        }
         for stack in project.stacks {
             guard !console.isInterrupted else { throw StackFailure("Interrupted. Repeat the command to continue.") }
             let plan: StackPlan = try translating(in: stack.file) {
                 try engine.waitForLease(of: stack.request.name)
-                return try engine.plan(stack.request)
+                var request: StackRequest = stack.request
+                request.repairsDrift = permissions.acceptsRisks
+                return try engine.plan(request)
             }
             if isSingle { try checkWords(of: [plan]) }
             try execute(plan, permissions, file: stack.file)
@@ -109,12 +112,13 @@ package struct StackSession {
     }
 
     /// Plans all stacks as if each earlier one were deployed, and reports the refusals of all.
-    private func preview(_ project: StackProject) throws -> [StackPlan] {
+    private func preview(_ project: StackProject, repairing: Bool = false) throws -> [StackPlan] {
         try checkPlaces(of: project)
         var plans: [StackPlan] = []
         var failures: [StackFailure] = []
         for stack in project.stacks {
             var request: StackRequest = stack.request
+            request.repairsDrift = repairing
             request.foreseenExports = plans.flatMap(\.outputs).filter { $0.exportName != nil }
             do { plans.append(try engine.plan(request)) } catch {
                 failures.append(Self.failure(error, in: stack.file))
@@ -179,7 +183,7 @@ package struct StackSession {
     private func check(_ plan: StackPlan, _ permissions: Permissions) throws(StackFailure) {
         if !plan.risks.isEmpty, !permissions.acceptsRisks {
             throw StackFailure(
-                "The plan of \(plan.name) can lose events or let a Deny lapse. Avoid that, or add --accept-risks:",
+                "The plan of \(plan.name) would lose events, lift a Deny or undo the work of others. Avoid that, or add --accept-risks:",
                 details: plan.risks
             )
         }

@@ -80,7 +80,12 @@ struct StackProjectOptions: ParsableArguments {
     var skip: [String] = []
     @Option(help: ArgumentHelp("Keep a resource that would be deleted, and remove it from the stack.", valueName: "id"))
     var abandon: [String] = []
-    @Option(help: ArgumentHelp("Allow a resource to be replaced, or with tag:KEY a tag to change.", valueName: "id"))
+    @Option(
+        help: ArgumentHelp(
+            "Replace a resource that a Deny names, or with tag:KEY change a tag that one tests.",
+            valueName: "id"
+        )
+    )
     var accept: [String] = []
 
     func read() throws -> StackProject {
@@ -110,7 +115,7 @@ struct StackChangeOptions: ParsableArguments {
         help: "Also delete resources with data, such as queues with messages and archives, or shorten their retention."
     )
     var deleteData: Bool = false
-    @Flag(help: "Go ahead although the plan says that events can be lost, or that a Deny can lapse.")
+    @Flag(help: "Go ahead in spite of the risks that the plan names, and repair all drift.")
     var acceptRisks: Bool = false
     @Option(
         help: ArgumentHelp("How long the stack stays locked if this command dies, from 2 to 300.", valueName: "seconds")

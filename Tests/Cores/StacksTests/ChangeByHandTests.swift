@@ -150,32 +150,6 @@ import Testing
         #expect(try risks(listed) == "")
     }
 
-    @Test func aSuccessorDoesNotDropAPatternOrATag() throws {
-        let former = rule("'a'") + "\nU IAM::User 'UserName':'u'"
-        let next = rule("'a'").replacing("'r'", with: "'next'") + "\nU IAM::User 'UserName':'next'"
-        try bench.deploy(former)
-        #expect(try risks(next) == "")
-        try bench.call(.events, "PutRule", "'Name':'r','EventPattern':\(quoted("{'source':['a','b']}"))")
-        try bench.call(.iam, "TagUser", "'UserName':'u','Tags':[{'Key':'blocked','Value':'yes'}]")
-        let found = try risks(next)
-        #expect(found.contains("R was changed outside the stack (EventPattern)"), "\(found)")
-        #expect(found.contains("U was changed outside the stack (Tags)"), "\(found)")
-    }
-
-    @Test func aPolicyThatSomebodyHasMadeABoundaryCountsAsADeny() throws {
-        func resources(boundary: String, own: String) -> String {
-            "M IAM::ManagedPolicy 'ManagedPolicyName':'m','PolicyDocument':\(boundary)"
-                + "\nU IAM::User 'UserName':'u','Policies':[{'PolicyName':'p','PolicyDocument':\(own)}]"
-        }
-        let logs = Self.allow.replacing("sqs", with: "logs")
-        let exchanged = resources(boundary: document(logs, Self.allow), own: document(logs))
-        try bench.deploy(resources(boundary: document(logs), own: document(logs, Self.allow)))
-        #expect(try risks(exchanged) == "")
-        let arn = "arn:aws:iam::\(StackScene.first):policy/m"
-        try bench.call(.iam, "PutUserPermissionsBoundary", "'UserName':'u','PermissionsBoundary':'\(arn)'")
-        #expect(try risks(exchanged).contains("both restrict and widen access"))
-    }
-
     @Test func aSettingThatTheTemplateNeverHadIsNeitherReplacedNorRolledBack() throws {
         try bench.deploy(Self.function)
         try bench.call(.lambda, "PutFunctionConcurrency", "'FunctionName':'f','ReservedConcurrentExecutions':0")

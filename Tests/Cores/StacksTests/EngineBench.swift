@@ -9,12 +9,15 @@ import TemplateTree
 /// Runs the commands of stacks on a scene, each as a new process. Templates are JSON with single quotes.
 final class EngineBench {
     static let lease = Duration.seconds(3)
+    static let yes = StackConsent(deletes: true)
     static let all = StackConsent(deletes: true, destroysData: true, acceptsRisks: true)
 
     let scene: StackScene
     var progress: [StackProgress] = []
     /// Most tests are about what a replacement does once it is accepted.
     var accepts = ["*"]
+    /// As with `--accept-risks`. A deployment follows its consent instead.
+    var repairsDrift = true
     var isInterrupted = false
     private var seed: UInt64 = 0
 
@@ -35,7 +38,6 @@ final class EngineBench {
             digester: Digester(),
             random: SeededGenerator(seed: seed),
             leaseDuration: Self.lease,
-            now: scene.secondsSince1970,
             report: { [unowned self] in progress.append($0) },
             isInterrupted: { [unowned self] in isInterrupted }
         )
@@ -69,6 +71,7 @@ final class EngineBench {
             abandons: abandons
         )
         request.accepts = accepts
+        request.repairsDrift = repairsDrift
         return request
     }
 
@@ -86,6 +89,8 @@ final class EngineBench {
     @discardableResult
     func deploy(_ request: StackRequest, consent: StackConsent = all) throws -> [StackOutput] {
         let engine = engine()
+        var request = request
+        request.repairsDrift = consent.acceptsRisks
         return try engine.apply(try engine.plan(request), consent: consent)
     }
 

@@ -48,24 +48,6 @@ import Testing
         #expect(attributes["Attributes"]?.text.contains("sqs:SendMessage") == true)
     }
 
-    @Test func aPatternStaysWithTheCodeThatNeedsIt() throws {
-        func resources(_ sources: String) -> String {
-            function("'BUS':'default'") + "\nOut Events::Rule 'Name':'out','EventPattern':{'source':[\(sources)]}"
-        }
-        try bench.deploy(resources("'a'"))
-        bench.scene.code.files["src"] = "two"
-        var uploads = 0
-        bench.scene.fault = { call in
-            guard call.operation.hasPrefix("PUT"), call.operation.hasSuffix("/code") else { return nil }
-            uploads += 1
-            return uploads > 1 ? .refused : nil
-        }
-        let failure = bench.failure { try bench.deploy(resources("'a','b'") + failing(after: "'F','Out'")) }
-        bench.scene.clearFaults()
-        #expect(failure.contains("F (f) is not restored"), "\(failure)")
-        #expect(try bench.call(.events, "DescribeRule", "'Name':'out'")["EventPattern"]?.string?.contains("b") == true)
-    }
-
     @Test func aFunctionThatIsNotRestoredKeepsItsNewGrants() throws {
         let all = TypeBench.allowing("sqs:*").filter { $0 != "\n" }
         try bench.deploy(function("'A':'1'"))
@@ -167,60 +149,6 @@ import Testing
         #expect(try bench.changes(resources("Deny")) == [])
         try bench.deploy(resources("Allow"))
         #expect(try bench.changes(resources("Allow")) == nil)
-    }
-
-    @Test func theEventsThatWaitForAFunctionKeepItsDeny() throws {
-        let deny = "{'Effect':'Deny','Action':'lambda:ReceiveInvocation','Resource':@F.Arn}"
-        let resources =
-            function("'A':'1'")
-            + "\nU IAM::User\nD IAM::Policy 'Users':[@U],'PolicyName':'d','PolicyDocument':{'Version':'2012-10-17','Statement':[\(deny)]}"
-        let failure = bench.failure { try bench.deploy(resources + failing(after: "'D'")) }
-        #expect(failure.contains("would outlast its Deny") && failure.contains("it has a Deny for F"), "\(failure)")
-        try bench.deploy(resources)
-        let renamed = try bench.request(resources.replacing("'FunctionName':'f'", with: "'FunctionName':'g'"))
-        #expect(try bench.engine().plan(renamed).risks.contains { $0.contains("are replaced or removed: F.") })
-        #expect(try bench.engine().planDeletion(of: "app").risks.contains { $0.hasPrefix("Events that wait for F") })
-    }
-
-    private func risks(_ resources: String) throws -> [String] {
-        try bench.engine().plan(try bench.request(resources)).risks
-    }
-
-    @Test func thePartsOfAnIdentityDoNotChangeTogetherWithADeny() throws {
-        func role(boundary: String = "A", trusting service: String = "lambda", _ effect: String, _ action: String)
-            -> String
-        {
-            let all = TypeBench.allowing("*").filter { $0 != "\n" }
-            let statement = "{'Effect':'\(effect)','Action':'\(action)','Resource':'*'}"
-            return "A IAM::ManagedPolicy 'PolicyDocument':\(all)\nB IAM::ManagedPolicy 'PolicyDocument':\(all)"
-                + "\nR IAM::Role \(Self.trust.replacing("lambda.", with: service + ".")),'PermissionsBoundary':@\(boundary),"
-                + "'Policies':[{'PolicyName':'a','PolicyDocument':{'Version':'2012-10-17','Statement':[\(statement)]}}]"
-        }
-        try bench.deploy(role("Allow", "sqs:*"))
-        #expect(
-            try risks(role(boundary: "B", "Allow", "sqs:ListQueues")).contains {
-                $0.hasPrefix("The changes of R both restrict and widen")
-            }
-        )
-        #expect(
-            try risks(role(trusting: "events", "Deny", "sqs:*")).contains {
-                $0.hasPrefix("The changes of R both restrict and widen")
-            }
-        )
-        #expect(try risks(role(boundary: "B", "Allow", "sqs:*")) == [])
-        #expect(try risks(role(trusting: "events", "Allow", "sqs:ListQueues")) == [])
-    }
-
-    @Test func aKeyIsNotDisabledWhileAQueueLeavesIt() throws {
-        func resources(isEnabled: Bool, using key: String) -> String {
-            "A KMS::Key 'Enabled':\(isEnabled)\nB KMS::Key\nQ SQS::Queue 'KmsMasterKeyId':@\(key).Arn"
-        }
-        try bench.deploy(resources(isEnabled: true, using: "A"))
-        #expect(
-            try risks(resources(isEnabled: false, using: "B")).contains { $0.hasPrefix("A is enabled or disabled") }
-        )
-        try bench.deploy(resources(isEnabled: true, using: "B"), consent: StackConsent())
-        try bench.deploy(resources(isEnabled: false, using: "B"), consent: StackConsent())
     }
 
     @Test func aVariableOutlastsTheCodeThatMayReadIt() throws {

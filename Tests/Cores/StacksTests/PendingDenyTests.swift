@@ -7,7 +7,7 @@ import StackResources
 import Stacks
 import Testing
 
-/// A new queue or bus has its Denies from the start, and no write overwrites what another has made a moment before.
+/// No write overwrites what another client has made a moment before.
 @Suite struct PendingDenyTests {
     private static let account = StackScene.first
     private static let intruder = "'Principal':{'AWS':'arn:aws:iam::\(account):user/eve'}"
@@ -71,69 +71,6 @@ import Testing
     private func policy(of kind: String) throws -> String {
         if kind.hasPrefix("queue") { return try bench.attribute("Policy", of: "q") ?? "" }
         return try bench.call(.events, "DescribeEventBus", "'Name':'b'")["Policy"]?.string ?? ""
-    }
-
-    private func risks(_ resources: String) throws -> String {
-        try bench.engine().plan(try bench.request(resources)).risks.joined()
-    }
-
-    @Test(arguments: templates.keys.sorted()) func nobodyWhomADenyRefusesCanConfigureItFirst(kind: String) throws {
-        let resources = try #require(Self.templates[kind])
-        let eve = try user("eve")
-        var errors: [String] = []
-        var isIntruding = false
-        bench.scene.fault = { [self] _ in
-            guard !isIntruding else { return nil }
-            isIntruding = true
-            defer { isIntruding = false }
-            errors.append(
-                kind.hasPrefix("queue")
-                    ? failure(.sqs, "TagQueue", "\(EngineBench.url("q")),'Tags':{'a':'b'}", as: eve)
-                    : failure(.events, "UpdateEventBus", "'Name':'b','Description':'d'", as: eve)
-            )
-            return nil
-        }
-        try deploy(resources, as: try user("ci"))
-        bench.scene.clearFaults()
-        #expect(!errors.contains("") && errors.count { $0.contains("explicit deny") } > 1, "\(errors)")
-        #expect(try !policy(of: kind).contains("BusbarStackPending"))
-        #expect(try bench.changes(resources) == nil)
-    }
-
-    @Test(arguments: ["queue", "queue, many", "bus", "bus, separate"], [false, true])
-    func aColleagueContinuesWithOrWithoutTheDeny(kind: String, keepsDeny: Bool) throws {
-        let resources = try #require(Self.templates[kind])
-        _ = try user("eve")
-        bench.scene.fault = { ["CreateQueue", "CreateEventBus"].contains($0.operation) ? .diesAfter : nil }
-        #expect(bench.failure { try deploy(resources, as: try user("ci")) } != "")
-        bench.scene.clearFaults()
-        #expect(try policy(of: kind).contains("BusbarStackPending"))
-        bench.scene.advance(by: EngineBench.lease + .seconds(1))
-        try deploy(keepsDeny ? resources : kind.hasPrefix("queue") ? Self.queue : Self.bus, as: try user("colleague"))
-        let policy = try policy(of: kind)
-        #expect(!policy.contains("BusbarStackPending") && policy.contains("user/eve") == keepsDeny, "\(policy)")
-    }
-
-    @Test(arguments: [1, 6]) func theCopiesFitBesideALargePolicy(count: Int) throws {
-        var resources = Self.bus
-        for index in 0..<count {
-            let ids = (0..<(count == 1 ? 305 : 45)).map {
-                "'arn:aws:iam::\(444_400_000_000 + index * 1_000 + $0):root'"
-            }
-            let deny = Self.deny("s", "'Principal':{'AWS':[\(ids.joined(separator: ","))]}")
-            resources +=
-                "\nP\(index) Events::EventBusPolicy 'EventBusName':@B,'StatementId':'s\(index)','Statement':\(deny)"
-        }
-        try deploy(resources, as: try user("ci"))
-        let policy = try policy(of: "bus")
-        #expect(policy.utf8.count > 9_000 && !policy.contains("BusbarStackPending"))
-    }
-
-    @Test func aDenyOfTheDeployerDoesNotKeepItFromWritingThatDeny() throws {
-        let deny = "{'Sid':'D','Effect':'Deny','Principal':'*','Action':'sqs:SetQueueAttributes','Resource':@Q.Arn}"
-        let resources = Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(Self.document(deny))"
-        try deploy(resources, as: try user("ci"))
-        #expect(try bench.changes(resources) == nil)
     }
 
     @Test func anInitialPolicyIsCheckedLikeAnyOther() throws {
@@ -212,12 +149,6 @@ import Testing
         #expect(isAcknowledged || when != "earlier")
         #expect(failure.contains("still has schedules") == isAcknowledged, "\(failure)")
         #expect(try bench.call(.scheduler, "ListSchedules")["Schedules"]?.array?.count == (isAcknowledged ? 1 : 0))
-    }
-
-    @Test func aPolicyThatThePlanCannotReadIsRefused() throws {
-        let text = "{'Fn::Sub':\(Self.quoted("{'Statement':${Q.Arn}}"))}"
-        let resources = Self.queue + "\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':\(text)"
-        #expect(try risks(resources).contains("A policy of P cannot be read"))
     }
 
     @Test(arguments: ["DeleteLogGroup", "DeleteLogStream"]) func logEventsOfTheLastMomentStay(operation: String) throws

@@ -36,8 +36,7 @@ import Testing
             site: scene.site(),
             holder: "test",
             digester: Digester(),
-            random: random,
-            now: scene.secondsSince1970
+            random: random
         )
         let request = StackRequest(
             name: "shop",

@@ -74,9 +74,9 @@ import Testing
     }
 
     @Test func whatIsReplacedKeepsItsDeniesUntilItIsDeleted() throws {
-        func resources(_ name: String, _ attributes: String = "") -> String {
+        func resources(_ name: String) -> String {
             """
-            Q SQS::Queue 'QueueName':'\(name)'\(attributes)
+            Q SQS::Queue 'QueueName':'\(name)'
             \(Self.policy(of: "@Q", Self.statement("s")))
             U IAM::User 'UserName':'\(name)'
             Inline IAM::Policy 'PolicyName':'d','Users':[@U],\(Self.document("Deny"))
@@ -84,9 +84,6 @@ import Testing
             """
         }
         try bench.deploy(resources("q"))
-        let retaining = try bench.request(resources("next", "|'UpdateReplacePolicy':'Retain'"))
-        let risks = try bench.engine().plan(retaining).risks
-        #expect(risks.contains { $0.hasPrefix("A Deny of P changes or goes") })
 
         let key = try bench.call(.iam, "CreateAccessKey", "'UserName':'q'")["AccessKey"]?.object?["AccessKeyId"]?.string
         bench.scene.fault = { $0.operation == "DeleteQueue" ? .refused : nil }
@@ -373,6 +370,6 @@ import Testing
         }
         try bench.deploy(resources("a"))
         let notes = try bench.engine().plan(try bench.request(resources("b"))).notes
-        #expect(notes.count == 1 && notes.allSatisfy { $0.hasPrefix("The grants for Q move") }, "\(notes)")
+        #expect(notes.count { $0.hasPrefix("The grants for Q move") } == 1, "\(notes)")
     }
 }

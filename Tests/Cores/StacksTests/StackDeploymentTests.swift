@@ -62,7 +62,8 @@ import Testing
                 "create A []", "create PolicyA []", #"update Rule ["State"]"#,
             ]
         )
-        #expect(bench.failure { try bench.deploy(request, consent: StackConsent()) }.hasPrefix("needsConsent"))
+        try bench.deploy(request, consent: StackConsent())
+        #expect(try bench.call(.events, "DescribeRule", "'Name':'r'")["State"] == "DISABLED")
         try bench.deploy(request, consent: StackConsent(acceptsRisks: true))
         #expect(try bench.call(.sqs, "ListQueueTags", EngineBench.url("A"))["Tags"]?.object?["team"] == "x")
         let start = bench.scene.callCount

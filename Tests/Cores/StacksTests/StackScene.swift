@@ -100,8 +100,6 @@ final class StackScene {
         _ = try wait { node.start(completion: $0) }.get()
     }
 
-    func secondsSince1970() -> Double { Double(shard.now.milliseconds) / 1_000 }
-
     func advance(by duration: Duration) { shard.advance(by: duration) }
 
     /// Runs the node until an operation completes, for at most a minute.

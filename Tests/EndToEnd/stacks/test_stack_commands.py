@@ -26,7 +26,7 @@ from stack_commands import Stacks
 TEMPLATE = pathlib.Path(__file__).parents[3] / "deploy/examples/stacks/two_accounts.yaml"
 ROUTE = (TEMPLATE, "--name", "route")
 # It updates both rules, and replaces the queue.
-CHANGE = ("--parameter", "Source=till", "--parameter", "QueueName=sales", "--accept", "Queue")
+CHANGE = ("--parameter", "Source=till", "--parameter", "QueueName=sales")
 SERVICES = ("events", "iam")
 
 
@@ -169,11 +169,24 @@ def check_that_a_risk_needs_its_own_consent(stacks, template):
     def buses():
         return {bus["Name"] for bus in stacks.client("events").list_event_buses(NamePrefix="risky")["EventBuses"]}
 
-    template.write_text("{Parameters: {Name: {Type: String}}, Resources: {Bus: {Type: AWS::Events::EventBus, Properties: {Name: !Ref Name}}}}")
+    template.write_text(
+        """
+        Parameters: {Name: {Type: String}}
+        Resources:
+          Bus: {Type: AWS::Events::EventBus, Properties: {Name: !Ref Name}}
+          User:
+            Type: AWS::IAM::User
+            Properties:
+              Policies:
+                - PolicyName: limits
+                  PolicyDocument: {Statement: [{Sid: NoEvents, Effect: Deny, Action: "events:PutEvents", Resource: !GetAtt Bus.Arn}]}
+        """
+    )
     stacks.deploy(template, "--name", "risky", "--parameter", "Name=risky-1")
     replacement = (template, "--name", "risky", "--parameter", "Name=risky-2")
     (risk,) = stacks.json("diff", *replacement, status=2)["risks"]
     refused = stacks.run("deploy", *replacement, "--yes", "--delete-data", status=1)
+    assert "the Deny NoEvents of User" in risk
     assert f"Risk: {risk}" in refused.stdout and "--accept-risks" in refused.stderr
     assert buses() == {"risky-1"}
     stacks.deploy(*replacement, "--yes", "--accept-risks")
@@ -247,8 +260,11 @@ def test_a_person_interrupts_answers_and_looks(node):
 
     queue = warehouse.json("show", "route")["outputs"]["QueueUrl"]
     warehouse.client("sqs").set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
-    (change,) = warehouse.json("diff", *ROUTE, status=2)["changes"]
-    assert (change["logicalId"], change["drift"]) == ("Queue", ["VisibilityTimeout"])
+    assert "Drift: Queue" in warehouse.run("deploy", *ROUTE).stdout
+    plan = warehouse.json("diff", *ROUTE, status=2)
+    assert (plan["changes"], plan["drift"]) == ([], [{"logicalId": "Queue", "properties": ["VisibilityTimeout"]}])
+    warehouse.deploy(*ROUTE, "--accept-risks")
+    warehouse.assert_no_changes(*ROUTE)
 
     warehouse.client("sqs").send_message(QueueUrl=queue, MessageBody="kept")
     assert "--delete-data and --yes" in warehouse.run("delete", "route", status=1).stderr

@@ -23,12 +23,11 @@ struct BusPolicy: SharedPolicy {
         }
     }
 
-    /// `owner` is the writer's mark.
-    func replace(_ former: PolicyStatements, with wanted: PolicyStatements, of owner: String) throws(CallFailure) {
+    func replace(_ former: PolicyStatements, with wanted: PolicyStatements) throws(CallFailure) {
         guard !former.statements.isEmpty || !wanted.statements.isEmpty else { return }
         let shared: [JSONValue] = site.keptParts.statements(of: bus)
         let exists: Bool = try edit { (present: PolicyStatements) throws(CallFailure) -> PolicyStatements in
-            try present.withoutPendingDenies(of: owner).replacing(former, with: wanted, keeping: shared)
+            try present.replacing(former, with: wanted, keeping: shared)
         }
         guard exists || wanted.statements.isEmpty else { throw CallFailure(.missing, "The bus \(bus) does not exist.") }
     }

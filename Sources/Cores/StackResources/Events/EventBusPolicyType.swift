@@ -114,7 +114,7 @@ struct EventBusPolicyType: ResourceType {
         let replaced: PolicyStatements = PolicyStatements(
             .object(["Statement": .array([.object(statement), earlier])])
         )
-        try policy(of: spec, at: site).replace(live == nil ? PolicyStatements() : replaced, with: own, of: spec.owner)
+        try policy(of: spec, at: site).replace(live == nil ? PolicyStatements() : replaced, with: own)
         return ResourceIdentity(reference: id)
     }
 

@@ -69,11 +69,9 @@ struct EventBusType: TableDrivenType {
     }
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
-        var fields: JSONObject = JSONObject()
-        fields["InitialPolicy"] = PendingDeny.policy(of: site.pendingDenies(of: spec)).map { .string($0.text) }
-        let identity: ResourceIdentity = try createByTable(spec, adding: fields, at: site)
+        let identity: ResourceIdentity = try createByTable(spec, at: site)
         let policy: PolicyStatements = PolicyStatements(spec.properties["Policy"])
-        try BusPolicy(bus: identity.reference, site: site).replace(PolicyStatements(), with: policy, of: spec.owner)
+        try BusPolicy(bus: identity.reference, site: site).replace(PolicyStatements(), with: policy)
         return identity
     }
 
@@ -84,9 +82,9 @@ struct EventBusType: TableDrivenType {
         let policy: BusPolicy = BusPolicy(bus: live.identity.reference, site: site)
         let before: PolicyStatements = PolicyStatements(former.properties["Policy"])
         if live.properties["Policy"]?.denyStatements.contains(where: \.isPendingDeny) == true {
-            try policy.replacePendingDenies(with: site.pendingDenies(of: spec))
+            try policy.removePendingDenies()
         }
-        try policy.replace(before, with: PolicyStatements(wanted["Policy"]), of: spec.owner)
+        try policy.replace(before, with: PolicyStatements(wanted["Policy"]))
         return try updateByTable(live, from: former, to: spec, at: site)
     }
 

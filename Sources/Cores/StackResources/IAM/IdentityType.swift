@@ -142,16 +142,6 @@ struct IdentityType: CallSequenceType {
         }
     }
 
-    /// IAM deletes no identity that has a policy. A user without keys and a group without members cannot act, but a role's sessions can.
-    func outlastsItsDeny(_ live: LiveResource, at site: ResourceSite) throws(CallFailure) -> Bool {
-        guard kind == .role else { return false }
-        // It has never had a session.
-        if live.properties["AssumeRolePolicyDocument"]?.isClosedTrust == true { return false }
-        if live.properties["Policies"]?.denyStatements.isEmpty == false { return true }
-        for arn in live.properties.strings(in: "ManagedPolicyArns") where try mayDeny(arn, at: site) { return true }
-        return false
-    }
-
     /// Returns the failure to report.
     private func restoringDenies(
         of holder: PolicyHolder,

@@ -106,11 +106,10 @@ struct QueuePolicyType: ResourceType {
         let before: PolicyStatements = Self.statements(in: former?.properties ?? [:])
         let kept: [String] = queues(of: spec)
         let had: [String] = former.map(queues) ?? []
-        let denies: Bool = wanted.document?.denyStatements.isEmpty == false
         for url in kept {
             let exists: Bool = try QueuePolicy(url: url, site: site).edit {
                 (policy: PolicyStatements) throws(CallFailure) -> PolicyStatements in
-                try (denies ? policy.opened : policy).withoutPendingDenies(of: spec.owner).replacing(
+                try policy.replacing(
                     had.contains(url) ? before : PolicyStatements(),
                     with: wanted,
                     keeping: site.keptParts.statements(of: url)

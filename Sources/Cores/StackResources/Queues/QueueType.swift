@@ -102,8 +102,7 @@ struct QueueType: ResourceType {
 
     func create(_ spec: ResourceSpec, at site: ResourceSite) throws(CallFailure) -> ResourceIdentity {
         let name: String = try spec.text("QueueName")
-        var wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:]).withoutBlanks
-        wanted["Policy"] = PendingDeny.policy(of: site.pendingDenies(of: spec))
+        let wanted: JSONObject = try schema.restoringSecrets(in: spec.properties, from: [:]).withoutBlanks
         var input: JSONObject = ["QueueName": .string(name), "tags": TagForm.map.json(spec.markedTags)]
         input["Attributes"] = Self.attributes(wanted.members.map(\.key), of: wanted)
         let url: String = try site.caller.call(.sqs, "CreateQueue", input)["QueueUrl"]?.string ?? ""
@@ -128,7 +127,7 @@ struct QueueType: ResourceType {
             try site.caller.perform(.sqs, "SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": attributes])
         }
         if live.otherDocuments.flatMap(\.denyStatements).contains(where: \.isPendingDeny) {
-            try QueuePolicy(url: url, site: site).replacePendingDenies(with: site.pendingDenies(of: spec))
+            try QueuePolicy(url: url, site: site).removePendingDenies()
         }
         try Self.tags.update(url, live: live, from: former, to: spec, at: site)
         return live.identity
@@ -140,7 +139,7 @@ struct QueueType: ResourceType {
     }
 
     func contents(of live: LiveResource, at site: ResourceSite) throws(CallFailure) -> String? {
-        let total: Int = try site.backlog(at: live.identity.reference).count
+        let total: Int = try site.messageCount(at: live.identity.reference)
         return total == 0 ? nil : "\(total) \(total == 1 ? "message" : "messages")"
     }
 

@@ -12,6 +12,10 @@ enum PlanText {
             lines.append("  \(row)")
             lines += details(of: change).map { "      \($0)" }
         }
+        lines += plan.leftDrift.map {
+            "Drift: \($0.logicalID) was changed outside the stack, and stays so: \($0.properties.joined(separator: ", ")). "
+                + "--accept-risks repairs it."
+        }
         return lines + plan.notes.map { "Note: \($0)" } + plan.risks.map { "Risk: \($0)" } + [summary(of: plan)]
     }
 

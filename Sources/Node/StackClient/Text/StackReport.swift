@@ -10,6 +10,13 @@ enum StackReport {
         object["unchanged"] = .integer(plan.unchangedCount)
         object["notes"] = json(plan.notes)
         object["risks"] = json(plan.risks)
+        object["drift"] = .array(
+            plan.leftDrift.map { (drift: StackDrift) -> JSONValue in
+                .object([
+                    "logicalId": .string(drift.logicalID), "properties": .array(drift.properties.map(JSONValue.string)),
+                ])
+            }
+        )
         object["outputs"] = json(outputs)
         return .object(object)
     }
@@ -20,6 +27,7 @@ enum StackReport {
         object["changes"] = .array([])
         object["notes"] = .array([])
         object["risks"] = .array([])
+        object["drift"] = .array([])
         object["outputs"] = .object(JSONObject())
         return .object(object)
     }
