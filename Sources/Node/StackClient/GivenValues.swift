@@ -110,6 +110,12 @@ struct GivenValues {
 
     /// Reads the forms of the `aws` command and of CodePipeline, or a plain mapping.
     private mutating func read(_ root: TemplateNode) throws(TemplateError) {
+        if let stacks = root["Stacks"]?.list, stacks.contains(where: { $0["StackName"] != nil }) {
+            guard stacks.count == 1 else {
+                throw root.error("this describes several stacks: give describe-stacks a --stack-name")
+            }
+            return try read(stacks[0]["Parameters"] ?? TemplateNode(line: root.line, .list([])))
+        }
         guard let sections = root.members, sections.contains(where: Self.isSection) else {
             for given in try Self.entries(of: root) { set(Parameter(key: given.key, text: given.text)) }
             return
@@ -145,9 +151,14 @@ struct GivenValues {
                 try list.append(given.key, TemplateNode(.string(given.text), line: element.line))
                 continue
             }
-            let value: TemplateNode? = element["ParameterValue"] ?? element["Value"]
+            // Beside `ResolvedValue`, `ParameterValue` is a key in Systems Manager.
+            let resolved: TemplateNode? = element["ResolvedValue"].flatMap { $0.text?.isEmpty == false ? $0 : nil }
+            let value: TemplateNode? = resolved ?? element["ParameterValue"] ?? element["Value"]
             // A stack keeps the value of a parameter that is not given.
-            if value == nil, element["UsePreviousValue"]?.text == "true" { continue }
+            if element["UsePreviousValue"]?.text?.lowercased() == "true" {
+                if (value?.text ?? "").isEmpty, value?.children.isEmpty != false { continue }
+                throw element.error("this entry has both a value and UsePreviousValue: remove one of them")
+            }
             guard let value, let key = (element["ParameterKey"] ?? element["Key"])?.text else {
                 throw element.error("this entry lacks its key or its value: \(forms)")
             }

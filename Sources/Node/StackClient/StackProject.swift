@@ -19,6 +19,16 @@ package struct StackProject {
         var region: String?
     }
 
+    /// A template and the folder in which its paths begin.
+    private struct Document {
+        var root: TemplateNode
+        /// As messages name it.
+        var file: String
+        var folder: String
+    }
+
+    /// What `describe-stacks` and `busbar stack show` print for a secret.
+    private static let mask: String = "****"
     private static let templateNames: [String] = ["template.yaml", "template.yml", "template.json"]
 
     /// Dependencies first.
@@ -43,8 +53,10 @@ package struct StackProject {
                 }
             }
         } else {
-            code = LocalCode(folder: Self.folder(of: path), warn: warn)
-            stacks = [try Self.stack(at: path, options, warn: warn)]
+            let document: Document = try Self.document(at: path, options, warn: warn)
+            let functions: [FunctionSource] = FunctionSource.all(in: document.root, folder: document.folder)
+            code = LocalCode(folder: document.folder, functions: functions, warn: warn)
+            stacks = [try Self.stack(of: document, options)]
         }
         let given: GivenValues = try GivenValues(options, environment: environment)
         code.withhold(given.files)
@@ -55,6 +67,7 @@ package struct StackProject {
         for parameter in given.parameters.filter({ !specific.contains($0) }) + specific {
             try assign(parameter, isSpecific: specific.contains(parameter), warn: warn)
         }
+        try refuseMasks()
         for index in stacks.indices {
             stacks[index].request.skips = options.skips
             stacks[index].request.abandons = options.abandons
@@ -93,8 +106,9 @@ package struct StackProject {
         return String(file[..<end])
     }
 
-    private static func stack(at path: String, _ options: ProjectOptions, warn: (String) -> Void) throws(StackFailure)
-        -> Stack
+    /// A project's folder stands for its build, if it has one.
+    private static func document(at path: String, _ options: ProjectOptions, warn: (String) -> Void)
+        throws(StackFailure) -> Document
     {
         guard options.stacks.isEmpty else {
             throw StackFailure(
@@ -106,13 +120,27 @@ package struct StackProject {
         do { root = try TemplateDocument.read(path) { warn("\(file): \($0)") } } catch {
             throw StackFailure([error], in: file)
         }
-        let template: StackTemplate = try Self.template(root, in: file)
-        guard let name = options.name else { throw StackFailure("The stack needs a name: add --name NAME.") }
-        let built: String = "\(folder(of: path))/.aws-sam/build/template.yaml"
-        if FileManager.default.fileExists(atPath: built) {
-            warn("this deploys the code as it is. For the result of sam build, with its libraries, name \(built)")
+        let source: Document = Document(root: root, file: file, folder: folder(of: path))
+        if let configuration = SAMBuild.configuration(inOrAbove: source.folder) {
+            warn(
+                "\(configuration) is not read. Give its values with --name, --parameter, --tag, --region and --profile"
+            )
         }
-        return Stack(request: StackRequest(name: name, template: template), displayName: name, file: file)
+        guard let build = SAMBuild(in: source.folder) else { return source }
+        guard InputFile.isFolder(options.path) else {
+            warn(
+                "this deploys the code as it is. For the result of sam build, with its libraries, name \(build.template)"
+            )
+            return source
+        }
+        let built: TemplateNode = try build.root(madeFrom: root, at: path)
+        return Document(root: built, file: build.template, folder: folder(of: build.template))
+    }
+
+    private static func stack(of document: Document, _ options: ProjectOptions) throws(StackFailure) -> Stack {
+        let template: StackTemplate = try Self.template(document.root, in: document.file)
+        guard let name = options.name else { throw StackFailure("The stack needs a name: add --name NAME.") }
+        return Stack(request: StackRequest(name: name, template: template), displayName: name, file: document.file)
     }
 
     private static func stacks(of assembly: CloudAssembly, _ options: ProjectOptions, warn: (String) -> Void)
@@ -163,6 +191,19 @@ package struct StackProject {
     private static func name(in key: String, for stack: Stack) -> String? {
         let prefix: String? = ["\(stack.request.name):", "\(stack.displayName):"].first { key.hasBytePrefix($0) }
         return prefix.map { String(decoding: key.utf8.dropFirst($0.utf8.count), as: UTF8.self) }
+    }
+
+    /// A mask would replace the secret that it stands for.
+    private func refuseMasks() throws(StackFailure) {
+        let names: [String] = stacks.flatMap { (stack: Stack) -> [String] in
+            let shown: [String] = stack.request.template.parameters.filter { !$0.isSecret }.map(\.name)
+            return stack.request.parameters.filter { $0.text == Self.mask && !shown.contains($0.name) }.map(\.name)
+        }
+        guard !names.isEmpty else { return }
+        throw StackFailure(
+            "\(Self.mask) only hides a secret. Give the real values of these with --parameter-file or --parameter-env:",
+            details: Set(names).sorted()
+        )
     }
 
     /// Gives a value to each stack that has its parameter.

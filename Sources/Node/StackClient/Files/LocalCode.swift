@@ -14,12 +14,19 @@ package final class LocalCode: CodeSource {
 
     private let folder: String
     private let warn: (String) -> Void
+    private let functions: [FunctionSource]
     private var privateFiles: PrivateFiles = PrivateFiles()
     private var archives: [TextKey: CodeArchive] = [:]
 
     /// Relative paths begin in `folder`. `warn` hears of the files with secrets, whether they are left out or not.
-    package init(folder: String, warn: @escaping (String) -> Void = { _ in }) {
+    package convenience init(folder: String, warn: @escaping (String) -> Void = { _ in }) {
+        self.init(folder: folder, functions: [], warn: warn)
+    }
+
+    /// The code of `functions` is refused if it needs a build.
+    init(folder: String, functions: [FunctionSource], warn: @escaping (String) -> Void) {
         self.folder = folder
+        self.functions = functions
         self.warn = warn
     }
 
@@ -55,6 +62,7 @@ package final class LocalCode: CodeSource {
             }
             return Self.archive(ofZip: bytes)
         }
+        try checkBuild(of: given)
         let files: CodeFolder = try CodeFolder(path, without: privateFiles)
         for remark in files.withheld { warn("the code at \(given): \(remark)") }
         if !files.suspects.isEmpty {
@@ -69,6 +77,19 @@ package final class LocalCode: CodeSource {
             throw TemplateError(line: nil, "the folder is empty: build the code, or correct the path")
         }
         return try Self.archive(of: files.entries, bytes: files.bytes)
+    }
+
+    private func checkBuild(of path: String) throws(TemplateError) {
+        var list: String?
+        for function in functions where TextKey(function.path) == TextKey(path) {
+            if let sign = try function.signOfMissingBuild() {
+                let advice: String = "Run sam build and deploy the project's folder, or name the built code"
+                throw TemplateError(line: nil, "it needs a build, because \(sign). \(advice)")
+            }
+            if list == nil { list = try function.listOfMissingLibraries() }
+        }
+        guard let list else { return }
+        warn("the code at \(path) lacks the libraries of its \(list). Run sam build, unless the workers have them")
     }
 
     private static func archive(of entries: [ZipEntry], bytes: Int) throws(TemplateError) -> CodeArchive {
