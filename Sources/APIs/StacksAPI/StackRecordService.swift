@@ -105,9 +105,12 @@ package final class StackRecordService: APIService {
         var input: ConstraintChecker = ConstraintChecker(request.call.input)
         let page: Page = try Page(&input)
         try input.finish()
-        return page.output("Stacks", table.names(of: request.address, region: region)) { name in
+        var output: JSONObject = page.output("Stacks", table.names(of: request.address, region: region)) { name in
             table[table.key(name, of: request.address, region: region)].map { outline(of: $0, named: name) }
         }
+        // A plan needs this quota, because the operator can change it.
+        output["BusPolicyCharacters"] = .integer(router.catalog.state.quotas.busPolicyCharacters)
+        return output
     }
 
     private func outline(of record: StackRecord, named name: String) -> JSONObject {

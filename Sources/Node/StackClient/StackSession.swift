@@ -63,7 +63,9 @@ package struct StackSession {
                 try engine.waitForLease(of: stack.request.name)
                 var request: StackRequest = stack.request
                 request.repairsDrift = permissions.acceptsRisks
-                return try engine.plan(request)
+                let plan: StackPlan = try engine.plan(request)
+                try plan.checkFeasibility(at: site)
+                return plan
             }
             if isSingle { try checkWords(of: [plan]) }
             try execute(plan, permissions, file: stack.file)
@@ -120,7 +122,12 @@ package struct StackSession {
             var request: StackRequest = stack.request
             request.repairsDrift = repairing
             request.foreseenExports = plans.flatMap(\.outputs).filter { $0.exportName != nil }
-            do { plans.append(try engine.plan(request)) } catch {
+            do throws(StackError) {
+                let plan: StackPlan = try engine.plan(request)
+                plans.append(plan)
+                // What a stack without a plan would create is not known.
+                if failures.isEmpty { try plan.checkFeasibility(after: plans.dropLast(), at: site) }
+            } catch {
                 failures.append(Self.failure(error, in: stack.file))
                 if error.kind != .refused { break }
             }

@@ -83,7 +83,7 @@ class Tenant:
     def delete(self, version):
         self.stacks.delete("shop")
         assert self.call("DeleteStack", **CLAIM, ExpectedVersion=version) == {}
-        assert self.call("ListStacks") == {"Stacks": []}
+        assert self.call("ListStacks") == {"Stacks": [], "BusPolicyCharacters": 10240}
         assert "QueueUrls" not in self.stacks.client("sqs").list_queues()
 
 

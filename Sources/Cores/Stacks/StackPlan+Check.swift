@@ -1,0 +1,50 @@
+import EventModel
+import StackResources
+import StackTemplates
+import TemplateTree
+
+extension StackPlan {
+    /// Refuses a deployment that is certain to fail. It only reads. `earlier` are the plans that are applied before this one.
+    package func checkFeasibility(after earlier: [StackPlan] = [], at site: ResourceSite) throws(StackError) {
+        guard let deployment else { return }
+        var values: KnownValues = deployment.values
+        for step in deployment.steps where step.kind == .create {
+            guard let name = step.change?.name else { continue }
+            values.set(
+                PlannedResource.identity(of: step.entry.type, named: name, at: site),
+                of: step.resource.logicalID
+            )
+        }
+        var resources: [PlannedResource] = []
+        for step in deployment.steps {
+            var properties: StackValue
+            do throws(TemplateErrors) {
+                properties = try deployment.blueprint.findings(of: step.resource, given: values).properties
+            } catch {
+                throw StackError.refusal(of: name, error.errors)
+            }
+            if let property = step.resource.type.schema.naming?.property, properties[property] == nil,
+                let generated = step.change?.name ?? step.entry.name
+            {
+                properties = properties.setting(property, to: StackValue(.string(generated), line: properties.line))
+            }
+            resources.append(
+                PlannedResource(
+                    logicalID: step.resource.logicalID,
+                    type: step.entry.type,
+                    properties: properties,
+                    isNew: step.kind == .create,
+                    changes: step.change != nil
+                )
+            )
+        }
+        let coming: [StackChange] = (earlier + [self]).flatMap(\.changes).filter {
+            $0.action == .create || $0.action == .replace
+        }
+        let containers: [TemplateError] = MissingContainers(site: site) { (type: String, name: String) -> Bool in
+            coming.contains { $0.type == type && ($0.name ?? name) == name }
+        }.errors(in: resources)
+        let problems: [TemplateError] = containers + PolicyChecks(site: site).errors(in: resources)
+        guard problems.isEmpty else { throw StackError.refusal(of: name, problems) }
+    }
+}
