@@ -8,18 +8,27 @@ import SansIO
 package final class WireCaller: AWSCaller {
     private static let firstPause: Duration = .milliseconds(50)
     private static let longestPause: Duration = .seconds(2)
+    private static let pausesBeforeResending: [Duration] = [.milliseconds(100), .milliseconds(500), .seconds(2)]
     /// These fields hold a user's text, which is only passed on.
     private static let payloads: [TextKey] = ["Body", "Summary", "Bytes", "Input", "InputTemplate"]
 
     private let transport: any CallTransport
     private let clock: any BlockingClock
     private let patience: Duration
+    private let resendsReads: Bool
 
-    /// No attempt of a call starts later than `patience` after the first.
-    package init(transport: any CallTransport, clock: any BlockingClock, patience: Duration = .seconds(10)) {
+    /// No attempt of a call starts later than `patience` after the first, except that with `resendsReads`, a read that gets no
+    /// response is sent three more times. That is for a command that holds no lease.
+    package init(
+        transport: any CallTransport,
+        clock: any BlockingClock,
+        patience: Duration = .seconds(10),
+        resendsReads: Bool = false
+    ) {
         self.transport = transport
         self.clock = clock
         self.patience = patience
+        self.resendsReads = resendsReads
     }
 
     package func call(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure)
@@ -30,13 +39,28 @@ package final class WireCaller: AWSCaller {
         let deadline: Duration = clock.elapsed + patience
         var pause: Duration = Self.firstPause
         while true {
-            let response: HTTPResponse = try transport.send(request, to: service)
+            let response: HTTPResponse =
+                isRead && resendsReads ? try insist(on: request, to: service) : try transport.send(request, to: service)
             if (200..<300).contains(response.status) { return try Self.output(of: operation, service, response) }
             let refusal: ErrorResponse = ErrorResponse(response)
             let mayRepeat: Bool = refusal.isTransient || (isRead && refusal.failure.kind == .uncertain)
             guard mayRepeat, clock.elapsed + pause <= deadline else { throw refusal.failure }
             clock.pause(for: pause)
             pause = min(pause * 2, Self.longestPause)
+        }
+    }
+
+    /// A server that stays silent is an outage, also if it has refused the connection.
+    private func insist(on request: HTTPClientRequest, to service: StackService) throws(CallFailure) -> HTTPResponse {
+        var pauses: ArraySlice<Duration> = Self.pausesBeforeResending[...]
+        while true {
+            do throws(CallFailure) {
+                return try transport.send(request, to: service)
+            } catch {
+                guard error.kind != .denied else { throw error }
+                guard let pause = pauses.popFirst() else { throw CallFailure(.uncertain, error.description) }
+                clock.pause(for: pause)
+            }
         }
     }
 

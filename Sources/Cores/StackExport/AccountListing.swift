@@ -8,7 +8,9 @@ final class AccountListing {
     private let site: ResourceSite
     private let remarks: RemarkList
     private var lists: [TextKey: [JSONValue]] = [:]
-    private(set) var hasRefusal: Bool = false
+    private var refused: Set<TextKey> = []
+
+    var hasRefusal: Bool { !refused.isEmpty }
 
     init(site: ResourceSite, remarks: RemarkList) {
         self.site = site
@@ -39,10 +41,24 @@ final class AccountListing {
         }
     }
 
+    func queues() throws(CallFailure) -> [ResourceAddress] {
+        // Without MaxResults, the list of queues ends after 1,000 and has no token.
+        try list("queues", .sqs, "ListQueues", ["MaxResults": 1_000], items: "QueueUrls")
+            .compactMap { $0.string?.split(separator: "/").last }.map { ResourceAddress(.queue, String($0)) }
+    }
+
+    /// SQS tells a caller who may not see a queue that it does not exist. This fails unless the list confirms that.
+    func confirmAbsence(ofQueue queue: ResourceAddress) throws(CallFailure) {
+        if try queues().contains(queue) {
+            throw CallFailure(.denied, "sqs:GetQueueUrl was denied, or the queue was deleted after it was listed")
+        }
+        guard refused.contains(TextKey("queues")) else { return }
+        throw CallFailure(.denied, "sqs:GetQueueUrl was denied, or the queue does not exist")
+    }
+
     /// The resources that belong to no bus or group.
     func others() throws(CallFailure) -> [ResourceAddress] {
-        // Without MaxResults, the list of queues ends after 1,000 and has no token.
-        let urls: [JSONValue] = try list("queues", .sqs, "ListQueues", ["MaxResults": 1_000], items: "QueueUrls")
+        var found: [ResourceAddress] = try queues()
         let groups: [JSONValue] = try list("schedule groups", .scheduler, "ListScheduleGroups", items: "ScheduleGroups")
         let connections: [JSONValue] = try list("connections", .events, "ListConnections", items: "Connections")
         let destinations: [JSONValue] = try list(
@@ -51,8 +67,6 @@ final class AccountListing {
             "ListApiDestinations",
             items: "ApiDestinations"
         )
-        var found: [ResourceAddress] = urls.compactMap { $0.string?.split(separator: "/").last }
-            .map { ResourceAddress(.queue, String($0)) }
         found += groups.filter { $0.field("State") != "DELETING" }
             .map { ResourceAddress(.scheduleGroup, $0.field("Name")) }
         found += connections.map { ResourceAddress(.connection, $0.field("Name")) }
@@ -93,7 +107,7 @@ final class AccountListing {
             found = try site.caller.list(service, operation, input, items: items, paging: paging)
         } catch {
             try remarks.note(error, hiding: "the list of \(subject)")
-            hasRefusal = true
+            refused.insert(TextKey(subject))
         }
         lists[TextKey(subject)] = found
         return found

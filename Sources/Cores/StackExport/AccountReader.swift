@@ -119,6 +119,7 @@ struct AccountReader {
             }
         }
         guard let live = try address.kind.type.read(spec, identity: nil, at: site) else {
+            if address.kind == .queue { try listing.confirmAbsence(ofQueue: address) }
             let reason: String = "It is named by another resource, but does not exist in the source account."
             if !address.isDefault { remarks.add(.leftOut, address.title, reason) }
             return nil

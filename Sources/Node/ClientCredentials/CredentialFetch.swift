@@ -8,6 +8,8 @@ package typealias STSTransport = @Sendable (HTTPClientRequest) throws -> HTTPRes
 
 /// Gets a key from a source, through all roles of a chain. It blocks.
 struct CredentialFetch {
+    private static let withoutEndpoints: [String: String] = ["AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "true"]
+
     let settings: AWSSettings
     let transport: STSTransport
     let now: () -> Timestamp
@@ -15,7 +17,12 @@ struct CredentialFetch {
     func key(from source: CredentialSource) throws(CredentialFailure) -> FetchedKey {
         switch source {
         case .key(let key): return FetchedKey(key: key)
-        case .process(let command): return try CredentialProcess.run(command)
+        case .process(let command): return try CredentialProcess(title: "credential_process").run(command)
+        case .awsCommand(let program, let profile):
+            let words: [String] = [program, "configure", "export-credentials", "--format", "process"]
+            // The login is one at AWS, also if the variables name a node as the endpoint.
+            return try CredentialProcess(title: "aws configure export-credentials")
+                .run(words + (profile.map { ["--profile=\($0)"] } ?? []), setting: Self.withoutEndpoints)
         case .role(let role, let source):
             let caller = try key(from: source).key
             return try assume(role, [("Action", "AssumeRole"), ("ExternalId", role.externalID)], signedWith: caller)

@@ -19,6 +19,8 @@ package struct AWSSettings: Sendable {
         package var region: String?
         package var endpoint: String?
         package var authority: String?
+        /// Whether the `aws` command resolves the logins that need AWS: SSO, MFA and the role of a container.
+        package var allowsAWSLogins: Bool = false
 
         package init(profile: String? = nil, region: String? = nil, endpoint: String? = nil, authority: String? = nil) {
             self.profile = profile
@@ -66,7 +68,7 @@ package struct AWSSettings: Sendable {
         let values = (sections.last ?? [:]).merging(sections.first ?? [:]) { $1 }
 
         source = try CredentialChain(config: config, credentials: credentials, variable: variable)
-            .source(profile: name, isOnCommandLine: choice.profile != nil)
+            .source(profile: name, isOnCommandLine: choice.profile != nil, allowsAWSLogins: choice.allowsAWSLogins)
         let region = choice.region ?? variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? values["region"]
         guard let region else { throw Missing(description: "You must specify a region: name one with --region") }
         self.region = region

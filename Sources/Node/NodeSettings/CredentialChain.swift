@@ -7,17 +7,33 @@ struct CredentialChain {
     let variable: (String) -> String?
 
     private static let keyID: String = "aws_access_key_id"
+    private static let containerVariables: [String] = [
+        "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+    ]
     private static let nothing: Missing = Missing(
         description:
             "Unable to locate credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a --profile"
     )
 
     /// The source for a profile. One that is named on the command line goes before the variables, as with the `aws` command.
-    func source(profile: String, isOnCommandLine: Bool) throws -> CredentialSource {
+    func source(profile: String, isOnCommandLine: Bool, allowsAWSLogins: Bool) throws -> CredentialSource {
+        do {
+            return try source(profile: profile, isOnCommandLine: isOnCommandLine)
+        } catch let login as AWSCommandLogin {
+            guard allowsAWSLogins else { throw Missing(description: "\(login.cause), which is not supported") }
+            let isNamed: Bool = isOnCommandLine || profile != "default"
+            return try login.source(profile: isNamed ? profile : nil, searchPath: variable("PATH"))
+        }
+    }
+
+    private func source(profile: String, isOnCommandLine: Bool) throws -> CredentialSource {
         if !isOnCommandLine, variable("AWS_ACCESS_KEY_ID") != nil { return try environmentKey() }
         // Unlike in botocore, the profile goes first: Amazon EKS sets the variables below for a role at AWS.
         if let source = try source(of: profile, visited: []) { return source }
-        guard !isOnCommandLine, let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE") else { throw Self.nothing }
+        guard !isOnCommandLine, let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE") else {
+            guard let name = Self.containerVariables.first(where: { variable($0) != nil }) else { throw Self.nothing }
+            throw AWSCommandLogin(cause: "Unable to locate credentials other than those of \(name)")
+        }
         guard let arn = variable("AWS_ROLE_ARN") else {
             throw Missing(description: "AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not")
         }
@@ -47,7 +63,10 @@ struct CredentialChain {
             }
             return .process(words)
         }
-        guard let section = [secrets, settings].first(where: { $0[Self.keyID] != nil }) else { return nil }
+        guard let section = [secrets, settings].first(where: { $0[Self.keyID] != nil }) else {
+            guard values["login_session"] == nil else { throw Self.unsupported("login_session", profile) }
+            return nil
+        }
         guard let key = ProfileFile.AccessKey(section) else {
             let advice =
                 "it needs \(Self.keyID) and aws_secret_access_key in the same file, with no indented line after them"
@@ -82,8 +101,8 @@ struct CredentialChain {
         }
     }
 
-    private static func unsupported(_ setting: String, _ profile: String) -> Missing {
-        fault(profile, "has \(setting), which is not supported")
+    private static func unsupported(_ setting: String, _ profile: String) -> AWSCommandLogin {
+        AWSCommandLogin(cause: "The profile (\(profile)) has \(setting)")
     }
 
     private static func fault(_ profile: String, _ text: String) -> Missing {

@@ -22,6 +22,8 @@ package indirect enum CredentialSource: Equatable, Sendable {
     case key(ClientKey)
     /// A program, with its arguments, that prints credentials.
     case process([String])
+    /// `aws configure export-credentials`, which may call AWS.
+    case awsCommand(program: String, profile: String?)
     case role(Role, source: CredentialSource)
     case webIdentity(Role, tokenFile: String)
 }

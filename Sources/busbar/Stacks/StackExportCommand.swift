@@ -31,9 +31,9 @@ struct StackExportCommand: ParsableCommand {
 
     func run() throws {
         let files: ExportFiles = try ExportFiles(path: file, overwrites: force, isJSON: client.json)
-        let site: ResourceSite = try client.connect(toAWS: aws).site()
+        let site: ResourceSite = try client.connect(toAWS: aws, resendsReads: true).site()
         var request: ExportRequest = ExportRequest(
-            origin: aws ? .aws : ExportOrigin(probing: try client.connect(patience: .zero).caller),
+            origin: aws ? .aws : ExportOrigin(probing: try client.connect(patience: .zero, resendsReads: true).caller),
             now: .system,
             managedPolicies: Set(ManagedPolicy.aws.keys.map { TextKey($0) })
         )

@@ -18,12 +18,15 @@ struct StackClientOptions: ParsableArguments {
     @Flag(help: "Print JSON.")
     var json: Bool = false
 
-    func connect(toAWS: Bool = false, patience: Duration = .seconds(60)) throws -> StackConnection {
+    func connect(toAWS: Bool = false, patience: Duration = .seconds(60), resendsReads: Bool = false) throws
+        -> StackConnection
+    {
         try StackConnection(
             AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca),
             environment: ProcessInfo.processInfo.environment,
             toAWS: toAWS,
             patience: patience,
+            resendsReads: resendsReads,
             warn: { StandardStreams.say("warning: \($0)") }
         )
     }

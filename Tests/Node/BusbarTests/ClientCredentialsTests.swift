@@ -68,7 +68,9 @@ import Testing
         (#"echo '{"Version":1,"AccessKeyId":"K","SecretAccessKey":"SECRET","Expiration":5}'"#, "a time with its zone"),
     ])
     func aFailedProcessIsExplainedWithoutItsOutput(script: String, complaint: String) {
-        let failure = #expect(throws: CredentialFailure.self) { try CredentialProcess.run(["sh", "-c", script]) }
+        let failure = #expect(throws: CredentialFailure.self) {
+            try CredentialProcess(title: "credential_process").run(["sh", "-c", script])
+        }
         #expect(failure?.description.contains(complaint) == true && failure?.description.contains("SECRET") == false)
     }
 

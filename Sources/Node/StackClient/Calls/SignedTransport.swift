@@ -23,7 +23,10 @@ final class SignedTransport: CallTransport {
     func send(_ request: HTTPClientRequest, to service: StackService) throws(CallFailure) -> HTTPResponse {
         credentials.renewIfDue()
         let key: ClientKey
-        do { key = try credentials.current.get() } catch { throw CallFailure(.denied, "no credentials: \(error)") }
+        do { key = try credentials.current.get() } catch {
+            // Without a code, it would count as the denial of this one call.
+            throw CallFailure(.denied, code: "NoCredentials", error.description)
+        }
         var signed: HTTPClientRequest = request
         var signer: ClientSigner =
             signers[service]

@@ -22,12 +22,13 @@ package final class StackConnection {
     }
 
     /// Makes no call. Only `toAWS` leads to the hosts of AWS: without it, a missing endpoint is an error.
-    /// A throttled call is repeated for as long as `patience`.
+    /// A throttled call is repeated for as long as `patience`, and a read without a response if `resendsReads` says so.
     package init(
         _ choice: AWSSettings.Choice,
         environment: [String: String],
         toAWS: Bool,
         patience: Duration,
+        resendsReads: Bool = false,
         warn: @escaping @Sendable (String) -> Void
     ) throws {
         var files: [String] = []
@@ -58,7 +59,7 @@ package final class StackConnection {
             region: region
         )
         clock = SystemBlockingClock()
-        caller = WireCaller(transport: transport, clock: clock, patience: patience)
+        caller = WireCaller(transport: transport, clock: clock, patience: patience, resendsReads: resendsReads)
     }
 
     /// The first call asks whose the credentials are.
@@ -85,6 +86,7 @@ package final class StackConnection {
     ) throws -> AWSSettings {
         guard !toAWS || choice.endpoint == nil else { throw StackFailure("Use either --aws or --endpoint.") }
         var choice: AWSSettings.Choice = choice
+        choice.allowsAWSLogins = toAWS
         // The hosts of AWS depend on the region, which is not known yet.
         if toAWS { choice.endpoint = "" }
         var settings: AWSSettings = try AWSSettings(choice, environment: environment, service: "EVENTBRIDGE") {
@@ -114,7 +116,7 @@ package final class StackConnection {
     /// Any word of a `credential_process` may name the file with the key.
     private static func paths(in source: CredentialSource) -> [String] {
         switch source {
-        case .key: []
+        case .key, .awsCommand: []
         case .process(let words): words
         case .role(_, let inner): paths(in: inner)
         case .webIdentity(_, let tokenFile): [tokenFile]
