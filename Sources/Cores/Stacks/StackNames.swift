@@ -5,8 +5,6 @@ import SansIO
 /// A mark begins with the name that the user has typed, so no record can claim the resources of another stack. Records and deployed
 /// resources depend on these results: they must never change.
 struct StackNames {
-    static let generations: Range<Int> = 0..<1_000_000_000
-
     let stack: String
     let token: String
 
@@ -28,7 +26,7 @@ struct StackNames {
         let prefix: String = ownerPrefix(of: origin)
         guard owner.hasBytePrefix(prefix),
             let generation = Int(String(decoding: owner.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)),
-            Self.generations.contains(generation)
+            Entry.generations.contains(generation)
         else { return nil }
         return generation
     }

@@ -7,6 +7,7 @@ import PeerProtocol
 import Replication
 import SansIO
 import TLS
+import WorkerProtocol
 
 /// Tells other cells, edges and workers where the members of this cell are, and which one leads. Belongs to the shard.
 ///

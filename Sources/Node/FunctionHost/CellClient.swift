@@ -1,8 +1,8 @@
-import Cluster
 import NIOCore
 import SansIO
 import TLS
 import Transport
+import WorkerProtocol
 
 /// Sends requests for one URL to a member of its cell that reaches the leader.
 ///

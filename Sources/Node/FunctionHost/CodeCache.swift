@@ -1,7 +1,7 @@
+import ClientSettings
 import EventModel
 import NIOCore
 import NIOPosix
-import NodeSettings
 import SansIO
 import ZipFiles
 

@@ -1,8 +1,8 @@
 import ClientCredentials
+import ClientSettings
 import Foundation
 import NIOCore
 import NIOPosix
-import NodeSettings
 import Transport
 
 /// The workers of one `busbar function run`, each with a copy of the program.

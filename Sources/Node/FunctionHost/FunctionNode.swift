@@ -1,7 +1,7 @@
 import ClientCredentials
+import ClientSettings
 import EventModel
 import NIOCore
-import NodeSettings
 import SansIO
 import TLS
 import Transport

@@ -1,9 +1,9 @@
 import EventModel
-import Functions
 import Glibc
 import NIOCore
 import SansIO
 import Transport
+import WorkerProtocol
 
 /// One copy of a function's program, with the Runtime API of AWS Lambda that it speaks.
 ///

@@ -1,8 +1,8 @@
 import EventModel
-import Functions
 import NIOCore
 import SansIO
 import Transport
+import WorkerProtocol
 
 /// Everything with which one version of a deployed function is started.
 struct Launch {
@@ -53,7 +53,7 @@ final class Launcher {
             let fields: JSONObject
             do throws(FunctionNode.Failure) { fields = try result.get() } catch { return completion(.failure(error)) }
             guard let hash = fields["CodeSha256"]?.string, let size = fields["CodeSize"]?.integer,
-                size <= CodeStore.maximumZipBytes
+                size <= FunctionCode.maximumZipBytes
             else { return completion(.failure(.permanent("the node does not describe the code"))) }
             cache.folder(sha256: hash, size: size, version: version) { [self] result in
                 do throws(FunctionNode.Failure) {

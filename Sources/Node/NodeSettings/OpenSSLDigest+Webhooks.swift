@@ -1,4 +1,5 @@
 import COpenSSL
+import ClientSettings
 import Webhooks
 
 extension OpenSSLDigest: WebhookDigest {

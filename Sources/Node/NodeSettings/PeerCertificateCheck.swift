@@ -143,7 +143,3 @@ struct PeerCertificateCheck {
         scope?.covers(account) ?? true
     }
 }
-
-extension Timestamp {
-    package static var system: Timestamp { Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1_000)) }
-}

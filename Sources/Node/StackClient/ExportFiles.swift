@@ -1,7 +1,7 @@
 import EventModel
 import Foundation
-import NodeSettings
 import StackExport
+import TextFiles
 
 /// Writes the templates of an export, and says what the user must do next.
 package struct ExportFiles {

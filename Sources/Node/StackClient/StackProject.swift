@@ -1,10 +1,10 @@
 import EventModel
 import Foundation
-import NodeSettings
 import SansIO
 import StackTemplates
 import Stacks
 import TemplateTree
+import TextFiles
 
 /// The stacks at a path, with the values that the user gives them. Reading it makes no call.
 package struct StackProject {

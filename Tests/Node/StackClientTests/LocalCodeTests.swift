@@ -1,6 +1,6 @@
+import ClientSettings
 import Foundation
 import Glibc
-import NodeSettings
 import StackResources
 import Testing
 import ZipFiles

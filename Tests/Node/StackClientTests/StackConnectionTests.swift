@@ -1,4 +1,4 @@
-import NodeSettings
+import ClientSettings
 import StackCalls
 import Testing
 

@@ -1,5 +1,5 @@
 import ClientCredentials
-import NodeSettings
+import ClientSettings
 import SansIO
 import StackCalls
 

@@ -1,10 +1,11 @@
 import ClientCredentials
+import ClientSettings
 import EventModel
 import Foundation
-import NodeSettings
 import SansIO
 import StackCalls
 import StackResources
+import TextFiles
 import Transport
 
 /// The user's account at an endpoint, as the options, variables and profiles of AWS's tools select it.

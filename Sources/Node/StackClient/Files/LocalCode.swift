@@ -1,8 +1,8 @@
-import Functions
-import NodeSettings
+import ClientSettings
 import SansIO
 import StackResources
 import TemplateTree
+import WorkerProtocol
 import ZipFiles
 
 /// Packs the code of functions from this machine's files. Each path is packed once, so a deployment uploads what its plan has seen.
@@ -56,7 +56,7 @@ package final class LocalCode: CodeSource {
         guard !path.utf8.contains(0) else { throw TemplateError(line: nil, "no path has the character NUL") }
         let lowercased: String = path.lowercased()
         if lowercased.hasSuffix(".zip") || lowercased.hasSuffix(".jar"), !InputFile.isFolder(path) {
-            let bytes: [UInt8] = try InputFile.bytes(at: path, maximumBytes: CodeStore.maximumZipBytes)
+            let bytes: [UInt8] = try InputFile.bytes(at: path, maximumBytes: FunctionCode.maximumZipBytes)
             if let fault = ZipReader.fault(in: bytes) {
                 throw TemplateError(line: nil, "\(fault); build the zip again")
             }
@@ -97,8 +97,8 @@ package final class LocalCode: CodeSource {
         do { zip = try ZipWriter.zip(entries, isCompressed: bytes > compressionThreshold) } catch {
             throw TemplateError(line: nil, error.description)
         }
-        guard zip.count <= CodeStore.maximumZipBytes else {
-            let limit: Int = CodeStore.maximumZipBytes >> 20
+        guard zip.count <= FunctionCode.maximumZipBytes else {
+            let limit: Int = FunctionCode.maximumZipBytes >> 20
             throw TemplateError(line: nil, "its zip has more than \(limit) MiB: \(CodeFolder.advice)")
         }
         return archive(ofZip: zip)

@@ -1,7 +1,7 @@
 import EventModel
-import NodeSettings
 import SansIO
 import TemplateTree
+import TextFiles
 import Yams
 
 /// Reads CloudFormation's YAML: it expands short tags such as `!Ref`, and merges mappings with `<<`.

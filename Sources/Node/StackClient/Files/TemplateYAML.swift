@@ -1,6 +1,6 @@
 import EventModel
-import NodeSettings
 import TemplateTree
+import TextFiles
 import Yams
 
 /// The YAML that the templates of stacks and of fleets have in common.

@@ -1,5 +1,5 @@
-import NodeSettings
 import TemplateTree
+import TextFiles
 
 /// Why a stack command has failed. Its lines are safe for a terminal, whatever a template or a record has put into them.
 package struct StackFailure: Error, CustomStringConvertible {

@@ -41,8 +41,9 @@ package final class CodeInspector {
         guard let bytes = Base64.decode(text.utf8.span) else {
             return .failure(.invalid("ZipFile is not valid base64."))
         }
-        guard bytes.count <= CodeStore.maximumZipBytes else {
-            return .failure(.invalid("The zip has \(bytes.count) bytes. The limit is \(CodeStore.maximumZipBytes)."))
+        guard bytes.count <= FunctionCode.maximumZipBytes else {
+            let limit: Int = FunctionCode.maximumZipBytes
+            return .failure(.invalid("The zip has \(bytes.count) bytes. The limit is \(limit)."))
         }
         if let reason = fault(bytes) { return .failure(.invalid("Could not unzip uploaded file: \(reason).")) }
         var hash = [UInt8](repeating: 0, count: 32)

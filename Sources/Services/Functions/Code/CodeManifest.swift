@@ -27,7 +27,7 @@ struct CodeManifest: ResourceRecord {
 
 extension CodeManifest {
     init?(_ object: JSONObject) {
-        guard let size = object["size"]?.integer, (0...CodeStore.maximumZipBytes).contains(size) else { return nil }
+        guard let size = object["size"]?.integer, (0...FunctionCode.maximumZipBytes).contains(size) else { return nil }
         self.init(size: size)
     }
 }

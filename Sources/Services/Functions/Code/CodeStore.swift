@@ -7,7 +7,6 @@ import StorePorts
 
 /// The zips of functions, which stay on disk in parts. A zip is deleted once no version names it and no upload holds it.
 package final class CodeStore {
-    package static let maximumZipBytes: Int = 50 << 20
     private static let zipsPerRegion: Int = 10_000
     private static let retryInterval: Duration = .seconds(30)
 

@@ -3,8 +3,9 @@ import EventModel
 import RuleCatalog
 import ServiceKit
 import StackRecords
-import Stacks
 import StorePorts
+
+import enum StackFormat.RestoredRecord
 
 /// The record of a stack describes each resource at the time from which the restore takes that resource.
 struct LaterStackAccess: RestoreAmendment {

@@ -1,10 +1,9 @@
 import EventModel
 import SansIO
-import StackResources
 
 extension StackRecord {
     /// The text of the record's `Body`.
-    var body: String {
+    package var body: String {
         var counters: [JSONObject.Member] = []
         for origin in generations.keys.sorted() {
             counters.append(JSONObject.Member(key: origin.text, value: .integer(generations[origin] ?? 0)))
@@ -26,7 +25,7 @@ extension StackRecord {
     }
 
     /// Reads a `Body`, which any user of the account may have written.
-    init(body: String) throws(RecordFault) {
+    package init(body: String) throws(RecordFault) {
         let parsed: JSONValue
         do {
             parsed = try JSONValue(parsing: body, maximumDepth: Quotas.maximumJSONDepth + 128)
@@ -62,7 +61,7 @@ extension StackRecord {
 }
 
 /// Why a record cannot be read.
-enum RecordFault: Error, Equatable {
+package enum RecordFault: Error, Equatable {
     /// With the name of the field.
     case corrupt(String)
     case laterFormat(Int)
@@ -128,7 +127,7 @@ extension Entry {
 }
 
 extension Settings {
-    var json: JSONValue {
+    package var json: JSONValue {
         var object: JSONObject = [:]
         object.add("properties", .object(properties))
         object.add("secrets", secrets.members.isEmpty ? nil : .object(secrets))
@@ -179,5 +178,5 @@ extension JSONValue {
         return strings.count == elements.count ? strings : nil
     }
 
-    fileprivate var generation: Int? { integer.flatMap { StackNames.generations.contains($0) ? $0 : nil } }
+    fileprivate var generation: Int? { integer.flatMap { Entry.generations.contains($0) ? $0 : nil } }
 }

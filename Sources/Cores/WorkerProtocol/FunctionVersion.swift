@@ -3,11 +3,19 @@ import SansIO
 
 /// A stored zip. Versions with the same code share it.
 package struct FunctionCode: Sendable, Equatable {
+    package static let maximumZipBytes: Int = 50 << 20
+
     /// Unique within the function.
     package var id: String
     /// In base64, like `CodeSha256`.
     package var sha256: String
     package var size: Int
+
+    package init(id: String, sha256: String, size: Int) {
+        self.id = id
+        self.sha256 = sha256
+        self.size = size
+    }
 }
 
 /// The code and configuration of `$LATEST` or of a published version.
@@ -21,6 +29,13 @@ package struct FunctionVersion: Sendable, Equatable {
     package var revision: String
     package var modified: Timestamp
 
+    package init(code: FunctionCode, settings: JSONObject, revision: String, modified: Timestamp) {
+        self.code = code
+        self.settings = settings
+        self.revision = revision
+        self.modified = modified
+    }
+
     package var role: String { settings["Role"]?.string ?? "" }
     /// The ARN of the dead-letter queue or topic.
     package var deadLetterTarget: String? { settings["DeadLetterConfig"]?.object?["TargetArn"]?.string }
@@ -31,7 +46,7 @@ package struct FunctionVersion: Sendable, Equatable {
         Int(qualifier).flatMap { $0 > 0 && String($0) == qualifier ? $0 : nil }
     }
 
-    var json: JSONValue {
+    package var json: JSONValue {
         .object([
             "code": .string(code.id), "sha256": .string(code.sha256), "size": .integer(code.size),
             "settings": .object(settings), "revision": .string(revision), "modified": .integer(modified.milliseconds),
@@ -40,7 +55,7 @@ package struct FunctionVersion: Sendable, Equatable {
 }
 
 extension FunctionVersion {
-    init?(_ object: JSONObject) {
+    package init?(_ object: JSONObject) {
         guard let id = object["code"]?.string, let hash = object["sha256"]?.string, let size = object["size"]?.integer,
             let settings = object["settings"]?.object, let revision = object["revision"]?.string,
             let modified = object["modified"]?.integer

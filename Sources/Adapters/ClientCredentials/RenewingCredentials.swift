@@ -1,5 +1,5 @@
+import ClientSettings
 import Dispatch
-import NodeSettings
 import SansIO
 import Synchronization
 

@@ -19,7 +19,7 @@ extension String {
     }
 
     /// The name of a variable that is not set.
-    var shownVariable: String { isVariable ? self : "a name belongs here" }
+    package var shownVariable: String { isVariable ? self : "a name belongs here" }
 
     /// Whether the text is surely the path of something, even if that does not exist.
     private func isPath(writtenAs text: String?) -> Bool {

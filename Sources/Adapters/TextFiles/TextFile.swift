@@ -8,6 +8,10 @@ package enum TextFile {
     /// Why a text cannot be read. The words never repeat what is in the file, because that may be a secret.
     package struct Failure: Error, Equatable, CustomStringConvertible {
         package let description: String
+
+        package init(description: String) {
+            self.description = description
+        }
     }
 
     /// Larger files are refused, because no text that a person saves is that large.
@@ -53,7 +57,7 @@ package enum TextFile {
     /// Decodes a text.
     ///
     /// - Throws: ``Failure`` that names the first line with another encoding than UTF-8.
-    static func text(_ bytes: [UInt8]) throws(Failure) -> String {
+    package static func text(_ bytes: [UInt8]) throws(Failure) -> String {
         // Text in UTF-16 begins with a byte-order mark, or has a zero byte beside each letter.
         if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) || bytes.contains(0) {
             let line = bytes.firstIndex(of: 0).map { bytes[..<$0].count { $0 == 0x0A } + 1 } ?? 1

@@ -2,19 +2,19 @@ import AccessPolicy
 import SansIO
 
 /// An entry of a list of hosts, in the syntax of `NO_PROXY`: `*`, a domain, an address or a network, with an optional port.
-struct HostPattern: Sendable, Equatable {
-    enum Hosts: Sendable, Equatable {
+package struct HostPattern: Sendable, Equatable {
+    package enum Hosts: Sendable, Equatable {
         case all
         /// The name and its subdomains.
         case domain(String)
         case network(AddressRange)
     }
 
-    let hosts: Hosts
+    package let hosts: Hosts
     private var port: UInt16?
 
     /// Nil if the text is not valid.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         if text == "*" {
             hosts = .all
         } else if let network = Self.network(text) {

@@ -5,7 +5,7 @@ package struct YAMLLine {
     /// What word processors and chat programs put in the place of quotes.
     static let typographicQuotes: Set<Unicode.Scalar> = Set("‘’‚“”„«»".unicodeScalars)
     static let noBreakSpace: Unicode.Scalar = "\u{A0}"
-    static let lineEnds: Set<Unicode.Scalar> = ["\n", "\u{85}", "\u{2028}", "\u{2029}"]
+    package static let lineEnds: Set<Unicode.Scalar> = ["\n", "\u{85}", "\u{2028}", "\u{2029}"]
 
     package static func all(of text: String) -> [YAMLLine] {
         text.unicodeScalars.split(omittingEmptySubsequences: false, whereSeparator: lineEnds.contains)

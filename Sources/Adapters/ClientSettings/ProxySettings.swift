@@ -1,4 +1,5 @@
 import SansIO
+import TextFiles
 import Transport
 
 /// The egress proxy of a machine, and the servers that bypass it (docs/operations/proxy.md).
@@ -9,11 +10,11 @@ package struct ProxySettings: Sendable, Equatable {
     }
 
     /// The proxies for connections with and without TLS.
-    var secure: ProxyRoute?
-    var plain: ProxyRoute?
-    var bypassed: [HostPattern] = []
+    package var secure: ProxyRoute?
+    package var plain: ProxyRoute?
+    package var bypassed: [HostPattern] = []
     /// Domains that the proxy may resolve even if an account has chosen the server.
-    var trusted: [HostPattern] = []
+    package var trusted: [HostPattern] = []
 
     private static let loopback: [HostPattern] = ["localhost", "127.0.0.0/8", "::1"].compactMap(HostPattern.init)
 
@@ -88,5 +89,5 @@ package struct ProxySettings: Sendable, Equatable {
         return ProxyRoute(proxy: NodeEndpoint(host: url.host, port: url.port), authorization: authorization)
     }
 
-    static func basic(_ userAndPassword: [UInt8]) -> String { "Basic \(Base64.encode(userAndPassword))" }
+    package static func basic(_ userAndPassword: [UInt8]) -> String { "Basic \(Base64.encode(userAndPassword))" }
 }

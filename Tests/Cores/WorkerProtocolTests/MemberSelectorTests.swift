@@ -1,7 +1,7 @@
-import Cluster
 import MemoryPorts
 import SansIO
 import Testing
+import WorkerProtocol
 
 @Suite final class MemberSelectorTests {
     private let shard = VirtualShard()

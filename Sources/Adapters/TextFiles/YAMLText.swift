@@ -138,7 +138,7 @@ extension String {
 
     /// A key as messages show it. Without a blank after its colon, a key contains its value, and a value without a key is taken
     /// for one. Either may be a secret, and these have 16 characters or more, with digits or signs.
-    var shownKey: String {
+    package var shownKey: String {
         let key = prefix { $0 != ":" }
         return key.count < 16 || key.allSatisfy { $0.isASCII && $0.isLetter } ? String(key) : "(hidden)"
     }

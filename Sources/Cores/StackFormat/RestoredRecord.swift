@@ -1,5 +1,4 @@
 import SansIO
-import StackResources
 
 /// The record that fits a restore to an earlier time. That takes resources back, but leaves IAM, keys and aliases as they last were.
 package enum RestoredRecord: Equatable {

@@ -25,7 +25,7 @@ public struct FunctionError: Sendable, Equatable, CustomStringConvertible {
         CombiningMarks.limited(String((value ?? "").unicodeScalars.prefix(maximumCharacters)))
     }
 
-    var isTimeout: Bool { type == Self.timeout }
+    package var isTimeout: Bool { type == Self.timeout }
 
     /// Type and message, or that the function failed.
     public var description: String {

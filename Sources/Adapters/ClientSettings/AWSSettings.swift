@@ -1,4 +1,5 @@
 import Foundation
+import TextFiles
 
 /// The access key, region and endpoint of a caller, from the variables and files that AWS's tools use.
 package struct AWSSettings: Sendable {

@@ -1,6 +1,7 @@
+import ClientSettings
 import Foundation
-import NodeSettings
 import SansIO
+import TextFiles
 import XMLReader
 
 /// Sends a request to STS, and blocks until the response has come.

@@ -1,5 +1,5 @@
+import ClientSettings
 import EventModel
-import NodeSettings
 import SansIO
 
 /// An access key as its source has supplied it.

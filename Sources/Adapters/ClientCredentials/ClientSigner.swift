@@ -1,4 +1,4 @@
-import NodeSettings
+import ClientSettings
 import SansIO
 import SigV4
 

@@ -1,17 +1,18 @@
 import Foundation
+import TextFiles
 
 /// `~/.aws/config` or `~/.aws/credentials`, parsed as botocore does (spec: control §17.8). A line that is not understood is an
 /// error: skipping it could put one profile's key into another.
-struct ProfileFile {
-    typealias Values = [String: String]
+package struct ProfileFile {
+    package typealias Values = [String: String]
 
-    struct AccessKey {
-        var id: String
-        var secret: String
-        var sessionToken: String?
+    package struct AccessKey {
+        package var id: String
+        package var secret: String
+        package var sessionToken: String?
 
         /// Nil unless the section has both parts, each on one line.
-        init?(_ values: Values?) {
+        package init?(_ values: Values?) {
             id = values?["aws_access_key_id"] ?? ""
             secret = values?["aws_secret_access_key"] ?? ""
             let token = values?["aws_security_token"] ?? values?["aws_session_token"] ?? ""
@@ -29,7 +30,7 @@ struct ProfileFile {
     /// Parses a text whose lines end with line feeds. An error never quotes it.
     ///
     /// With `isLenient`, the last of repeated sections or keys wins, and stray lines that cannot be a section header are ignored.
-    init(_ text: String, isLenient: Bool = false) throws(TextFile.Failure) {
+    package init(_ text: String, isLenient: Bool = false) throws(TextFile.Failure) {
         var last: (key: String, indent: Int)?
         for (index, raw) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             let failure = { (problem: String) in TextFile.Failure(description: "line \(index + 1) \(problem)") }
@@ -62,7 +63,7 @@ struct ProfileFile {
     }
 
     /// The section with exactly this name, which is how the credentials file names a profile.
-    func section(_ name: String) -> Values? {
+    package func section(_ name: String) -> Values? {
         name == Self.defaults ? nil : sections[name]?.merging(sections[Self.defaults] ?? [:]) { own, _ in own }
     }
 

@@ -8,9 +8,12 @@ package enum DurableFile {
     }
 
     /// The same for any bytes. Root can give the file to another owner.
-    static func write(_ bytes: [UInt8], to path: String, owner: (user: uid_t, group: gid_t)?, mode: mode_t = 0o600)
-        throws(TextFile.Failure)
-    {
+    package static func write(
+        _ bytes: [UInt8],
+        to path: String,
+        owner: (user: uid_t, group: gid_t)?,
+        mode: mode_t = 0o600
+    ) throws(TextFile.Failure) {
         let temporary = path + ".new"
         unlink(temporary)
         let descriptor = open(temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
@@ -39,7 +42,7 @@ package enum DurableFile {
         guard fsync(folder) == 0 else { throw failure(path) }
     }
 
-    static func failure(_ path: String) -> TextFile.Failure {
+    package static func failure(_ path: String) -> TextFile.Failure {
         let reason = String(cString: strerror(errno))
         return TextFile.Failure(description: "\(path) cannot be written: \(reason)")
     }
