@@ -23,6 +23,7 @@ enum Layer: String {
     case adapters = "Adapters"
     case simulator = "Simulator"
     case node = "Node"
+    case client = "Client"
 }
 
 /// Tests spend so much time in these modules that debug builds optimize them too, with their assertions (decision 32).
@@ -135,12 +136,7 @@ let modules: [Target] = [
     library(.cores, "SansIO", []),
     library(.cores, "Schedules", ["EventModel"]),
     library(.cores, "SigV4", ["EventModel"]),
-    library(.cores, "StackCalls", ["EventModel", "XMLReader"]),
-    library(.cores, "StackExport", ["StackResources"]),
     library(.cores, "StackFormat", ["EventModel"]),
-    library(.cores, "StackResources", ["EventPattern", "Schedules", "StackCalls", "StackFormat", "StackTemplates"]),
-    library(.cores, "StackTemplates", ["SigV4", "TemplateTree"]),
-    library(.cores, "Stacks", ["StackResources"]),
     library(.cores, "StorePorts", ["SansIO"]),
     library(.cores, "TemplateTree", ["EventModel"]),
     library(.cores, "Webhooks", ["EventTransform", "SigV4"]),
@@ -235,7 +231,6 @@ let modules: [Target] = [
     library(.node, "AdminAPI", ["Enrollment", "Monitoring", "Offsite", "WebConsole"]),
     library(.node, "CellMember", ["NodeRuntime"]),
     library(.node, "Enrollment", ["NodeCluster", "Rollouts"]),
-    library(.node, "FunctionHost", ["CProcess", "ClientCredentials", "WorkerProtocol", "ZipFiles"]),
     library(.node, "NodeCluster", ["Assembly", "Compression", "NodeSupport"]),
     library(.node, "NodeRuntime", ["AdminAPI", "ZipFiles", unixSignals]),
     library(
@@ -249,7 +244,13 @@ let modules: [Target] = [
     library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
     library(.node, "Offsite", ["NodeCluster", "StackFormat"]),
     library(.node, "RootKeys", ["ClientCredentials", "NodeSettings"]),
-    library(.node, "StackClient", ["ClientCredentials", "StackExport", "Stacks", "WorkerProtocol", "ZipFiles"]),
+    library(.client, "FunctionHost", ["CProcess", "ClientCredentials", "WorkerProtocol", "ZipFiles"]),
+    library(.client, "StackCalls", ["EventModel", "XMLReader"]),
+    library(.client, "StackClient", ["ClientCredentials", "StackExport", "Stacks", "WorkerProtocol", "ZipFiles"]),
+    library(.client, "StackExport", ["StackResources"]),
+    library(.client, "StackResources", ["EventPattern", "Schedules", "StackCalls", "StackFormat", "StackTemplates"]),
+    library(.client, "StackTemplates", ["SigV4", "TemplateTree"]),
+    library(.client, "Stacks", ["StackResources"]),
     program(["CAllocator", "CellMember", "FunctionHost", "StackClient", "TrustSimulation", argumentParser]),
 ]
 
@@ -308,9 +309,9 @@ let testTargets: [Target] = [
     ),
     tests(.cores, "SigV4Tests", ["SigV4"]),
     tests(.simulator, "SimulationTests", ["TestSupport", "TrustSimulation"]),
-    tests(.node, "StackClientTests", ["StackClient", "TestSupport"]),
-    tests(.cores, "StackTemplatesTests", ["StackTemplates", "TestSupport"]),
-    tests(.cores, "StacksTests", ["MemoryNode", "StackClient", "TestSupport"]),
+    tests(.client, "StackClientTests", ["StackClient", "TestSupport"]),
+    tests(.client, "StackTemplatesTests", ["StackTemplates", "TestSupport"]),
+    tests(.client, "StacksTests", ["MemoryNode", "StackClient", "TestSupport"]),
     tests(.adapters, "TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
     tests(.services, "WebhookSourcesTests", ["NodeSettings", "RouterTestSupport", "SourcesAPI", "TestSupport"]),
     tests(.cores, "WorkerProtocolTests", ["MemoryPorts", "WorkerProtocol"]),
