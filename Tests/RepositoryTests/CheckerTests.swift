@@ -56,6 +56,8 @@ import Testing
     func findsNondeterminism(text: String) {
         #expect(!DeterminismChecker.check(file(text)).isEmpty)
         #expect(!DeterminismChecker.check(file(text, "Sources/Cores/EventModel/A.swift")).isEmpty)
+        #expect(!DeterminismChecker.check(file(text, "Sources/Client/Stacks/A.swift")).isEmpty)
+        #expect(DeterminismChecker.check(file(text, "Sources/Client/StackClient/A.swift")).isEmpty)
         #expect(DeterminismChecker.check(file(text, "Sources/Adapters/Transport/A.swift")).isEmpty)
         #expect(DeterminismChecker.check(file("// " + text.split(separator: "\n").joined(separator: " "))).isEmpty)
     }

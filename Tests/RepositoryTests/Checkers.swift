@@ -50,7 +50,7 @@ enum DeterminismChecker {
 
     static func check(_ file: SourceFile) -> [Violation] {
         guard let target = file.target, let rule = ModuleTable.rule(of: target),
-            rule.layer.isDeterministic
+            rule.isDeterministic
         else { return [] }
         let text = file.swift
         let code = text.joined

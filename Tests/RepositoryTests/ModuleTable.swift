@@ -10,6 +10,7 @@ struct ModuleRule {
         case simulator = "Simulator"
         case adapters = "Adapters"
         case node = "Node"
+        case client = "Client"
         case executable = "busbar"
 
         var isDeterministic: Bool { [.cores, .drivers, .services, .apis, .simulator].contains(self) }
@@ -25,13 +26,15 @@ struct ModuleRule {
             case .simulator: [.cores, .drivers, .services, .apis, .simulator]
             case .adapters: [.cores, .adapters]
             case .node: [.cores, .drivers, .services, .apis, .adapters, .node]
-            case .executable: Layer.node.imports + [.simulator]
+            case .client: [.cores, .adapters, .client]
+            case .executable: Layer.node.imports + [.simulator, .client]
             }
         }
     }
 
     var layer: Layer
     var imports: Set<String>
+    var isDeterministic: Bool
 }
 
 /// A module may import what its layer allows and its line in the manifest depends on, and the libraries listed here.
@@ -73,7 +76,10 @@ enum ModuleTable {
         "busbar": process.union(["ArgumentParser", "CProcess", "UnixSignals", "Yams"]),
     ]
 
-    private static let layers: [String: ModuleRule.Layer] = Repository.sources.reduce(into: [:]) { layers, file in
+    /// The modules of the client that use files, sockets and processes. Its other modules follow the rules of cores.
+    private static let clientHosts: Set = ["FunctionHost", "StackClient"]
+
+    static let layers: [String: ModuleRule.Layer] = Repository.sources.reduce(into: [:]) { layers, file in
         if let target = file.target { layers[target] = .init(rawValue: String(file.path.split(separator: "/")[1])) }
     }
 
@@ -89,7 +95,11 @@ enum ModuleTable {
         let allowed = dependencies(of: module.key).filter { name in
             layers[name].map(module.value.imports.contains) ?? ["DequeModule", "HeapModule"].contains(name)
         }
-        rules[module.key] = ModuleRule(layer: module.value, imports: allowed.union(libraries[module.key] ?? []))
+        rules[module.key] = ModuleRule(
+            layer: module.value,
+            imports: allowed.union(libraries[module.key] ?? []),
+            isDeterministic: module.value == .client ? !clientHosts.contains(module.key) : module.value.isDeterministic
+        )
     }
 
     /// The direct and indirect dependencies in the manifest.

@@ -45,9 +45,11 @@ import Testing
     }
 
     @Test func everyStringKeyIsListed() {
-        let layers = ["Cores", "Drivers", "Services", "APIs"].map { "Sources/\($0)/" }
+        let files = Repository.sources.filter { file in
+            file.target.flatMap(ModuleTable.rule).map { $0.isDeterministic && $0.layer != .simulator } ?? false
+        }
         expectNone(
-            Repository.sources.filter { layers.contains(where: $0.path.hasPrefix) }.flatMap { file in
+            files.flatMap { file in
                 let listed = StringKeyTable.names[file.target ?? ""] ?? []
                 return Self.stringKeys(in: file).filter { !listed.contains($0) }.map {
                     Violation(path: file.path, text: "\($0) needs TextKey, or an entry in StringKeyTable")

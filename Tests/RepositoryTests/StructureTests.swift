@@ -24,6 +24,30 @@ import Testing
         #expect(!ModuleTable.dependencies(of: "Router").contains("Monitoring"))
     }
 
+    private static let clientModules = Set(ModuleTable.layers.filter { $0.value == .client }.keys)
+
+    @Test func onlyTheProgramDependsOnTheClient() {
+        #expect(Self.clientModules.isSuperset(of: ["FunctionHost", "StackClient", "Stacks"]))
+        let users = ModuleTable.layers.keys.filter {
+            !ModuleTable.dependencies(of: $0).isDisjoint(with: Self.clientModules)
+        }
+        #expect(Set(users).subtracting(Self.clientModules) == ["busbar"])
+    }
+
+    @Test(arguments: clientModules.sorted()) func theClientDoesNotDependOnTheServer(module: String) {
+        let dependencies = ModuleTable.dependencies(of: module)
+        let layers = Set(dependencies.compactMap { ModuleTable.layers[$0] })
+        #expect(layers.isSubset(of: [.system, .cores, .adapters, .client]))
+        #expect(dependencies.isDisjoint(with: ["CRaft", "CRocksDB", "CStore", "EmbeddedStore"]))
+    }
+
+    @Test func theStackEngineDependsOnlyOnDeterministicModules() {
+        let engine = Self.clientModules.filter { ModuleTable.rule(of: $0)?.isDeterministic == true }
+        #expect(engine.isSuperset(of: ["StackCalls", "StackExport", "StackResources", "StackTemplates", "Stacks"]))
+        let dependencies = Set(engine.flatMap(ModuleTable.dependencies))
+        #expect(dependencies.filter { ModuleTable.rule(of: $0)?.isDeterministic == false } == [])
+    }
+
     /// Policies must see the canonical name of a resource, which only the resolver of its owner knows.
     @Test func noAPIBuildsAPolicyResourceFromItsInput() {
         let builders = Repository.sources.filter { file in

@@ -1,9 +1,11 @@
 import Testing
 
 @Suite struct TerminalOutputTests {
+    private static let layers = ["Sources/Adapters/", "Sources/Client/", "Sources/Node/"]
+
     /// Only the executable has the `print` that escapes.
-    @Test func theModulesOfTheNodeDoNotPrint() {
-        let files = Repository.sources.filter { $0.path.hasPrefix("Sources/Node/") }
+    @Test func modulesDoNotPrint() {
+        let files = Repository.sources.filter { Self.layers.contains(where: $0.path.hasPrefix) }
         #expect(files.filter { !$0.swift.joined.offsets(ofWord: "print(").isEmpty }.map(\.path) == [])
     }
 
@@ -11,7 +13,7 @@ import Testing
     @Test func noCommandBypassesEscaping() {
         let writers = ["Print", "StandardStreams", "Terminal", "LogOutput"].map { "/\($0).swift" }
         for file in Repository.sources
-        where ["Sources/busbar/", "Sources/Node/"].contains(where: file.path.hasPrefix)
+        where (Self.layers + ["Sources/busbar/"]).contains(where: file.path.hasPrefix)
             && !writers.contains(where: file.path.hasSuffix)
         {
             for call in ["Swift.print", "FileHandle.standardOutput", "FileHandle.standardError", "fputs(", "fwrite("] {

@@ -1,5 +1,6 @@
 import EventModel
 import StackCalls
+import StackFormat
 import StackResources
 import Testing
 

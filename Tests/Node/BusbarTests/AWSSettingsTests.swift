@@ -3,6 +3,7 @@ import SansIO
 import TestSupport
 import Testing
 
+@testable import ClientSettings
 @testable import NodeSettings
 
 /// Where `busbar function run` finds its access key, region and endpoint.

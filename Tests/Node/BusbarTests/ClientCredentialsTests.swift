@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import ClientCredentials
+@testable import ClientSettings
 @testable import NodeSettings
 
 @Suite struct ClientCredentialsTests {

@@ -2,6 +2,7 @@ import SansIO
 import Testing
 import Transport
 
+@testable import ClientSettings
 @testable import NodeSettings
 
 @Suite struct ProxySettingsTests {

@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import NodeSettings
+@testable import TextFiles
 
 /// Files as people save and copy them: each is read, or refused with the cause in one line.
 @Suite struct SavedInputTests {

@@ -7,6 +7,7 @@ import Testing
 
 @testable import Enrollment
 @testable import NodeSettings
+@testable import TextFiles
 @testable import busbar
 
 struct SecretFileTests {

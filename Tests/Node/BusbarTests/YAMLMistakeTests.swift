@@ -3,6 +3,7 @@ import Rollouts
 import Testing
 
 @testable import NodeSettings
+@testable import TextFiles
 @testable import busbar
 
 struct YAMLMistakeTests {
