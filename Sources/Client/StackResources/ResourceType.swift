@@ -12,8 +12,6 @@ package struct ResourceSite {
     package var partition: String
     package var region: String
     package var account: String
-    /// Who makes the calls, as GetCallerIdentity returns it.
-    package var callerARN: String
     /// What the stack still needs. An update or a deletion does not remove these.
     package var keptParts: SharedParts = SharedParts()
     /// Whether an update may remove a target, a tag or a policy before it adds the next one, if a quota has no capacity for both.
@@ -27,8 +25,7 @@ package struct ResourceSite {
         code: any CodeSource,
         partition: String,
         region: String,
-        account: String,
-        callerARN: String
+        account: String
     ) {
         self.caller = caller
         self.clock = clock
@@ -36,7 +33,6 @@ package struct ResourceSite {
         self.partition = partition
         self.region = region
         self.account = account
-        self.callerARN = callerARN
     }
 }
 

@@ -1,6 +1,6 @@
 import ClientCredentials
+import ClientSettings
 import Foundation
-import NodeSettings
 import SansIO
 import Testing
 

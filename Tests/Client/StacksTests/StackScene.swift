@@ -149,8 +149,7 @@ final class StackScene {
             code: code,
             partition: "aws",
             region: Self.region,
-            account: caller.account.description,
-            callerARN: caller.arn
+            account: caller.account.description
         )
     }
 

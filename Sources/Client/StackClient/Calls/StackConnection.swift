@@ -73,8 +73,7 @@ package final class StackConnection {
             code: code,
             partition: ARN.partition(of: region),
             region: region,
-            account: identity.account,
-            callerARN: identity.arn
+            account: identity.account
         )
     }
 
