@@ -32,7 +32,7 @@ extension TargetDispatcher {
     /// The number of deliveries that wait for a subscriber's target, including those of its earlier revisions.
     package func waiting(forSubscriber target: UInt64) -> Int {
         let earlier: [UInt64] = context.catalog.state.revision(target).map(retired.earlier) ?? []
-        return (earlier + [target]).reduce(0) { $0 + delivery.backlog(of: $1).count }
+        return (earlier + [target]).reduce(0) { $0 + Int(delivery.backlog(of: $1).count) }
     }
 }
 
