@@ -11,7 +11,15 @@ from console_scene import Tenant, policy, start_node
 from harness import A, B, receive, until
 from operator_commands import busbar, run
 from prerequisites import release
-from subscription_scene import CENTRAL, RULE, TARGET, command, make_rule, open_bus, subscribe
+from subscription_scene import (
+    CENTRAL,
+    RULE,
+    TARGET,
+    command,
+    make_rule,
+    open_bus,
+    subscribe,
+)
 from upgrade_scene import store_format, upgrade
 
 WITH_QUEUE = {**TARGET, "DeadLetterConfig": {"Arn": harness.queue_arn(A, "dead")}}

@@ -11,7 +11,15 @@ from console_scene import Tenant, start_node
 from harness import A, B, receive, until
 from operator_commands import busbar
 from prerequisites import release
-from subscription_scene import CENTRAL, RULE, TARGET, command, make_rule, open_bus, subscribe
+from subscription_scene import (
+    CENTRAL,
+    RULE,
+    TARGET,
+    command,
+    make_rule,
+    open_bus,
+    subscribe,
+)
 from upgrade_scene import store_format, upgrade
 
 
