@@ -141,9 +141,9 @@ def test_letters_are_kept_while_a_member_runs_the_last_release():
     first, second = cell.others(last)
     upgrade(first)
     upgrade(second)
-    busbar(first, "cell", "hand-over", first.name)
-    cell.await_active([first])
-    team, owner = Tenant(first, A), Tenant(first, B)
+    # The leader hands over by itself once a majority has a later version.
+    leader = cell.await_active([first, second])
+    team, owner = Tenant(leader, A), Tenant(leader, B)
     events.add(owner.put("shop", bus="central"))
     until("both letters are kept", lambda: kept(owner) == 2)
     team("events:PutTargets", error="upgrade all members of the cell", Rule="orders", EventBusName=CENTRAL, Targets=[WITH_QUEUE])
