@@ -55,13 +55,14 @@ import Testing
     }
 
     @Test func theBacklogIsStillShownAfterTheTargetHasChanged() throws {
-        let scene = stuck()
+        let scene = SubscriptionScene(.twoCells)
+        scene.router(of: scene.subscriber).ledger.apply([scene.subscriber: [.storedMegabytes: 0]])
         let publisher = Publisher(scene)
         publisher.run(seconds: 5)
-        scene.setSuspended(false)
         scene.must("events:PutTargets", scene.target(nil, letterQueue("q", of: scene)))
         let waiting = try scene.described()["waiting"]?.integer
-        #expect(scene.received.isEmpty && waiting == publisher.accepted.count)
+        #expect(scene.received.isEmpty && !publisher.accepted.isEmpty)
+        #expect(waiting == publisher.accepted.count)
     }
 
     @Test func aSubscriberThatIsAwayLosesNothingWhileThereIsRoom() throws {
