@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StackCalls
 import StackResources
 
 /// A Deny that is in force, with the resource of the stack in which the command has found it. It is the evidence for a refusal.
@@ -8,10 +9,13 @@ struct NamedDeny {
     let carrier: Entry
     /// Whether somebody has written it outside the stack.
     var isForeign: Bool = false
+    /// The managed policy or the group outside the stack through which the carrier has it.
+    var link: String?
 
     /// Such as "the Deny NoReads of Policy".
     var title: String {
         let sid: String = statement.object?["Sid"]?.string.map { " " + $0 } ?? ""
+        if let link { return "the Deny\(sid) that \(carrier.logicalID) has through \(link)" }
         return "the Deny\(sid) \(isForeign ? "that somebody has added to" : "of") \(carrier.logicalID)"
     }
 
@@ -114,6 +118,35 @@ extension Survey {
             }
         }
         return found
+    }
+
+    /// Those that the identities among the entries have through managed policies and groups outside the stack.
+    func attachedDenies(of entries: [Entry]) throws(StackError) -> [NamedDeny] {
+        let site: ResourceSite = inspector.site
+        let own: [String] = entries.compactMap {
+            $0.type == Activity.managedPolicy ? $0.arn : $0.type == "AWS::IAM::Group" ? $0.name : nil
+        }
+        var found: [NamedDeny] = []
+        for entry in entries where entry.type.hasBytePrefix("AWS::IAM::") && entry.holderKey != nil {
+            guard let live = seen(entry) else { continue }
+            let attached: [AttachedDeny] = try read(entry) { () throws(CallFailure) -> [AttachedDeny] in
+                try site.attachedDenies(of: live, except: own)
+            }
+            for deny in attached {
+                let isListed: Bool = entry.versions.contains { $0.properties.lists(link: deny.link) }
+                found.append(
+                    NamedDeny(statement: deny.statement, carrier: entry, isForeign: !isListed, link: deny.link)
+                )
+            }
+        }
+        return found
+    }
+}
+
+extension JSONObject {
+    /// For the properties of an identity: whether they have this managed policy or group.
+    func lists(link: String) -> Bool {
+        AccessChange.links.flatMap { self[$0]?.array ?? [] }.contains { $0.string?.lowercased() == link.lowercased() }
     }
 }
 

@@ -13,14 +13,43 @@ extension Planner {
 
     /// The part of the `drift` that stays: all that the template does not change, and that lacks no Deny.
     func leftDrift(among drift: [String], of entry: Entry, live: LiveResource, becoming wanted: Wanted) -> [String] {
-        guard !request.repairsDrift, !Activity.mergesStatements(entry.type) else { return [] }
+        guard !request.repairsDrift else { return [] }
         let changed: [String] = entry.versions.flatMap(wanted.changes)
+        if changed.isEmpty, hasOnlyEditedStatements(among: drift, of: entry, live: live, wanted: wanted.known) {
+            return drift
+        }
+        guard !Activity.mergesStatements(entry.type) else { return [] }
         let left: [String] = drift.filter {
             !changed.contains($0) && !Self.restoredDrift.contains($0) && !live.lacksDeny(in: $0, of: wanted.known)
         }
         // A policy has one document for all its holders, and a connection hides the secrets that an update would have to repeat.
         let isWrittenWhole: Bool = entry.type.hasSuffix("Policy") || !Activity.showsSecrets(entry.type)
         return isWrittenWhole && (!changed.isEmpty || left != drift) ? [] : left
+    }
+
+    /// For the policy of one queue or bus: whether it still has each statement, if only by its `Sid`, and lacks no Deny.
+    private func hasOnlyEditedStatements(among drift: [String], of entry: Entry, live: LiveResource, wanted: JSONObject)
+        -> Bool
+    {
+        guard Activity.mergesStatements(entry.type) || entry.type == "AWS::Events::EventBus",
+            (wanted["Queues"]?.array?.count ?? 0) <= 1,
+            // IAM has rewritten the statements that name a deleted principal.
+            !steps.contains(where: { $0.isNew && entry.dependencies.contains($0.resource.logicalID) })
+        else { return false }
+        return drift.allSatisfy { (property: String) -> Bool in
+            guard !Placement.holderLists.contains(property), !live.lacksDeny(in: property, of: wanted) else {
+                return false
+            }
+            // The resource is one statement, and was found by its `Sid`.
+            guard entry.type != "AWS::Events::EventBusPolicy" else { return true }
+            let present: [JSONValue] = live.properties[property]?.statements ?? []
+            return (wanted[property]?.statements ?? []).allSatisfy { (statement: JSONValue) -> Bool in
+                let sid: JSONValue? = statement.object?["Sid"]
+                return present.contains {
+                    (sid != nil && $0.object?["Sid"] == sid) || PropertyShape.document.matches($0, statement)
+                }
+            }
+        }
     }
 
     /// Notes a risk if the step undoes a change that may be a fix, or takes a deployed property away because it is skipped.
@@ -136,7 +165,7 @@ extension LiveResource {
         let documents: [JSONValue] =
             [properties[property] ?? .null] + (property == "PolicyDocument" ? otherDocuments : [])
         return (wanted[property]?.denyStatements ?? []).contains { (deny: JSONValue) -> Bool in
-            documents.contains { !$0.denyStatements.contains { PropertyShape.document.matches($0, deny) } }
+            documents.contains { !$0.denyStatements.contains { $0.includes(deny: deny) } }
         }
     }
 
@@ -157,6 +186,18 @@ extension Entry {
 }
 
 extension JSONValue {
+    /// For a Deny: whether it equals the other, except for further actions and resources.
+    fileprivate func includes(deny other: JSONValue) -> Bool {
+        guard var narrowed = object, let fields = other.object else { return false }
+        for name in ["Action", "Resource"] {
+            guard let wanted = fields[name], let present = narrowed[name]?.elements,
+                wanted.elements.allSatisfy(present.contains)
+            else { continue }
+            narrowed[name] = wanted
+        }
+        return PropertyShape.document.matches(.object(narrowed), other)
+    }
+
     /// How many values are behind these fields, in all elements of all lists.
     fileprivate func count(at fields: ArraySlice<Substring>) -> Int {
         if let elements = array { return elements.reduce(0) { $0 + $1.count(at: fields) } }

@@ -116,7 +116,7 @@ extension Planner {
     }
 
     /// The drift of a committed resource. A property that an interrupted command was changing may be in between, so it does not count.
-    private func outsideChanges(
+    func outsideChanges(
         of entry: Entry,
         in live: LiveResource,
         seenAs settings: Settings,

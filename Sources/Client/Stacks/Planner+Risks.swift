@@ -28,7 +28,7 @@ extension Planner {
         warnings.risks += try risksOfDetachedPolicies()
         warnings.risks += try risksOfTakeovers()
         warnings.risks += risksOfOutsideTargets() + risksOfStaleReferences()
-        warnings.add(warningsOfRenamings())
+        warnings.add(try warningsOfRenamings())
         warnings.add(try warningsOfWaitingEvents())
         for step in steps where step.change != nil { warnings.add(try warningsOfFilters(of: step)) }
         return warnings

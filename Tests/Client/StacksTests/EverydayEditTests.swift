@@ -32,6 +32,12 @@ import Testing
         #expect(try bench.changes(resources) == nil)
     }
 
+    private func deploy(_ resources: String, accepting word: String) throws {
+        bench.accepts = [word]
+        defer { bench.accepts = [] }
+        try deploy(resources)
+    }
+
     private func expectRefusal(of resources: String, naming evidence: String) {
         let start = bench.scene.callCount
         let failure = bench.failure { try bench.deploy(resources, consent: EngineBench.yes) }
@@ -76,6 +82,78 @@ import Testing
         )
         bench.accepts = ["tag:commit"]
         try deploy(queue + tags + others)
+    }
+
+    @Test(arguments: ["Q", "Other"]) func aReplacementChangesNoTagThatADenyTests(id: String) throws {
+        let denied = user(denied: "'Resource':'*','Condition':{'StringEquals':{'aws:ResourceTag/lock':'1'}}")
+        let locked = ",'Tags':[{'Key':'lock','Value':'1'}]"
+        try deploy("Q SQS::Queue 'QueueName':'q0'" + locked + denied)
+        try deploy("Q SQS::Queue 'QueueName':'q1'" + locked + denied)
+        expectRefusal(of: "\(id) SQS::Queue 'QueueName':'q2'" + denied, naming: "The tag lock of Q changes")
+
+        try deploy("Q SQS::Queue 'QueueName':'q1'" + denied, accepting: "tag:lock")
+        try bench.call(.sqs, "TagQueue", "\(EngineBench.url("q1")),'Tags':{'lock':'1'}")
+        expectRefusal(of: "\(id) SQS::Queue 'QueueName':'q2'" + denied, naming: "The tag lock of Q changes")
+    }
+
+    @Test(arguments: [false, true]) func theDeniesOfOutsidePoliciesAndGroupsAreEvidence(isGroup: Bool) throws {
+        let deny = try EngineBench.json(
+            "'Statement':[{'Sid':'No','Effect':'Deny','Action':'sqs:*','Resource':'*',"
+                + "'Condition':{'StringEquals':{'aws:PrincipalTag/commit':'1'}}}]"
+        )
+        let arn = "arn:aws:iam::\(StackScene.first):policy/outside"
+        let input: JSONObject = ["PolicyName": "outside", "PolicyDocument": .string(JSONValue.object(deny).text)]
+        try bench.scene.call(.iam, "CreatePolicy", input)
+        func resources(_ name: String, commit: Int) -> String {
+            "U IAM::User 'UserName':'\(name)','Tags':[{'Key':'commit','Value':'\(commit)'}]"
+        }
+        try deploy(resources("u", commit: 1))
+        if isGroup {
+            try bench.call(.iam, "CreateGroup", "'GroupName':'g'")
+            try bench.call(.iam, "AttachGroupPolicy", "'GroupName':'g','PolicyArn':'\(arn)'")
+            try bench.call(.iam, "AddUserToGroup", "'GroupName':'g','UserName':'u'")
+        } else {
+            try bench.call(.iam, "AttachUserPolicy", "'UserName':'u','PolicyArn':'\(arn)'")
+        }
+        let title = "the Deny No that U has through \(isGroup ? "g" : arn)"
+        expectRefusal(of: resources("u", commit: 2), naming: title + " tests it")
+        expectRefusal(of: resources("v", commit: 1), naming: title + " does not follow")
+        let link = isGroup ? ",'Groups':['g']" : ",'ManagedPolicyArns':['\(arn)']"
+        #expect(try plan(resources("v", commit: 1) + link).risks == [])
+    }
+
+    @Test func thePlanSaysThatAReplacementLacksTheDrift() throws {
+        try deploy("Q SQS::Queue" + rule("'a'", target: "Q"))
+        try bench.call(.events, "DisableRule", "'Name':'r'")
+        let notes = try plan("Q SQS::Queue" + rule("'a'", name: "s", target: "Q")).notes
+        #expect(notes.contains("The successor of R lacks what was changed outside the stack: State."), "\(notes)")
+    }
+
+    @Test func statementsThatWereTightenedByHandStay() throws {
+        let principal = "'Principal':{'AWS':'\(StackScene.second)'},'Resource':'*'"
+        func statements(allowed: String, denied: String) -> String {
+            "'Statement':[{'Sid':'A','Effect':'Allow',\(principal),'Action':[\(allowed)]},"
+                + "{'Sid':'D','Effect':'Deny',\(principal),'Action':[\(denied)]}]"
+        }
+        func edit(_ statements: String) throws {
+            var input = try EngineBench.json(EngineBench.url("q"))
+            input["Attributes"] = .object(["Policy": .string(JSONValue.object(try EngineBench.json(statements)).text)])
+            try bench.scene.call(.sqs, "SetQueueAttributes", input)
+        }
+        let written = statements(allowed: "'sqs:*'", denied: "'sqs:PurgeQueue','sqs:DeleteQueue'")
+        let resources =
+            Self.function
+            + "\nQ SQS::Queue 'QueueName':'q'\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{\(written)}"
+        try deploy(resources)
+        try edit(statements(allowed: "'sqs:SendMessage'", denied: "'sqs:PurgeQueue','sqs:DeleteQueue','sqs:TagQueue'"))
+        let edited = try bench.attribute("Policy", of: "q")
+        bench.scene.code.files["src"] = "two"
+        try deploy(resources)
+        #expect(try bench.attribute("Policy", of: "q") == edited)
+        #expect(try plan(resources).leftDrift.map(\.logicalID) == ["P"])
+
+        try edit(statements(allowed: "'sqs:*'", denied: "'sqs:PurgeQueue'"))
+        #expect(try bench.changes(resources) == ["update P"])
     }
 
     @Test func aRuleIsRenamedUnlessADenyNamesIt() throws {

@@ -159,6 +159,18 @@ import Testing
         #expect(try problems(bus(50), at: bench.scene.site(denying: "ListStacks")) == [])
     }
 
+    @Test func aGrantCountsAsTheStatementThatItBecomes() throws {
+        func bus(_ count: Int) -> String {
+            let grants = (0..<count).map {
+                "\nP\($0) Events::EventBusPolicy 'EventBusName':@B,'StatementId':'s\($0)','Action':'events:PutEvents',"
+                    + "'Principal':'\(444_455_556_600 + $0)'"
+            }
+            return "B Events::EventBus 'Name':'b'" + grants.joined()
+        }
+        #expect(try problems(bus(58)) == [])
+        #expect(try problems(bus(62)).contains { $0.contains("the policy of the bus b") })
+    }
+
     @Test func theCommandsRefuseBeforeTheyChangeAnything() throws {
         let file = try TemporaryFolders.make("stack").appending(path: "template.yaml")
         try """

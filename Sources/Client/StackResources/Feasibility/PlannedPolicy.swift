@@ -35,7 +35,8 @@ struct PlannedPolicy {
             return policies(.bus, properties["Policy"], of: [properties["Name"]?.publicText])
         case "AWS::Events::EventBusPolicy":
             let bus: String? = properties["EventBusName"].map(\.publicText) ?? "default"
-            return policies(.bus, document(ofBusStatement: properties), of: [bus.map(site.busName)])
+            let name: String? = bus.map(site.busName)
+            return policies(.bus, document(ofBusStatement: properties, on: name, at: site), of: [name])
         case "AWS::SQS::QueuePolicy", "AWS::SQS::QueueInlinePolicy":
             let paths: [String?] = texts(in: properties["Queues"] ?? properties["Queue"]).map { (url: String?) in
                 url.map { ([site.account[...]] + $0.split(separator: "/")).suffix(2).joined(separator: "/") }
@@ -75,11 +76,18 @@ struct PlannedPolicy {
         return found
     }
 
-    /// For a grant, only its `Sid` and its principal.
-    private static func document(ofBusStatement properties: StackValue) -> StackValue {
-        let grant: StackValue = StackValue(.object([:]), line: properties.line)
-        let statement: StackValue = properties["Statement"] ?? grant.setting("Principal", to: properties["Principal"])
-        return grant.setting("Statement", to: statement.setting("Sid", to: properties["StatementId"]))
+    /// For a grant, the statement that PutPermission makes of it, without its condition.
+    private static func document(ofBusStatement properties: StackValue, on bus: String?, at site: ResourceSite)
+        -> StackValue
+    {
+        let empty: StackValue = StackValue(.object([:]), line: properties.line)
+        var fields: JSONObject = ["Effect": "Allow", "Action": "events:PutEvents", "Principal": "*"]
+        fields["Resource"] = .string(site.busARN(bus ?? ""))
+        if let account = properties["Principal"]?.publicText, account != "*" {
+            fields["Principal"] = .object(["AWS": .string("arn:\(site.partition):iam::\(account):root")])
+        }
+        let statement: StackValue = properties["Statement"] ?? StackValue(.object(fields), line: properties.line)
+        return empty.setting("Statement", to: statement.setting("Sid", to: properties["StatementId"]))
     }
 
     /// Each text of a value or a list once; nil for what is unknown.

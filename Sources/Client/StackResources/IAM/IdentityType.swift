@@ -261,16 +261,7 @@ struct IdentityType: CallSequenceType {
 
     /// Also true if the caller may not read the policy.
     private func mayDeny(_ arn: String, at site: ResourceSite) throws(CallFailure) -> Bool {
-        do throws(CallFailure) {
-            var key: JSONObject = ["PolicyArn": .string(arn)]
-            key["VersionId"] = try site.caller.call(.iam, "GetPolicy", key)["Policy"]?.object?["DefaultVersionId"]
-            let version: JSONObject = try site.caller.call(.iam, "GetPolicyVersion", key)
-            let fields: JSONObject = ["PolicyDocument": version["PolicyVersion"]?.object?["Document"] ?? .null]
-            return !JSONValue.object(ManagedPolicyType().schema.templateForm(of: fields)).denyStatements.isEmpty
-        } catch {
-            guard error.kind == .denied || error.kind == .missing else { throw error }
-            return true
-        }
+        try site.denies(ofManagedPolicy: arn)?.isEmpty != true
     }
 
     private func additions(to live: LiveResource, of spec: ResourceSpec, at site: ResourceSite) throws(CallFailure)
