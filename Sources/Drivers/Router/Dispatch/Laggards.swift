@@ -26,6 +26,7 @@ package final class Laggards {
         var waiting: UInt64 = 0
         var delivered: UInt64 = 0
         var isBehind: Bool = false
+        var evictedAt: Timestamp?
     }
 
     /// A lowered limit of a backlog.
@@ -115,8 +116,10 @@ package final class Laggards {
         let limit: Limit? = limits[key]
         guard backlog.count > 0 || watch.waiting > 0 || watch.isBehind else { return false }
         let delivered: UInt64 = targets.delivery.deliveredCount(of: key)
-        // A backlog that has shrunk by evictions has not caught up.
-        let isSlow: Bool = limit != nil || backlog.count > 0 && delivered &- watch.delivered < watch.waiting
+        // A backlog that has shrunk by evictions has not caught up. Otherwise an emptied one could stop the bus for another minute.
+        if limit != nil { watch.evictedAt = context.clock.now }
+        let hasGivenWay: Bool = watch.evictedAt.map { context.clock.now - $0 <= Self.patience } ?? false
+        let isSlow: Bool = hasGivenWay || backlog.count > 0 && delivered &- watch.delivered < watch.waiting
         watch.isBehind = isSlow && !isHeldByOwner(key)
         watch.waiting = backlog.count
         watch.delivered = delivered

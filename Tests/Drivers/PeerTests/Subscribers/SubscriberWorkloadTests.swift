@@ -1,19 +1,24 @@
 import Accounting
 import Assembly
 import EventModel
+import Foundation
 import Router
 import SansIO
 import Simulation
 import TestSupport
 import Testing
 
-/// A bus with subscribers of which some get into trouble. `BUSBAR_SUBSCRIBER_SEEDS` sets the number of seeds.
+/// A bus with subscribers of which some get into trouble.
+///
+/// `BUSBAR_SUBSCRIBER_SEEDS` sets the number of seeds, and `BUSBAR_SUBSCRIBER_REPLAY` lists the only ones to run.
 @Suite struct SubscriberWorkloadTests {
     private static let batches = 2
 
     @Test(arguments: 0..<batches) func noSubscriberHurtsTheOwnerOrTheOthers(batch: Int) throws {
         let count = TestScale.count(6, long: 120, variable: "BUSBAR_SUBSCRIBER_SEEDS")
-        for seed in stride(from: batch + 1, through: count, by: Self.batches) {
+        let listed = ProcessInfo.processInfo.environment["BUSBAR_SUBSCRIBER_REPLAY"]?.split(separator: ",")
+        let seeds = try listed?.map { try #require(Int($0)) } ?? Array(1...count)
+        for seed in seeds where seed % Self.batches == batch {
             try SubscriberWorkload(seed: UInt64(seed)).run()
         }
     }
@@ -102,6 +107,8 @@ private final class SubscriberWorkload {
                 isTroubled ? peers.hosted[cell].subtracting([account]) : peers.hosted[cell].union([account]),
                 on: cell
             )
+            // This also tells the hub.
+            if subscriber.place == .edge { peers.cell(cell).host(peers.hosted[cell]) }
         case .misconfigured: scene.permitRole(isTroubled ? scene.inbox + "x" : scene.inbox)
         case .offline: setCut(isTroubled, cell, from: ownerCell)
         case .moving:
@@ -125,15 +132,13 @@ private final class SubscriberWorkload {
         peers.put("own", by: owner, on: ownerCell, bus: "own")
         publisher.run(seconds: 3)
         for subscriber in subscribers { try setTroubled(true, subscriber) }
-        // One that is slow in this cell takes events until its queue is full.
-        let hasSlowStart = subscribers.contains { $0.trouble == .slow && $0.place == .sameCell }
-        publish(by: publisher, grace: SubscriptionScene.longestRefusal + .seconds(hasSlowStart ? 35 : 0))
+        try publish(by: publisher)
         if pick([true, false]) {
             peers.run(.seconds(2))
             peers.crash(ownerCell)
             peers.restart(ownerCell)
             set([.storedMegabytes: 1], of: owner)
-            publish(by: publisher, grace: SubscriptionScene.longestRefusal)
+            try publish(by: publisher)
         }
         for subscriber in subscribers { try setTroubled(false, subscriber) }
         peers.run(.seconds(600))
@@ -150,13 +155,20 @@ private final class SubscriberWorkload {
         }
     }
 
-    private func publish(by publisher: Publisher, grace: Duration) {
-        let deadline = publisher.now + grace
+    private func publish(by publisher: Publisher) throws {
+        var deadline = publisher.now + SubscriptionScene.longestRefusal
+        // One that is slow in this cell takes events until its queue is full, so its time begins only then.
+        var keepingUp = subscribers.filter { $0.trouble == .slow && $0.place == .sameCell }
         var mostBytes = 0
-        publisher.run(seconds: Int(grace.components.seconds) + 35) { [self] in
+        let end = publisher.now + .seconds(400)
+        while publisher.now < end, !keepingUp.isEmpty || publisher.now < deadline + .seconds(35) {
+            publisher.run(seconds: 1)
             mostBytes = max(mostBytes, peers.cell(ownerCell).router.ledger[owner].storedBytes)
+            let rest = try keepingUp.filter { try $0.scene.described()["waiting"]?.integer == 0 }
+            if rest.count < keepingUp.count { deadline = publisher.now + SubscriptionScene.longestRefusal }
+            keepingUp = rest
         }
         let late = publisher.refusals.filter { $0 > deadline }.map { $0 - deadline }
-        #expect(late == [] && mostBytes <= 2 << 20, comment)
+        #expect(keepingUp.isEmpty && late == [] && mostBytes <= 2 << 20, comment)
     }
 }
