@@ -13,7 +13,8 @@ extension Replica {
         defer { callOthers() }
         do throws(LogError) { try log.save(base, keepingFrom: first) } catch { return fail(error) }
         changes.removeFirst(place)
-        step(.base(base, trailing: index + 1 - first))
+        // The others may have committed entries whose fsync here has not been reported yet. libraft then still needs their terms.
+        step(.base(base, trailing: index + 1 - min(first, storedIndex + 1)))
     }
 
     /// Deletes the files before the base that are no longer kept, for example because the disk has filled up.

@@ -18,6 +18,7 @@ final class ReplicaNet {
         var failures: [LogError] = []
         /// Counts the starts, so that a crash ends what was under way.
         var life = 0
+        var fsyncDelay: Duration = .zero
 
         init(member: CellMember) { self.member = member }
     }
@@ -87,7 +88,7 @@ final class ReplicaNet {
             synchronise: { [unowned self, unowned machine] done in
                 var failure: LogError?
                 do throws(LogError) { try log.synchronise() } catch { failure = error }
-                _ = shard.schedule(after: .milliseconds(upTo(3)), for: .node) {
+                _ = shard.schedule(after: .milliseconds(upTo(3)) + machine.fsyncDelay, for: .node) {
                     if machine.life == life { done(failure) }
                 }
             },

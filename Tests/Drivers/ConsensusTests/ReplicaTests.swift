@@ -185,6 +185,22 @@ struct ReplicaTests {
         #expect(net.problems.isEmpty)
     }
 
+    /// libraft asserts that it knows the terms of the entries whose fsync is reported.
+    @Test func aPurgeMayOvertakeASlowFsyncOfTheLog() throws {
+        let net = try ReplicaNet(seed: 10)
+        #expect(net.run { net.active != nil })
+        let leader = try #require(net.active)
+        let replica = try #require(leader.replica)
+        leader.fsyncDelay = .milliseconds(300)
+        let index = try #require(net.submit([[1], [2], [3]]))
+        #expect(net.run { leader.applied >= index })
+        #expect(replica.storedIndex + 1 < index)
+        replica.firstWanted = .max
+        replica.persisted(upTo: index)
+        #expect(net.run { replica.storedIndex >= index })
+        #expect(net.waitForAll(try #require(net.submit([[4]]))) && net.problems.isEmpty)
+    }
+
     @Test func aDiskThatFailsWhenTheLogBecomesShorterEndsAMember() throws {
         let net = try ReplicaNet(seed: 10)
         #expect(net.run { net.active != nil })
