@@ -20,6 +20,8 @@ final class SimulatedStandby: StandbyPort {
     }
 
     func perform(_ operation: StandbyOperation, then completion: @escaping (StoreError?) -> Void) {
+        // Operations run in order, so one that was already queued still finds the store whole.
+        if site.hasDeletedStore { checker.report("\(site.name) uses the store that it has deleted") }
         enqueue { [self] in
             guard isOpen || open() else { return completion(StoreError(.failed, "the store lacks entries")) }
             switch operation {
@@ -39,7 +41,6 @@ final class SimulatedStandby: StandbyPort {
 
     private func open() -> Bool {
         let base = disk.log?.base.index ?? 0
-        if site.hasDeletedStore { checker.report("\(site.name) opens the store that it has deleted") }
         site.hasStore = true
         isOpen = site.store.reopen(at: base)
         if !isOpen { checker.report("the log of \(site.name) begins at \(base), which its store lacks") }
