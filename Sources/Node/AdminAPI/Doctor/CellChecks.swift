@@ -40,7 +40,10 @@ package struct CellChecks {
             findings.append(Finding(.error, "leader", status.node, problem, remedy: remedy))
         }
         if status.active == nil, status.awaitedMembers.isEmpty {
-            let remedy = "Start a majority of the members, and check the network between them."
+            let own: CatchUpProgress? = status.members.first { $0.member.name == status.node }?.catchUp
+            let remedy: String =
+                own.map { Self.remedy(for: $0, of: status.node) }
+                ?? "Start a majority of the members. If they run, check the network, and that none has revoked this node."
             findings.append(
                 Finding(.error, "leader", status.node, "it knows no leader, so it cannot serve", remedy: remedy)
             )
