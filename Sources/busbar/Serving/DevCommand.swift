@@ -83,6 +83,7 @@ struct DevCommand: AsyncParsableCommand {
         let profiles = try DevelopmentProfiles(accounts: account, keys: key)
         let directory: String = try temporary ? Self.makeTemporaryDirectory() : data ?? ".busbar-dev"
         defer { if temporary { Self.remove(directory) } }
+        if temporary { Self.stopOnHangUp() }
         var environment = try DevelopmentEnvironment(directory: directory, certificates: certs, profiles: profiles)
         environment.logLevel = level
         environment.host = host
@@ -124,6 +125,12 @@ struct DevCommand: AsyncParsableCommand {
             throw ValidationError("No directory can be made in \(parent): \(reason). Set TMPDIR to another one.")
         }
         return path
+    }
+
+    /// A closed terminal then leaves no directory. Under nohup, the node is meant to outlast its terminal.
+    private static func stopOnHangUp() {
+        guard unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) != 1 else { return }
+        signal(SIGHUP) { _ in _ = kill(getpid(), SIGTERM) }
     }
 
     private static func remove(_ directory: String) {

@@ -50,6 +50,12 @@ def test_a_temporary_node_reports_its_accounts_and_leaves_nothing(workspace):
     assert [*temporary.iterdir(), *here.iterdir()] == []
 
 
+def test_a_temporary_node_leaves_nothing_when_its_terminal_closes(workspace):
+    temporary = workspace.folder()
+    start(workspace, "--temporary", TMPDIR=temporary)[0].signal(signal.SIGHUP).succeeds()
+    assert list(temporary.iterdir()) == []
+
+
 def test_accounts_and_keys_stay_for_later_starts(workspace):
     data = workspace.folder()
     node, first = start(workspace, "--data", data, "--account", f"c={C}", "--key", f"c=old:{SECRET}")
@@ -123,3 +129,11 @@ def test_the_pytest_fixture_starts_and_stops_a_node(workspace):
     temporary = workspace.folder()
     assert "2 passed" in run_example(workspace, BUSBAR=BUSBAR, TMPDIR=temporary).succeeds().output
     assert not [name for name in os.listdir(temporary) if name.startswith("busbar")]
+
+
+def test_the_node_of_the_fixture_ends_with_a_killed_pytest(workspace):
+    temporary, folder = workspace.folder(), shutil.copytree(ROOT / "deploy/examples/testing", workspace.folder() / "testing")
+    (folder / "test_kill.py").write_text("import os\n\n\ndef test_kill(busbar):\n    os.kill(os.getpid(), 9)\n")
+    killed = workspace.run(sys.executable, "-m", "pytest", "-p", "no:xdist", "test_kill.py", cwd=folder, BUSBAR=BUSBAR, TMPDIR=temporary)
+    assert killed.status == -signal.SIGKILL, killed.transcript
+    harness.until("the node removes its directory", lambda: not [name for name in os.listdir(temporary) if name.startswith("busbar")])

@@ -136,6 +136,39 @@ def test_the_outbox_loses_and_repeats_nothing(workspace, terminal, sql):
     assert sql("SELECT detail_type FROM outbox WHERE error <> '' ORDER BY id").split() == ["forged", "large", "vast"]
 
 
+def test_the_outbox_keeps_its_rows_without_a_bus_and_its_text_in_any_database(terminal, sql):
+    row = """INSERT INTO outbox (source, detail_type, detail) VALUES ('shop', 'order', '{"city": "Zürich"}')"""
+    sql("CREATE DATABASE legacy ENCODING 'SQL_ASCII' TEMPLATE template0")
+    os.environ["PGDATABASE"] = "legacy"
+    sql((EXAMPLES / "outbox/outbox.sql").read_text())
+    terminal.events.create_event_bus(Name="shop")
+    harness.make_queue(terminal.sqs, harness.A, "orders")
+    terminal.events.put_rule(Name="all", EventBusName="shop", EventPattern='{"source": ["shop"]}')
+    terminal.events.put_targets(Rule="all", EventBusName="shop", Targets=[{"Id": "1", "Arn": harness.queue_arn(harness.A, "orders")}])
+    relay = terminal.start("outbox/relay", "shop")
+    sql(row)
+    relay.until("an empty outbox", lambda: sql("SELECT count(*) FROM outbox") == "0")
+    assert terminal.bodies("orders", 1)[0]["detail"] == {"city": "Zürich"}
+    terminal.events.remove_targets(Rule="all", EventBusName="shop", Ids=["1"])
+    terminal.events.delete_rule(Name="all", EventBusName="shop")
+    terminal.events.delete_event_bus(Name="shop")
+    sql(row)
+    assert "ResourceNotFoundException" in relay.wait().errors
+    assert sql("SELECT count(*) FROM outbox WHERE error IS NULL") == "1"
+
+
+def test_the_kafka_bridge_takes_the_records_of_a_recreated_topic(workspace, terminal):
+    terminal.sqs.create_queue(QueueName="in.fifo", Attributes={"FifoQueue": "true"})
+    for count, city in enumerate(("Zürich", "Kraków"), 1):
+        cluster = workspace.start(terminal.python, "-c", KAFKA)
+        brokers = cluster.until("its addresses", lambda cluster=cluster: cluster.output.endswith("\n") and cluster.output.strip())
+        workspace.run(terminal.python, "-c", PRODUCE, brokers, repr([(b"key", city.encode())])).succeeds()
+        bridge = terminal.start("kafka/bridge", "from-kafka", "--queue", "in.fifo", "--topic", "stream", "--brokers", brokers)
+        bridge.until("the record", lambda count=count: terminal.size("in.fifo") == count)
+        bridge.signal(signal.SIGKILL).wait()
+    assert [(record["offset"], record["value"]) for record in terminal.bodies("in.fifo", 2)] == [(0, "Zürich"), (0, "Kraków")]
+
+
 def test_the_kafka_bridge_loses_nothing(workspace, terminal):
     def bridge(direction, queue, *options):
         return lambda: terminal.start("kafka/bridge", direction, "--queue", queue, "--topic", "stream", "--brokers", brokers, *options)

@@ -4,8 +4,10 @@ It starts the program that BUSBAR names, or `busbar` on the PATH. With BUSBAR_EN
 """
 
 # mypy: allow-untyped-decorators
+import ctypes
 import json
 import os
+import signal
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -16,6 +18,7 @@ import pytest
 
 ACCOUNTS: dict[str, str] = {"shop": "777788889999", "billing": "222233334444"}
 SECRET: str = "secret-for-tests"
+PR_SET_PDEATHSIG: int = 1
 
 
 @dataclass(frozen=True)
@@ -30,6 +33,11 @@ class Busbar:
         return boto3.client(service, endpoint_url=self.endpoint, region_name="us-east-1", aws_access_key_id=name, aws_secret_access_key=SECRET)
 
 
+def stop_with_parent() -> None:
+    """Linux then stops the node even if pytest is killed."""
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+
+
 @pytest.fixture(scope="session")
 def busbar() -> Iterator[Busbar]:
     """With the scope "function", every test gets an empty node."""
@@ -39,7 +47,7 @@ def busbar() -> Iterator[Busbar]:
     command: list[str] = [os.environ.get("BUSBAR", "busbar"), "dev", "--temporary", "--port", "0", "--json", "--log", "warning"]
     for name, account in ACCOUNTS.items():
         command += ["--account", f"{name}={account}", "--key", f"{name}={name}:{SECRET}"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, preexec_fn=stop_with_parent) as node:  # noqa: PLW1509
         try:
             assert node.stdout is not None
             line: str = node.stdout.readline()
