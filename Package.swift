@@ -126,8 +126,9 @@ let systemTargets: [Target] = [
 
 /// A module may also import what its dependencies depend on.
 let modules: [Target] = [
-    library(.cores, "AccessPolicy", ["EventModel"]),
+    library(.cores, "AccessPolicy", ["TypedInput"]),
     library(.cores, "Accounting", ["EventModel", "RetryControl", collections("DequeModule")]),
+    library(.cores, "Advice", ["AccessPolicy", "TemplateTree"]),
     library(.cores, "Certificates", ["COpenSSL", "SansIO"]),
     library(.cores, "Checksums", ["CChecksum", "SansIO"]),
     library(.cores, "EventModel", ["CScan", "SansIO"]),
@@ -145,12 +146,13 @@ let modules: [Target] = [
     library(.cores, "SigV4", ["EventModel"]),
     library(.cores, "StackFormat", ["EventModel"]),
     library(.cores, "StorePorts", ["SansIO"]),
-    library(.cores, "TemplateTree", ["EventModel"]),
+    library(.cores, "TemplateTree", ["TypedInput"]),
+    library(.cores, "TypedInput", ["EventModel"]),
     library(.cores, "Webhooks", ["EventTransform", "SigV4"]),
     library(.cores, "WorkerProtocol", ["EventTransform"]),
     library(.cores, "XMLReader", ["CExpat"]),
     library(.drivers, "Arrivals", ["Authorization", "Delivery", "RuleCatalog"]),
-    library(.drivers, "Authorization", ["AccessPolicy", "Queues"]),
+    library(.drivers, "Authorization", ["Advice", "Queues"]),
     library(.drivers, "Backups", ["Checksums", "Encryption", "Trust"]),
     library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
     library(.drivers, "Consensus", ["CRaft", "Checksums"]),
@@ -227,7 +229,8 @@ let modules: [Target] = [
         ["CRocksDB", "CStore", "CZstd", "Checksums", "EventModel", "StorePorts", collections("DequeModule")]
     ),
     library(.adapters, "HTTP2", ["CNghttp2", "SansIO"]),
-    library(.adapters, "TLS", ["COpenSSL", "Certificates", nio("NIOCore"), nio("NIOPosix")]),
+    library(.adapters, "InputFiles", ["TypedInput"]),
+    library(.adapters, "TLS", ["COpenSSL", "Certificates", "InputFiles", nio("NIOCore"), nio("NIOPosix")]),
     library(.adapters, "TextFiles", ["EventModel", "TLS", "Yams"]),
     library(.adapters, "Transport", ["HTTP2", "RetryControl", "TLS", nio("NIOHTTP1")]),
     library(.adapters, "ZipFiles", ["CZip"]),
@@ -255,7 +258,11 @@ let modules: [Target] = [
     library(.client, "StackCalls", ["EventModel", "XMLReader"]),
     library(.client, "StackClient", ["ClientCredentials", "StackExport", "Stacks", "WorkerProtocol", "ZipFiles"]),
     library(.client, "StackExport", ["StackResources"]),
-    library(.client, "StackResources", ["EventPattern", "Schedules", "StackCalls", "StackFormat", "StackTemplates"]),
+    library(
+        .client,
+        "StackResources",
+        ["Advice", "EventPattern", "Schedules", "StackCalls", "StackFormat", "StackTemplates"]
+    ),
     library(.client, "StackTemplates", ["SigV4", "TemplateTree"]),
     library(.client, "Stacks", ["StackResources"]),
     program(["CAllocator", "CBaseline", "CellMember", "FunctionHost", "StackClient", "TrustSimulation", argumentParser]
@@ -269,6 +276,7 @@ let testTargets: [Target] = [
     tests(.apis, "AWSAPITests", ["Simulation", "TestSupport"]),
     tests(.cores, "AccessPolicyTests", ["AccessPolicy"]),
     tests(.cores, "AccountingTests", ["Accounting", "MemoryPorts"]),
+    tests(.cores, "AdviceTests", ["Advice"]),
     tests(.services, "ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
     tests(.services, "BrokersTests", ["Brokers", "NodeSettings", "RouterTestSupport", "TestSupport"]),
     tests(.node, "BusbarTests", ["ExampleService", "TestSupport", "busbar", nio("NIOEmbedded")]),
@@ -321,6 +329,7 @@ let testTargets: [Target] = [
     tests(.client, "StackTemplatesTests", ["StackTemplates", "TestSupport"]),
     tests(.client, "StacksTests", ["MemoryNode", "StackClient", "TestSupport"]),
     tests(.adapters, "TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
+    tests(.cores, "TypedInputTests", ["TypedInput"]),
     tests(.services, "WebhookSourcesTests", ["NodeSettings", "RouterTestSupport", "SourcesAPI", "TestSupport"]),
     tests(.cores, "WorkerProtocolTests", ["MemoryPorts", "WorkerProtocol"]),
     tests(.cores, "XMLReaderTests", ["SansIO", "XMLReader"]),

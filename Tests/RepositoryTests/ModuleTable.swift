@@ -54,6 +54,7 @@ enum ModuleTable {
         "Replication": ["Synchronization"],
         "MemoryPorts": ["Synchronization"],
         "HTTP2": system.union(["CNghttp2"]),
+        "InputFiles": ["Glibc"],
         "TLS": system.union(["COpenSSL", "NIOCore", "NIOPosix"]),
         "Transport": networking,
         "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),

@@ -8,8 +8,8 @@ enum StringKeyTable {
             "certificates", "keys", "operations", "parsers", "rootOnlyActions",
         ],
         "AccessPolicy": [
-            "BusPermission", "Condition", "Patterns", "PolicyAction", "Statement", "UnreadableValue", "partialServices",
-            "services",
+            "BusPermission", "Condition", "Patterns", "PolicyAction", "PolicyError", "Statement", "UnreadableValue",
+            "partialServices", "services",
         ],
         "AccountMigration": ["found", "leftOut"],
         "Archiving": ["ArchiveAddress", "ReplayAddress", "byRule", "ruleNames"],

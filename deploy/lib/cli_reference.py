@@ -10,6 +10,8 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
+from help_dump import abstract_and_default
+
 Record = dict[str, Any]
 # Sets of options that are described once, at the top, in the words of MODEL_COMMAND.
 SHARED: dict[str, tuple[str, ...]] = {
@@ -78,11 +80,12 @@ def spelling(argument: Record) -> str:
 
 def entry(argument: Record) -> str:
     """An argument as an item of a list."""
-    parts = [argument.get("abstract", ""), argument.get("discussion", "")]
+    abstract, default = abstract_and_default(argument)
+    parts = [abstract, argument.get("discussion", "")]
     if not set(argument.get("allValues", [])) <= set(re.findall(r"[\w-]+", parts[0])):
         parts.append(f"One of {code_list(argument['allValues'])}.")
-    if argument.get("defaultValue"):
-        parts.append(f"Default: `{argument['defaultValue']}`.")
+    if default:
+        parts.append(f"Default: `{default}`.")
     if not argument["isOptional"] and argument["kind"] == "option":
         parts.append("Required.")
     return f"- `{spelling(argument)}`: " + " ".join(" ".join(parts).split())

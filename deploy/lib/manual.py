@@ -10,6 +10,8 @@ import json
 import os
 import sys
 
+from help_dump import abstract_and_default
+
 
 def escape(text):
     text = text.replace("\\", "\\e").replace("-", "\\-").replace("'", "\\(aq")
@@ -47,9 +49,10 @@ def explained(argument):
         head = ", ".join(f"\\fB{escape(spelled(name))}\\fR" for name in argument["names"])
         if argument["kind"] == "option":
             head += f" \\fI{escape(argument['valueName'])}\\fR"
-    text = escape(argument.get("abstract", ""))
-    if argument.get("defaultValue"):
-        text += f" The default is \\fB{escape(argument['defaultValue'])}\\fR."
+    abstract, default = abstract_and_default(argument)
+    text = escape(abstract)
+    if default:
+        text += f" The default is \\fB{escape(default)}\\fR."
     return f".TP\n{head}\n{text}"
 
 

@@ -1,15 +1,22 @@
 import AWSWire
+import AccessPolicy
+import Advice
+import Authorization
 import EventModel
 import EventPattern
 import EventTransform
 import Router
 import SansIO
 
-/// Tests of patterns, transformers and schedules that the caller supplies. An invalid draft is a result, `problem`, and not an error.
+/// Tests of patterns, policies, transformers and schedules that the caller supplies. An invalid draft is a result, `problem`, and not an error.
 extension InspectionService {
+    /// A policy is parsed to check it, and again for the advice.
+    private static let policyPasses: Int = 2
+
     var draftOperations: [DeclaredOperation] {
         [
-            operation("TestPattern", on: .account, fields: ["pattern", "events"]).run(testPattern),
+            operation("TestPattern", on: .account, fields: ["pattern", "events", "subject"]).run(testPattern),
+            operation("TestPolicy", on: .account, fields: ["policy", "kind"]).run(testPolicy),
             operation("TestTransformer", on: .account, fields: ["bus", "rule", "target", "event"]).run(testTransformer),
             operation("TestSchedule", on: .account, fields: ["expression", "zone", "start", "end"]).run(testSchedule),
         ]
@@ -21,7 +28,11 @@ extension InspectionService {
         let limit = router.catalog.state.quotas.eventPatternCharacters
         let text = input.string("pattern", required: true, length: 0...limit) ?? ""
         let events = input.strings("events", element: 0...Quotas.maximumEventBytes) ?? []
+        let subjectName: String? = input.string("subject", length: 1...16)
         try input.finish()
+        guard let subject = PatternAdvice.Subject(rawValue: subjectName ?? "events") else {
+            throw .validation("The subject is events or messages.")
+        }
         guard events.count <= 100 else { throw .validation("A call can test at most 100 events.") }
         let pattern: Pattern
         do throws(PatternError) {
@@ -29,12 +40,34 @@ extension InspectionService {
         } catch {
             return respond(.success(["problem": .string(error.message)]))
         }
+        let warnings: JSONValue = Self.json(PatternAdvice.all(on: text, for: subject))
         var results: [JSONValue] = []
         router.clock.inPieces(events[...], for: .account(request.address), of: 1) {
             results.append(.object(Self.compare(Array($0.utf8), with: pattern, call.work)))
         } then: {
-            respond(.success(["results": .array(results)]))
+            respond(.success(["results": .array(results), "warnings": warnings]))
         }
+    }
+
+    private func testPolicy(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        var input: ConstraintChecker = ConstraintChecker(request.call.input)
+        let text: String = input.string("policy", required: true, length: 0...PolicyDocument.maximumBytes) ?? ""
+        let kindName: String? = input.string("kind", length: 1...16)
+        try input.finish()
+        guard let kind = PolicyPurpose(rawValue: kindName ?? "resource") else {
+            throw .validation("The kind is resource, queue, identity, trust or guardrail.")
+        }
+        guard request.call.work.spend(Self.policyPasses * PolicyWeight(text).steps) else { throw .workExceeded }
+        do throws(PolicyError) {
+            _ = try kind.parse(text, mode: .new)
+        } catch {
+            return respond(.success(["problem": .string(error.description)]))
+        }
+        respond(.success(["warnings": Self.json(router.decider.advice(onPolicy: text, attachment: kind.attachment))]))
+    }
+
+    private static func json(_ advice: [Advice]) -> JSONValue {
+        .array(advice.map { .object(["line": .integer($0.line), "text": .string($0.text)]) })
     }
 
     private static func compare(_ event: [UInt8], with pattern: Pattern, _ work: WorkBudget) -> JSONObject {

@@ -33,3 +33,19 @@ struct EventToken {
 
     var text: String { (isForward ? "f/" : "b/") + position.token + (resumption.map { ";\($0.token)" } ?? "") }
 }
+
+/// The `nextToken` of FilterLogEvents: a forward ``EventToken`` and, after a tilde, the last event of a minute that is being sorted.
+enum FilterToken {
+    static func position(in text: String) throws(AWSError) -> SortedPosition {
+        let parts: [Substring] = text.split(separator: "~", maxSplits: 1, omittingEmptySubsequences: false)
+        let token: EventToken = try EventToken(parsing: String(parts[0]))
+        guard token.isForward else { throw .foreignToken }
+        guard parts.count == 2 else { return SortedPosition(token.position) }
+        guard let position = SortedPosition(token.position, floorToken: parts[1]) else { throw .foreignToken }
+        return position
+    }
+
+    static func text(of position: SortedPosition) -> String {
+        EventToken(after: position.place).text + (position.floorToken.map { "~\($0)" } ?? "")
+    }
+}

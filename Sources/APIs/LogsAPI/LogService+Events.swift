@@ -171,8 +171,7 @@ extension LogService {
         guard names == nil || prefix == nil else {
             throw .invalid("Give either logStreamNames or logStreamNamePrefix.")
         }
-        let token: EventToken? = try query.token.map(EventToken.init(parsing:))
-        guard token?.isForward != false else { throw .foreignToken }
+        let given: SortedPosition? = try query.token.map(FilterToken.position(in:))
         let end = query.end.map { $0 + .milliseconds(1) } ?? Self.endOfTime
         let isDenied = { [logs, access = request.access] (name: String) in
             let stream = logs.access.resource(StreamAddress(group, name))
@@ -191,9 +190,9 @@ extension LogService {
         search.showsStreams = true
         let finish: LogSearch.Completion = completion(of: request.call, respond) { search in
             var output: JSONObject = ["searchedLogStreams": .array([])]
-            output["nextToken"] = search.continuation.map { .string(EventToken(after: $0).text) }
+            output["nextToken"] = search.sortedContinuation.map { .string(FilterToken.text(of: $0)) }
             return output
         }
-        search.forward(from: token?.position ?? search.start, completion: finish)
+        search.sorted(from: given ?? SortedPosition(search.start), completion: finish)
     }
 }

@@ -92,7 +92,7 @@ package struct AWSSettings: Sendable {
     static func text(_ path: String) throws -> String? {
         guard FileManager.default.fileExists(atPath: path) else { return nil }
         do {
-            return try TextFile.read(path)
+            return try TextFile.read(path, limit: .configuration)
         } catch {
             throw Missing(description: "\(path) cannot be read: \(error)")
         }

@@ -8,12 +8,14 @@ package struct ClientRequest {
         let target: String
         let authority: String
         let headers: [HTTPField]
+        let spellings: [String]
 
-        init(_ method: String, _ target: String, _ authority: String, _ headers: [HTTPField]) {
+        init(_ method: String, _ target: String, _ authority: String, _ headers: [HTTPField], spellings: [String]) {
             self.method = method
             self.target = target
             self.authority = authority
             self.headers = headers
+            self.spellings = spellings
         }
     }
 
@@ -27,6 +29,8 @@ package struct ClientRequest {
     package var authority: String { head.authority }
     /// The header fields without `host`.
     package var headers: [HTTPField] { head.headers }
+    /// How HTTP/1.1 spells the names of some fields.
+    package var spellings: [String] { head.spellings }
     /// The whole body, or the first part of a body that is sent in parts.
     package var body: ArraySlice<UInt8>
     /// The limit for the response's body; ``HTTP2Settings/maximumBodyBytes`` applies, too.
@@ -38,10 +42,11 @@ package struct ClientRequest {
         target: String,
         authority: String,
         headers: [HTTPField] = [],
+        spellings: [String] = [],
         body: ArraySlice<UInt8> = [],
         maximumResponseBytes: Int = .max
     ) {
-        head = Head(method, target, authority, headers)
+        head = Head(method, target, authority, headers, spellings: spellings)
         self.body = body
         self.maximumResponseBytes = maximumResponseBytes
     }
@@ -52,7 +57,7 @@ extension ClientRequest {
     package func hasHead(of other: ClientRequest) -> Bool {
         if head === other.head { return true }
         return method == other.method && target == other.target && authority == other.authority
-            && Self.areSame(headers, other.headers)
+            && Self.areSame(headers, other.headers) && spellings == other.spellings
     }
 
     /// Compares the bytes of fields, because Swift treats some texts with different bytes as equal.

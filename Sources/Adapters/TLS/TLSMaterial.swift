@@ -1,5 +1,5 @@
 import COpenSSL
-import Glibc
+import InputFiles
 
 /// The PEM files with a node's certificate and the authorities that it trusts.
 public struct CertificateFiles: Sendable, Hashable {
@@ -35,9 +35,6 @@ public struct CertificateFiles: Sendable, Hashable {
 struct CertificateFileContents: Equatable {
     var bytes: [String: [UInt8]] = [:]
 
-    /// Larger files are refused, because no bundle of certificates is that large.
-    static let maximumBytes = 8 << 20
-
     /// Reads every file.
     ///
     /// - Throws: ``TLSError`` naming the file that cannot be read.
@@ -53,7 +50,7 @@ struct CertificateFileContents: Equatable {
         var failure: TLSError?
         for path in files.paths where contents.bytes[path] == nil {
             do throws(TLSError) {
-                contents.bytes[path] = try FileSnapshot.read(path, or: read)
+                contents.bytes[path] = try read(path)
             } catch {
                 failure = failure ?? error
             }
@@ -62,26 +59,15 @@ struct CertificateFileContents: Equatable {
     }
 
     private static func read(_ path: String) throws(TLSError) -> [UInt8] {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw failure(path) }
-        defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 16 << 10)
-        while true {
-            let count = chunk.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
-            if count < 0 && errno == EINTR { continue }
-            guard count >= 0 else { throw failure(path) }
-            // Editors of Windows begin a text with a byte-order mark, behind which OpenSSL finds no PEM header.
-            if count == 0 { return bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes }
-            bytes += chunk[..<count]
-            if bytes.count > maximumBytes {
-                throw TLSError(operation: "reading \(path)", reason: "larger than \(maximumBytes) bytes")
+        do throws(InputFailure) {
+            let bytes: [UInt8] = try FileSnapshot.read(path) { path throws(InputFailure) in
+                try InputFile.bytes(at: path, limit: .document)
             }
+            // OpenSSL finds no PEM header behind a byte-order mark, or in UTF-16.
+            return try UTF8Converter.convert(bytes)
+        } catch {
+            throw TLSError(operation: "reading \(path)", reason: error.description)
         }
-    }
-
-    private static func failure(_ path: String) -> TLSError {
-        TLSError(operation: "reading \(path)", reason: String(cString: strerror(errno)))
     }
 }
 

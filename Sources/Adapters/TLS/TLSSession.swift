@@ -197,7 +197,19 @@ public final class TLSSession {
         } else if error.code == .other {
             error.code = .protocolError
         }
+        if error.reason.hasSuffix("alert handshake failure") || error.reason.hasSuffix("alert insufficient security") {
+            error.reason += cipherAdvice
+        }
         return error
+    }
+
+    /// Ends the reason of a handshake that a web server has ended before it chose a cipher. Empty in all other cases.
+    package var cipherAdvice: String {
+        guard context.role == .client, !isEstablished, context.configuration.policy.isForWebServers,
+            SSL_get_pending_cipher(ssl) == nil, SSL_get0_peer_certificate(ssl) == nil
+        else { return "" }
+        return "; the server may have only CBC or other outdated ciphers. "
+            + "Busbar needs TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20"
     }
 
     /// Decrypts one record into `target`, which must not be empty. Call it until it returns ``ReadResult/needsInput``.

@@ -7,7 +7,7 @@ package struct SecretFile: Sendable {
 
     /// Reads a file, a pipe or a device. A failure never repeats the content.
     package init(_ path: String) throws(TextFile.Failure) {
-        var text: String = try TextFile.read(path)
+        var text: String = try TextFile.read(path, limit: .document)
         while text.last?.isNewline == true { text.removeLast() }
         untrimmed = text
         secret = text.asSecret

@@ -15,11 +15,11 @@ package struct YAMLBounds {
             self.depth = depth
         }
 
-        /// For a text that may have any size. Only aliases exceed its bytes and values.
+        /// For a text that may have any size. Only aliases exceed its bytes. Each value takes some hundred bytes of memory.
         init(for text: String) {
             self.init(
                 bytes: max(256 << 20, 2 * text.utf8.count),
-                values: max(2_000_000, 2 * text.utf8.count),
+                values: 2_000_000,
                 depth: 128
             )
         }
@@ -114,7 +114,10 @@ package struct YAMLBounds {
         values += extent.values
         guard bytes <= limits.bytes, values <= limits.values else {
             let limit: String = bytes > limits.bytes ? "\(limits.bytes) bytes" : "\(limits.values) values"
-            throw Excess(line: line, message: "with its aliases, the file has more than \(limit)")
+            throw Excess(
+                line: line,
+                message: "\(anchors.isEmpty ? "" : "with its aliases, ")the file has more than \(limit)"
+            )
         }
         guard open.count + extent.depth <= limits.depth else { throw tooDeep(line: line) }
     }

@@ -1,5 +1,6 @@
 import EventModel
 import Foundation
+import InputFiles
 import StackExport
 import TextFiles
 

@@ -57,7 +57,7 @@ struct GivenValues {
         }
         for given in try assignments(options.parameterFiles, of: "--parameter-file KEY=FILE") {
             var text: String
-            do { text = try InputFile.text(at: given.text, maximumBytes: maximumValueBytes) } catch {
+            do { text = try StackFile.text(at: given.text, maximumBytes: maximumValueBytes) } catch {
                 throw StackFailure("The file for the parameter \(given.key) cannot be used: \(error)")
             }
             while text.unicodeScalars.last == "\n" { text.unicodeScalars.removeLast() }

@@ -1,5 +1,6 @@
 import EventModel
 import Foundation
+import InputFiles
 import SansIO
 import StackTemplates
 import Stacks

@@ -1,3 +1,5 @@
+import AccessPolicy
+import Advice
 import EventModel
 import Foundation
 import Glibc
@@ -25,8 +27,17 @@ package struct StackSession {
     private let engine: StackEngine
     private let console: any StackConsole
     private let isJSON: Bool
+    private let vocabulary: () -> PolicyVocabulary
 
-    package init(site: ResourceSite, console: any StackConsole, isJSON: Bool, lease: Duration) {
+    /// `vocabulary` gives the actions and condition keys against which policies are checked.
+    package init(
+        site: ResourceSite,
+        console: any StackConsole,
+        isJSON: Bool,
+        lease: Duration,
+        vocabulary: @escaping () -> PolicyVocabulary
+    ) {
+        self.vocabulary = vocabulary
         self.site = site
         self.console = console
         self.isJSON = isJSON
@@ -44,7 +55,9 @@ package struct StackSession {
     /// Shows what a deployment would change, and returns whether it would change anything, or there is drift.
     package func diff(_ project: StackProject) throws -> Bool {
         let plans: [StackPlan] = try preview(project)
-        for plan in plans {
+        assert(plans.count == project.stacks.count)
+        for (plan, stack) in zip(plans, project.stacks) {
+            try warn(about: plan, in: stack.file)
             if isJSON { console.show(StackReport.json(plan, outputs: plan.outputs).text) } else { show(plan) }
         }
         return plans.contains { !$0.isEmpty || !$0.leftDrift.isEmpty }
@@ -68,6 +81,7 @@ package struct StackSession {
                 return plan
             }
             if isSingle { try checkWords(of: [plan]) }
+            try warn(about: plan, in: stack.file)
             try execute(plan, permissions, file: stack.file)
         }
     }
@@ -157,6 +171,11 @@ package struct StackSession {
             }
         }
         return result
+    }
+
+    private func warn(about plan: StackPlan, in file: String) throws {
+        let found: [Advice] = try translating(in: file) { try plan.advice(at: site, vocabulary: vocabulary) }
+        for advice in found { console.say("warning: \(file): \(advice)") }
     }
 
     private func checkPlaces(of project: StackProject) throws(StackFailure) {

@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import SansIO
 import StackTemplates
@@ -81,7 +82,7 @@ private struct PropertyCheck {
             if let key = JSONValue.object(parsed).repeatedKey, !key.contains(StackValue.gap) {
                 errors.append(given.error("\(path) has a key twice: \(key.prefix(Self.maximumQuotedName))"))
             }
-            return StackValue(outlined: .object(parsed), line: given.line)
+            return Self.spellingEffects(in: StackValue(outlined: .object(parsed), line: given.line), at: path)
         }
         guard given.content != .unknown else { return result }
         switch shape {
@@ -91,7 +92,7 @@ private struct PropertyCheck {
             guard let scalar = given.text.flatMap(shape.scalar) else { return mistyped(result, shape, at: path) }
             result.content = .scalar(scalar)
         case .document, .pattern:
-            return document(given, as: shape, at: path)
+            return Self.spellingEffects(in: document(given, as: shape, at: path), at: path)
         case .list(let element):
             guard let elements = given.list else { return mistyped(given, shape, at: path) }
             result.content = .list(elements.map { value($0, as: element, at: path) })
@@ -188,6 +189,20 @@ private struct PropertyCheck {
             errors.append(given.error("\(path) is not JSON: \(error.reason.rawValue) at byte \(error.offset)"))
             return given
         }
+    }
+
+    /// A trust policy may have its effects in any letter case, and IAM returns the usual one.
+    private static func spellingEffects(in document: StackValue, at path: String) -> StackValue {
+        guard path == "AssumeRolePolicyDocument", var statements = document["Statement"] else { return document }
+        func spelled(_ statement: StackValue) -> StackValue {
+            guard var effect = statement["Effect"],
+                let usual = effect.text.flatMap({ PolicyStatement.Effect($0, in: .trust) })
+            else { return statement }
+            effect.content = .scalar(.string(usual.rawValue))
+            return statement.setting("Effect", to: effect)
+        }
+        statements.content = statements.list.map { .list($0.map(spelled)) } ?? spelled(statements).content
+        return document.setting("Statement", to: statements)
     }
 
     /// YAML takes an account without quotes for a number, which a policy cannot have as a principal or a `Sid`.

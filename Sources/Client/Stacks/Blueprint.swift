@@ -112,6 +112,17 @@ struct Blueprint {
         return schema.check(schema.adding(tags.map { Tag(key: $0.key, value: $0.value) }, to: evaluated))
     }
 
+    /// A resource's pattern, if it is written as a mapping. The checked properties have one with a secret in one piece.
+    func writtenPattern(of resource: Declared, given values: KnownValues) throws(TemplateErrors) -> StackValue? {
+        guard let node = resource.properties["EventPattern"] else { return nil }
+        do throws(TemplateError) {
+            let value: StackValue = try evaluate(node, given: values)
+            return value.members == nil ? nil : value
+        } catch {
+            throw TemplateErrors([attributed(error, to: resource)])
+        }
+    }
+
     func outputs(given values: KnownValues) throws(TemplateErrors) -> [StackOutput] {
         var results: [StackOutput] = []
         var errors: [TemplateError] = []

@@ -1,3 +1,5 @@
+import AccessPolicy
+import Advice
 import EventModel
 import StackResources
 import StackTemplates
@@ -6,7 +8,27 @@ import TemplateTree
 extension StackPlan {
     /// Refuses a deployment that is certain to fail. It only reads. `earlier` are the plans that are applied before this one.
     package func checkFeasibility(after earlier: [StackPlan] = [], at site: ResourceSite) throws(StackError) {
-        guard let deployment else { return }
+        guard deployment != nil else { return }
+        let resources: [PlannedResource] = try plannedResources(at: site)
+        let coming: [StackChange] = (earlier + [self]).flatMap(\.changes).filter {
+            $0.action == .create || $0.action == .replace
+        }
+        let containers: [TemplateError] = MissingContainers(site: site) { (type: String, name: String) -> Bool in
+            coming.contains { $0.type == type && ($0.name ?? name) == name }
+        }.errors(in: resources)
+        let problems: [TemplateError] = containers + PolicyChecks(site: site).errors(in: resources)
+        guard problems.isEmpty else { throw StackError.refusal(of: name, problems) }
+    }
+
+    /// The likely mistakes in the patterns and policies that are deployed. It makes no call.
+    package func advice(at site: ResourceSite, vocabulary: @escaping () -> PolicyVocabulary) throws(StackError)
+        -> [Advice]
+    {
+        StackAdvice(site: site, vocabulary: vocabulary).all(on: try plannedResources(at: site))
+    }
+
+    private func plannedResources(at site: ResourceSite) throws(StackError) -> [PlannedResource] {
+        guard let deployment else { return [] }
         var values: KnownValues = deployment.values
         for step in deployment.steps where step.kind == .create {
             guard let name = step.change?.name else { continue }
@@ -20,6 +42,11 @@ extension StackPlan {
             var properties: StackValue
             do throws(TemplateErrors) {
                 properties = try deployment.blueprint.findings(of: step.resource, given: values).properties
+                if properties["EventPattern"]?.isSecret == true,
+                    let pattern = try deployment.blueprint.writtenPattern(of: step.resource, given: values)
+                {
+                    properties = properties.setting("EventPattern", to: pattern)
+                }
             } catch {
                 throw StackError.refusal(of: name, error.errors)
             }
@@ -38,13 +65,6 @@ extension StackPlan {
                 )
             )
         }
-        let coming: [StackChange] = (earlier + [self]).flatMap(\.changes).filter {
-            $0.action == .create || $0.action == .replace
-        }
-        let containers: [TemplateError] = MissingContainers(site: site) { (type: String, name: String) -> Bool in
-            coming.contains { $0.type == type && ($0.name ?? name) == name }
-        }.errors(in: resources)
-        let problems: [TemplateError] = containers + PolicyChecks(site: site).errors(in: resources)
-        guard problems.isEmpty else { throw StackError.refusal(of: name, problems) }
+        return resources
     }
 }

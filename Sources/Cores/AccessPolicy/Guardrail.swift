@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import TypedInput
 
 /// Deny statements that the operator attaches to accounts, and that no policy of a tenant can override (decision 82).
 public struct Guardrail: Sendable, Equatable {
@@ -68,11 +69,6 @@ public struct Guardrail: Sendable, Equatable {
         }
     }
 
-    /// What is doubtful about the document, one line each.
-    public func warnings(with vocabulary: PolicyVocabulary) -> [String] {
-        policy?.document.advice(with: vocabulary).map(\.description) ?? []
-    }
-
     /// Whether it is attached to an account, or to the account's place in an organization.
     public func binds(_ account: AccountID, in place: OrganizationPlace?) -> Bool {
         attachments.contains { $0.covers(account, in: place) }
@@ -105,22 +101,14 @@ extension Guardrail {
         /// One account.
         case account(AccountID)
 
-        private static let maximumBytes: Int = 512
-
         /// Reads an account's twelve digits, an organization, or a path with or without its last slash.
         public init?(_ text: String) {
             if let account = AccountID(text) {
                 self = .account(account)
                 return
             }
-            let slash: UInt8 = UInt8(ascii: "/")
-            var parts: [ArraySlice<UInt8>] = Array(text.utf8).split(separator: slash, omittingEmptySubsequences: false)
-            if parts.count > 1, parts.last?.isEmpty == true { parts.removeLast() }
-            guard text.utf8.count <= Self.maximumBytes, text.utf8.starts(with: "o-".utf8), parts[0].count > 2,
-                parts.allSatisfy({ !$0.isEmpty && $0.allSatisfy(Guardrail.isNameByte) })
-            else { return nil }
-            let names: [String] = parts.map { String(decoding: $0, as: UTF8.self) }
-            self = names.count == 1 ? .organization(names[0]) : .path(names.joined(separator: "/") + "/")
+            guard let place = TypedOrganization(text), place.isPlain else { return nil }
+            self = place.names.count == 1 ? .organization(place.id) : .path(place.path)
         }
 
         /// The text that ``init(_:)`` reads.

@@ -16,6 +16,16 @@ public struct PolicyAdvice: Sendable, Hashable, CustomStringConvertible {
         case impossibleARN(String)
         /// An account id that does not have twelve digits.
         case accountIDLength(String)
+        /// A text that is no account id. The second one is the id that was probably meant.
+        case malformedAccount(String, meant: String?)
+        /// A text that is no organization's id.
+        case malformedOrganization(String)
+        /// An action or a resource that begins or ends with white space, which counts.
+        case strayWhiteSpace(String)
+        /// The same in a value of that condition key. Such a value may be a secret, so it is not quoted.
+        case whiteSpaceInValue(key: String)
+        /// A wildcard in a value of that key, under an operator that compares whole texts.
+        case wildcardIsLiteral(key: String)
         /// A wildcard in a principal's ARN, where it is literal.
         case wildcardInPrincipal(String)
         /// No service has that principal. The second text is the one that was probably meant.
@@ -53,7 +63,15 @@ extension PolicyAdvice.Warning: CustomStringConvertible {
             "unknown policy variable \(key): Busbar never supplies it, so without a default its text matches nothing"
         case .conditionKeyWithoutAction(let key): "condition key \(key) has no value with any of these actions"
         case .unsuitableOperator(let key, let needed): "no value of \(key) matches under this operator; use \(needed)"
-        case .impossibleARN(let arn): "no ARN can match \"\(arn)\""
+        case .impossibleARN(let arn):
+            "no ARN can match \"\(arn)\"" + (ARNShape.fault(in: arn, variables: true).map { ": \($0)" } ?? "")
+        case .malformedAccount(let text, let meant):
+            "\"\(text)\" is no account id: " + (meant.map { "write \($0)" } ?? "it needs twelve digits")
+        case .strayWhiteSpace(let text): "\"\(text)\" begins or ends with white space, which counts: remove it"
+        case .malformedOrganization(let text): "\"\(text)\" is no organization's id: it must look like o-acme"
+        case .whiteSpaceInValue(let key): "a value of \(key) begins or ends with white space, which counts: remove it"
+        case .wildcardIsLiteral(let key):
+            "the * in a value of \(key) is literal under this operator: use StringLike or StringNotLike"
         case .accountIDLength(let id): "account id \"\(id)\" has not twelve digits"
         case .wildcardInPrincipal(let name): "the wildcard in principal \"\(name)\" is literal"
         case .unknownService(let name, let meant):
@@ -63,6 +81,23 @@ extension PolicyAdvice.Warning: CustomStringConvertible {
         case .variableIsLiteral(let value): "\"\(value)\" is literal in this Version; variables need 2012-10-17"
         case .noActionForResource: "none of the actions is used with any of the resources"
         case .conditionNeverHolds(let key): "the statement never matches: its conditions on \(key) cannot hold"
+        }
+    }
+}
+
+extension PolicyAdvice.Warning {
+    /// The value or the key in the policy that it is about; nil if it is about a whole statement.
+    package var subject: String? {
+        switch self {
+        case .unknownAction(let text, _), .unknownConditionKey(let text, _, _, _), .unknownVariable(let text),
+            .conditionKeyWithoutAction(let text), .unsuitableOperator(let text, _), .impossibleARN(let text),
+            .accountIDLength(let text), .malformedAccount(let text, _), .strayWhiteSpace(let text),
+            .malformedOrganization(let text), .whiteSpaceInValue(let text),
+            .wildcardIsLiteral(let text), .wildcardInPrincipal(let text), .unknownService(let text, _),
+            .variableIsLiteral(let text), .conditionNeverHolds(let text):
+            text
+        case .unreadableValue(let value): value.value ?? value.key
+        case .noActionForResource: nil
         }
     }
 }

@@ -113,6 +113,20 @@ public struct PolicyStatement: Sendable, Hashable {
         case allow = "Allow"
         /// Refuses the request, whatever else grants it.
         case deny = "Deny"
+
+        /// Only a trust policy may have it in any letter case (spec: control §8.1).
+        package init?(_ name: String, in attachment: PolicyDocument.Attachment) {
+            guard attachment == .trust else {
+                self.init(rawValue: name)
+                return
+            }
+            let lowered: [UInt8] = Bytes.lowercasedASCII(name)
+            guard let effect = [Self.allow, .deny].first(where: { Bytes.lowercasedASCII($0.rawValue) == lowered })
+            else {
+                return nil
+            }
+            self = effect
+        }
     }
 
     /// The values of an element, or of its `Not` form.

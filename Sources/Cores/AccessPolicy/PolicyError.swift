@@ -1,4 +1,5 @@
 import EventModel
+import TypedInput
 
 /// Why a text is not a policy, and where.
 public struct PolicyError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -50,12 +51,15 @@ public struct PolicyError: Error, Hashable, Sendable, CustomStringConvertible {
     public var line: Int
     /// Its position in the line in characters, from 1.
     public var column: Int
+    /// The likely fix of a text that is not JSON.
+    private var advice: String?
 
     init(_ reason: Reason, at offset: Int, in text: [UInt8]) {
         self.reason = reason
         self.offset = offset
         line = 1
         column = 1
+        if case .notJSON(let cause) = reason { advice = JSONError(cause, at: offset).advice(in: text) }
         for byte in text.prefix(offset) {
             if byte == 0x0A {
                 line += 1
@@ -67,7 +71,7 @@ public struct PolicyError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The reason and the position.
-    public var description: String { "\(reason) (line \(line), column \(column))" }
+    public var description: String { "\(reason) (line \(line), column \(column))" + (advice.map { ": \($0)" } ?? "") }
 }
 
 extension PolicyError.Reason: CustomStringConvertible {

@@ -86,7 +86,7 @@ struct PolicyParser {
         }
         guard let effectValue = Self.find("Effect", members) else { throw error(.missingElement("Effect"), at: start) }
         let effectName = try string(effectValue, "Effect")
-        guard let effect = PolicyStatement.Effect(rawValue: effectName) else {
+        guard let effect = PolicyStatement.Effect(effectName, in: attachment) else {
             throw error(.invalidEffect(effectName), at: effectValue.range.lowerBound)
         }
         let principals = try principals(members, start)

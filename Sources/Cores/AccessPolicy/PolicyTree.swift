@@ -12,11 +12,24 @@ package struct PolicyTree {
         let bytes: [UInt8] = Array(PolicyDocument.withoutByteOrderMark(text).utf8)
         var parser: PolicyParser = PolicyParser(text: bytes, attachment: attachment, mode: .stored)
         parser.requiresARNs = attachment != .resource
+        var parsed: JSONObject
         do throws(PolicyError) {
-            fields = Self.value(of: try parser.parse()).object ?? [:]
+            parsed = Self.value(of: try parser.parse()).object ?? [:]
         } catch {
             return nil
         }
+        if attachment == .trust { parsed["Statement"] = parsed["Statement"].map(Self.withUsualEffects) }
+        fields = parsed
+    }
+
+    /// Spells the effects of a trust policy's statements as those of all other policies, which earlier releases need too.
+    private static func withUsualEffects(_ statements: JSONValue) -> JSONValue {
+        if let elements = statements.array { return .array(elements.map(withUsualEffects)) }
+        guard var statement = statements.object,
+            let effect = statement["Effect"]?.string.flatMap({ PolicyStatement.Effect($0, in: .trust) })
+        else { return statements }
+        statement["Effect"] = .string(effect.rawValue)
+        return .object(statement)
     }
 
     package var statements: [JSONValue] { fields["Statement"].map { $0.array ?? [$0] } ?? [] }

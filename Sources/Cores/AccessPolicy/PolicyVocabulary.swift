@@ -93,6 +93,9 @@ public struct PolicyVocabulary: Sendable {
         let name = Name(pattern)
         let service = name.service
         guard pattern.contains(":"), !service.contains(where: { "*?".contains($0) }) else { return nil }
+        if ServiceAlias.meansEvents(service), serves("events") {
+            return .unknownAction(pattern, meant: "events" + pattern.drop { $0 != ":" })
+        }
         guard let names = services[service] else {
             // Short names of services resemble each other.
             let meant = services.keys.sorted().first {

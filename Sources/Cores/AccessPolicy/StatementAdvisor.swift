@@ -1,5 +1,15 @@
+import EventModel
+import TypedInput
+
 /// Finds suspicious parts of one statement.
 struct StatementAdvisor {
+    private static let accountKeys: [KnownConditionKey] = [
+        .principalAccount, .sourceAccount, .creatorAccount, .resourceAccount,
+    ]
+    private static let organizationKeys: [KnownConditionKey] = [
+        .principalOrganizationID, .sourceOrganizationID, .resourceOrganizationID,
+    ]
+
     let statement: PolicyStatement
     let version: PolicyDocument.Version
     private let actions: [GlobProgram]
@@ -13,8 +23,15 @@ struct StatementAdvisor {
     }
 
     func warnings(with vocabulary: PolicyVocabulary) -> [PolicyAdvice.Warning] {
-        var warnings = principalWarnings() + statement.actions.values.compactMap(vocabulary.warning(aboutAction:))
+        var warnings = principalWarnings()
+        warnings += statement.actions.values.compactMap {
+            Self.whiteSpace(in: $0) ?? vocabulary.warning(aboutAction: $0)
+        }
         for resource in statement.resources.values {
+            if let warning = Self.whiteSpace(in: resource) {
+                warnings.append(warning)
+                continue
+            }
             let canMatch = zip(resource.utf8.prefix { !Self.isWildcard($0) }, "arn:".utf8).allSatisfy { $0 == $1 }
             warnings += canMatch ? arnWarnings(resource) : [.impossibleARN(resource)]
             warnings += variableWarnings(resource)
@@ -39,11 +56,17 @@ struct StatementAdvisor {
         byte == UInt8(ascii: "*") || byte == UInt8(ascii: "?")
     }
 
+    private static func whiteSpace(in text: String) -> PolicyAdvice.Warning? {
+        let ends: [Unicode.Scalar?] = [text.unicodeScalars.first, text.unicodeScalars.last]
+        return ends.contains { $0?.properties.isWhitespace == true } ? .strayWhiteSpace(text) : nil
+    }
+
     /// The problems of a pattern of ARNs. A wildcard can match colons in a resource, so only patterns without a
     /// wildcard before the relevant part can be judged.
     private func arnWarnings(_ text: String) -> [PolicyAdvice.Warning] {
         let bytes = Array(text.utf8)
         if bytes.allSatisfy({ $0 == UInt8(ascii: "*") }) { return [] }
+        if ARNShape.fault(in: text, variables: version == .v2012) != nil { return [.impossibleARN(text)] }
         guard let parts = PolicyARN.parts(of: bytes, variables: version == .v2012) else {
             return bytes.contains(UInt8(ascii: "*")) ? [] : [.impossibleARN(text)]
         }
@@ -54,8 +77,42 @@ struct StatementAdvisor {
     }
 
     private func accountWarnings(_ part: ArraySlice<UInt8>) -> [PolicyAdvice.Warning] {
+        let text: String = String(decoding: part, as: UTF8.self)
+        if let meant = TypedAccount.meant(by: text) { return [.malformedAccount(text, meant: meant.description)] }
         guard !part.isEmpty, part.count != 12, part.allSatisfy(Bytes.isDigit) else { return [] }
-        return [.accountIDLength(String(decoding: part, as: UTF8.self))]
+        return [.accountIDLength(text)]
+    }
+
+    /// The problems of the values of a string operator.
+    private func textWarnings(_ condition: PolicyStatement.Condition) -> [PolicyAdvice.Warning] {
+        let comparison: ConditionOperator.Comparison = condition.comparison.comparison
+        guard [.stringEquals, .stringEqualsIgnoreCase, .stringLike].contains(comparison) else { return [] }
+        var warnings: [PolicyAdvice.Warning] = []
+        var values: [String] = condition.values.filter { Self.whiteSpace(in: $0) == nil }
+        if values.count < condition.values.count { warnings.append(.whiteSpaceInValue(key: condition.key)) }
+        values.removeAll { $0.isEmpty || $0.utf8.contains(UInt8(ascii: "$")) }
+        // The principal of a function's permission can be a star itself.
+        if comparison != .stringLike, !Bytes.lowercasedASCII(condition.key).elementsEqual("lambda:principal".utf8) {
+            let count: Int = values.count
+            values.removeAll { $0.utf8.contains(UInt8(ascii: "*")) }
+            if values.count < count { warnings.append(.wildcardIsLiteral(key: condition.key)) }
+        }
+        guard let key = ConditionKey(condition.key).known else { return warnings }
+        return warnings + values.flatMap { idWarnings($0, of: key, isPattern: comparison == .stringLike) }
+    }
+
+    /// The problems of a value that must be an account or an organization.
+    private func idWarnings(_ value: String, of key: KnownConditionKey, isPattern: Bool) -> [PolicyAdvice.Warning] {
+        let hasWildcard: Bool = isPattern && value.utf8.contains(where: Self.isWildcard)
+        if Self.organizationKeys.contains(key) {
+            let isPossible: Bool = hasWildcard || TypedOrganization(value.lowercased())?.names.count == 1
+            return isPossible ? [] : [.malformedOrganization(value)]
+        }
+        let isPossible: Bool =
+            hasWildcard ? value.utf8.allSatisfy { Bytes.isDigit($0) || Self.isWildcard($0) } : AccountID(value) != nil
+        guard Self.accountKeys.contains(key), !isPossible, value != "anonymous" else { return [] }
+        let warnings: [PolicyAdvice.Warning] = accountWarnings(Array(value.utf8)[...])
+        return warnings.isEmpty ? [.malformedAccount(value, meant: nil)] : warnings
     }
 
     private func variableWarnings(_ text: String) -> [PolicyAdvice.Warning] {
@@ -103,21 +160,19 @@ struct StatementAdvisor {
     }
 
     private func valueWarnings(_ condition: PolicyStatement.Condition) -> [PolicyAdvice.Warning] {
-        let key = ConditionKey(condition.key)
-        let isAccount = key.known == .principalAccount || key.known == .sourceAccount || key.known == .creatorAccount
         let unreadable = condition.unreadableValues(in: statement.effect, version: version)
         guard unreadable.isEmpty else { return unreadable.map { .unreadableValue($0) } }
-        return condition.values.flatMap { value -> [PolicyAdvice.Warning] in
+        let ofValues = condition.values.flatMap { value -> [PolicyAdvice.Warning] in
             var warnings = condition.comparison.takesVariables ? variableWarnings(value) : []
             switch condition.comparison.comparison {
             case .arnEquals, .arnLike:
                 guard case .arn? = ConditionValue(value, for: .arnLike, variables: version == .v2012) else { break }
                 warnings += arnWarnings(String(decoding: ConditionValue.trimmed(value), as: UTF8.self))
-            case .stringEquals where isAccount: warnings += accountWarnings(Array(value.utf8)[...])
             default: break
             }
             return warnings
         }
+        return ofValues + textWarnings(condition)
     }
 
     /// Conditions that can never be true, alone or together with another condition on the same key.

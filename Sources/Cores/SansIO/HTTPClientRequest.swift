@@ -19,6 +19,7 @@ public struct HTTPClientRequest: Sendable, Hashable {
         let method: String
         let target: String
         var headers: [HTTPField]
+        var spellings: [String] = []
     }
 
     /// Copies of a request share its head, so that they cost little: an endpoint can get thousands of requests a second that differ
@@ -54,6 +55,15 @@ public struct HTTPClientRequest: Sendable, Hashable {
         set {
             var head = shared.head
             head.headers = newValue
+            shared = SharedHead(head)
+        }
+    }
+    /// Names of header fields as people have written them. Over HTTP/1.1 they are sent so, because older servers depend on it.
+    package var spellings: [String] {
+        get { shared.head.spellings }
+        set {
+            var head = shared.head
+            head.spellings = newValue
             shared = SharedHead(head)
         }
     }

@@ -237,3 +237,10 @@ public struct QueueCounts: Sendable, Equatable {
         self.delayed = delayed
     }
 }
+
+extension QueueReceipt {
+    /// Restores the order of keys if a second pass of a receive has added messages to the `count` of the first.
+    package mutating func sortMessages(after count: Int) {
+        if count > 0, messages.count > count { messages.sort { $0.key < $1.key } }
+    }
+}

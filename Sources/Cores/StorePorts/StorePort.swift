@@ -122,6 +122,9 @@ public protocol StorePort: AnyObject {
     /// Receives visible messages in the order of their keys, and hides each until `hiddenUntil`. A message that becomes visible
     /// again returns to its place. If messages have groups, the groups take turns; see ``MessageGroup``.
     ///
+    /// A receive that hides nothing, because `hiddenUntil` is `now`, returns messages to their places only when it finds too few
+    /// others. So a series of such receives sees all messages.
+    ///
     /// - Parameters:
     ///   - queue: the queue's key.
     ///   - now: messages visible at this time qualify.

@@ -1,4 +1,5 @@
 import AccessPolicy
+import Advice
 import EventModel
 import SansIO
 
@@ -69,7 +70,7 @@ public final class PolicyDecider: AccessDecider {
     static let explanationPasses: Int = 3
 
     /// The longest policy that is checked for likely mistakes, which takes more than linear time.
-    private static let maximumAdvisedBytes: Int = 20 << 10
+    package static let maximumAdvisedBytes: Int = 20 << 10
 
     /// Creates a decider. Its caches of compiled policies, identities and answers keep at most 28 times `cacheBytes`.
     public init(clock: any ClockPort, directory: IdentityDirectory = IdentityDirectory(), cacheBytes: Int = 8 << 20) {
@@ -444,12 +445,16 @@ extension PolicyDecider {
     public func warnings(aboutPolicy text: String) -> [String] { warnings(aboutPolicy: text, attachment: .resource) }
 
     package func warnings(aboutPolicy text: String, attachment: PolicyDocument.Attachment) -> [String] {
+        advice(onPolicy: text, attachment: attachment).map(\.text)
+    }
+
+    /// The same with their lines.
+    package func advice(onPolicy text: String, attachment: PolicyDocument.Attachment) -> [Advice] {
         guard text.utf8.count <= Self.maximumAdvisedBytes else {
-            return [
-                "the policy is longer than \(Self.maximumAdvisedBytes) bytes, and was not checked for likely mistakes"
-            ]
+            let excess: String = "the policy is longer than \(Self.maximumAdvisedBytes) bytes"
+            return [Advice(line: 1, "\(excess), and was not checked for likely mistakes")]
         }
-        return PolicyDocument(stored: text, attachment: attachment)?.advice(with: vocabulary).map(\.description) ?? []
+        return PolicyTreeAdvice(attachment: attachment, vocabulary: vocabulary).all(on: text)
     }
 }
 

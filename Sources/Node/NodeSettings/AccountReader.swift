@@ -1,4 +1,5 @@
 import AccessPolicy
+import Advice
 import Authorization
 import EventModel
 import Foundation
@@ -14,6 +15,12 @@ enum AccountReader {
         let organization = reader.nested("organization")
         let organizationID = organization?.string("id")
         let organizationPaths = organization?.strings("paths") ?? []
+        if let organizationID {
+            let place: OrganizationPlace = OrganizationPlace(id: organizationID, paths: organizationPaths)
+            for advice in OrganizationAdvice.all(on: place) {
+                reader.warn("may be mistyped: \(advice)", key: "organization")
+            }
+        }
         organization?.finish()
         let quotas = QuotaReader.read(reader.nested("quotas"))
         let principals =
@@ -147,8 +154,7 @@ extension ConfigurationReader {
             return nil
         }
         if let account = AccountID(text) { return account }
-        let digits = text.filter { !" -_.".contains($0) }
-        let advice = AccountID(digits) == nil ? "" : ": \"\(digits)\""
+        let advice = TypedAccount.meant(by: text).map { ": \"\($0)\"" } ?? ""
         note("must be \(rule)\(advice)", at: value(key), key: key)
         return nil
     }

@@ -47,7 +47,7 @@ package enum ConfigurationFile {
 
     package static func text(_ file: String) throws -> String {
         do {
-            return try TextFile.read(file)
+            return try TextFile.read(file, limit: .configuration)
         } catch {
             throw Invalid(file: file, problems: ["it cannot be read: \(error)"])
         }

@@ -16,7 +16,7 @@ package enum ConfigurationFolder {
     }
 
     private static func isUnused(_ file: String) -> Bool {
-        guard let text = try? TextFile.read(file), text.hasPrefix(packageHeader),
+        guard let text = try? TextFile.read(file, limit: .configuration), text.hasPrefix(packageHeader),
             let data = (try? YAMLText.compose(text))?.mapping?["data"]?.string
         else { return false }
         return (try? FileManager.default.contentsOfDirectory(atPath: FileFolder(of: file).path(data)))?.isEmpty == true

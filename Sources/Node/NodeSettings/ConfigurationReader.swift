@@ -30,6 +30,9 @@ package final class ConfigurationReader {
         }
     }
 
+    /// The most unknown keys of one section that are named.
+    private static let maximumUnknownKeys: Int = 100
+
     let problems: Problems
     private let path: String
     private let node: Node
@@ -107,8 +110,9 @@ package final class ConfigurationReader {
     }
 
     private func remark(_ text: String, at place: Node?, key: String?) -> FileRemark {
-        let own = key.flatMap { key in mapping?.first { $0.key.scalar?.string == key }?.key }
-        return FileRemark(line: (place ?? own ?? node).mark?.line, path: key.map(name) ?? path, text: text)
+        // The search takes as long as the mapping is.
+        let own = place ?? key.flatMap { key in mapping?.first { $0.key.scalar?.string == key }?.key }
+        return FileRemark(line: (own ?? node).mark?.line, path: key.map(name) ?? path, text: text)
     }
 
     /// The name of a key with the sections that it stands in.
@@ -195,7 +199,7 @@ package final class ConfigurationReader {
 
     package func integer(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let value = value(key) else { return nil }
-        switch WholeNumber(value) {
+        switch value.typedNumber {
         case .number(let number) where range.contains(number): return number
         case .misspelt(let advice): note("must be written \(advice)", at: value, key: key)
         default:
@@ -242,9 +246,10 @@ package final class ConfigurationReader {
 
     /// Refuses unknown keys. Must be called after all keys were read.
     func finish() {
-        for (key, _) in mapping ?? [:] {
+        let names: Set<String> = Set(known)
+        let unknown: [Node] = (mapping ?? [:]).map(\.key).filter { !names.contains($0.scalar?.string ?? "?") }
+        for key in unknown.prefix(Self.maximumUnknownKeys) {
             let name = key.scalar?.string ?? "?"
-            guard !known.contains(name) else { continue }
             let shown = name.shownKey
             var remark = remark("", at: key, key: shown)
             remark.isUnknownKey = true
@@ -258,35 +263,10 @@ package final class ConfigurationReader {
             }
             problems.add(remark)
         }
-    }
-}
-
-/// A whole number as people write it in YAML.
-private enum WholeNumber {
-    case number(Int)
-    /// YAML reads another number than people do. The text says how to write it.
-    case misspelt(String)
-    case unreadable
-
-    init(_ node: Node) {
-        guard let scalar = node.scalar else {
-            self = .unreadable
-            return
-        }
-        let text = scalar.string.trimmingCharacters(in: .whitespacesAndNewlines)
-        let digits = text.replacing("_", with: "")
-        let isDecimal = !digits.isEmpty && digits.utf8.allSatisfy { (0x30...0x39).contains($0) }
-        if isDecimal, digits.count > 1, digits.hasPrefix("0") {
-            // YAML 1.1 reads an octal number.
-            let plain = String(digits.drop { $0 == "0" })
-            self = .misspelt("without the zero at its beginning: \(plain.isEmpty ? "0" : plain)")
-        } else if isDecimal, text.first != "_" {
-            self = Int(digits).map(Self.number) ?? .unreadable
-        } else if text.contains(":"), let number = node.wholeNumber {
-            // YAML 1.1 reads a number to the base of 60.
-            self = .misspelt("without a colon, as one number such as \(number)")
-        } else {
-            self = node.wholeNumber.map(Self.number) ?? .unreadable
-        }
+        guard let next: Node = unknown.dropFirst(Self.maximumUnknownKeys).first else { return }
+        let text: String = "has \(unknown.count - Self.maximumUnknownKeys) further unknown keys"
+        var summary: FileRemark = remark(text, at: next, key: nil)
+        summary.isUnknownKey = true
+        problems.add(summary)
     }
 }

@@ -56,7 +56,7 @@ extension NodeConfiguration.Service {
             let profiles: ProfileFile
             do {
                 // Version 0.1.0 accepts such files, and a node must start after its upgrade.
-                profiles = try ProfileFile(try TextFile.read(file), isLenient: true)
+                profiles = try ProfileFile(try TextFile.read(file, limit: .configuration), isLenient: true)
             } catch {
                 return .failure(Missing(text: "names a file that cannot be read: \(file.unreadable("\(error)"))"))
             }

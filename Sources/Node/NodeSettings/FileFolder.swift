@@ -110,7 +110,7 @@ extension ConfigurationReader {
         guard let text = string(key) else { return nil }
         let path = absolute(text, key)
         do {
-            return try TextFile.read(path)
+            return try TextFile.read(path, limit: .document)
         } catch {
             noteUnreadable(path, text, "\(error)", key)
             return nil

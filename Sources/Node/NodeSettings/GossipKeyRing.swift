@@ -58,7 +58,7 @@ package struct GossipKeyRing: Equatable, Sendable {
     package static func load(_ file: String) throws(Failure) -> GossipKeyRing {
         let text: String
         do throws(TextFile.Failure) {
-            text = try TextFile.read(file)
+            text = try TextFile.read(file, limit: .document)
         } catch {
             throw Failure(description: "the key ring \(file) cannot be read: \(error)")
         }

@@ -62,8 +62,9 @@ package struct JoinBundle: Codable, Equatable, Sendable {
         }
         var bytes = configuration.utf8.count
         for named in paths where !named.isMachineSpecific && !named.isOutput && files[named.path] == nil {
-            guard let content = FileManager.default.contents(atPath: named.path) else {
-                throw JoinFailure("the leader cannot read \(named.path), which \(named.key) names")
+            let content: Data
+            do { content = Data(try InputFile.bytes(at: named.path, limit: .data)) } catch {
+                throw JoinFailure("the leader cannot read \(named.path), which \(named.key) names: \(error)")
             }
             files[named.path] = content
             bytes += content.count

@@ -20,9 +20,12 @@ package enum NetworkReader {
     /// The rules, in the order of their names.
     static func read(_ root: ConfigurationReader) -> [NetworkRule] {
         guard let section: ConfigurationReader = root.nested(NetworkRule.section) else { return [] }
-        defer { section.finish() }
         let names: [String] = root.value(NetworkRule.section)?.mapping?.compactMap { $0.key.scalar?.string } ?? []
-        if names.count > maximumRules { section.note("may have at most \(maximumRules) entries") }
+        guard names.count <= maximumRules else {
+            section.note("may have at most \(maximumRules) entries")
+            return []
+        }
+        defer { section.finish() }
         return names.sorted().compactMap { (name: String) -> NetworkRule? in
             guard isName(name) else {
                 section.note("has a name that is not \(nameForm)", at: section.valueIfAny(name))
@@ -76,7 +79,8 @@ package enum NetworkReader {
                 if let complaint: String = ambiguity(of: item.text) { reader.note(complaint, at: item.node, key: key) }
                 return value
             }
-            reader.note("must be \(form), not '\(item.text)'", at: item.node, key: key)
+            let fix: String = TypedAccount.meant(by: item.text).map { ": write \($0)" } ?? ""
+            reader.note("must be \(form), not '\(item.text)'\(fix)", at: item.node, key: key)
             return nil
         }
     }

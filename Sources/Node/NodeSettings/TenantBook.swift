@@ -1,4 +1,5 @@
 import Accounting
+import Advice
 import Authorization
 import EventModel
 import Foundation
@@ -171,9 +172,7 @@ package struct TenantBook: Sendable {
         if addition.quotas.contains(where: { quotas[$0.name] != $0.value }) {
             warnings.append("The account exists with other quotas, which are kept.")
         }
-        if let organization = addition.organization?.id, let text = warning(on: organization, of: account) {
-            warnings.append(text)
-        }
+        if let organization = addition.organization { warnings += self.warnings(on: organization, of: account) }
         return warnings
     }
 
@@ -185,10 +184,21 @@ package struct TenantBook: Sendable {
         return certificate?.uncoveredOrganizations(of: [member]).first?.missingName
     }
 
-    package func warning(on organization: String, of account: AccountID) -> String? {
-        nameMissing(for: organization, of: account).map {
-            "Other cells ignore that the account is in \(organization), until the certificate of this node has the "
-                + "DNS name \($0)."
+    package func warnings(on organization: IdentityFile.Organization, of account: AccountID) -> [String] {
+        let advice: [String] = organization.advice
+        guard advice.isEmpty, let name: String = nameMissing(for: organization.id, of: account) else { return advice }
+        return [
+            "Other cells ignore that the account is in \(organization.id), until the certificate of this node has the "
+                + "DNS name \(name)."
+        ]
+    }
+}
+
+extension IdentityFile.Organization {
+    /// Its likely mistakes, each as a sentence.
+    package var advice: [String] {
+        OrganizationAdvice.all(on: OrganizationPlace(id: id, paths: paths)).map {
+            "The organization may be mistyped: \($0)."
         }
     }
 }

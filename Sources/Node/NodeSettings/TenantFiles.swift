@@ -53,7 +53,7 @@ package struct TenantFiles {
     package init(_ path: String, environment: [String: String] = ProcessInfo.processInfo.environment) throws {
         let text: String
         do {
-            text = try TextFile.read(path)
+            text = try TextFile.read(path, limit: .configuration)
         } catch {
             let advice = "--config names the configuration file of the node"
             throw Failure(description: "\(path) cannot be read: \(error); \(advice)")

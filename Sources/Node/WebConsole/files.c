@@ -208,6 +208,9 @@ static const busbar_console_file files[] = {
     BEGIN("subscriptions/setup.js")
 #embed "web/subscriptions/setup.js"
     END
+    BEGIN("ui/advice.js")
+#embed "web/ui/advice.js"
+    END
     BEGIN("ui/broker-fields.js")
 #embed "web/ui/broker-fields.js"
     END

@@ -49,7 +49,7 @@ extension MemoryStoreState {
         redrive: QueueRedrive?
     ) -> QueueReceipt {
         guard limit > 0 else { return QueueReceipt(messages: []) }
-        returnVisible(queue, now)
+        if hiddenUntil > now { returnVisible(queue, now, except: []) }
         var receiving = MemoryReceiving(
             queue: queue,
             now: now,
@@ -57,6 +57,22 @@ extension MemoryStoreState {
             hiddenUntil: hiddenUntil,
             redrive: redrive
         )
+        takeVisible(&receiving)
+        if hiddenUntil <= now, receiving.isOpen {
+            let firstCount: Int = receiving.receipt.messages.count
+            returnVisible(queue, now, except: receiving.receipt.messages)
+            takeVisible(&receiving)
+            receiving.receipt.sortMessages(after: firstCount)
+        }
+        var receipt = receiving.receipt
+        if receipt.messages.count < limit {
+            receipt.nextVisibleAt = receiving.hasMovedMuch ? now : queues[queue]?.earliestTime(after: .ready)
+        }
+        return receipt
+    }
+
+    private mutating func takeVisible(_ receiving: inout MemoryReceiving) {
+        let queue: UInt64 = receiving.queue
         while receiving.isOpen {
             let ungrouped = first(of: nil, in: queue)
             let group = groups[queue]?.next
@@ -74,11 +90,6 @@ extension MemoryStoreState {
                 break
             }
         }
-        var receipt = receiving.receipt
-        if receipt.messages.count < limit {
-            receipt.nextVisibleAt = receiving.hasMovedMuch ? now : queues[queue]?.earliestTime(after: .ready)
-        }
-        return receipt
     }
 
     /// The first visible message of a group, or of those without a group.
@@ -126,10 +137,11 @@ extension MemoryStoreState {
         )
     }
 
-    /// Returns messages to their places in the queue whose time has come.
-    private mutating func returnVisible(_ queue: UInt64, _ now: Timestamp) {
+    /// Returns messages to their places in the queue whose time has come, except those that this receive has taken.
+    private mutating func returnVisible(_ queue: UInt64, _ now: Timestamp, except taken: [ReceivedMessage]) {
         let start = Timestamp.ready + .milliseconds(1)
         for (key, hidden) in queues[queue]?.earliest(.max, from: start, until: now) ?? [] {
+            guard !taken.contains(where: { $0.key == key }) else { continue }
             var message = hidden
             message.visibleAt = .ready
             change(message, at: key, in: queue)

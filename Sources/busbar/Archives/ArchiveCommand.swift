@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import Foundation
+import InputFiles
 import NodeSupport
 import SansIO
 
@@ -73,14 +74,14 @@ struct ArchiveCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client()
-            let input = try file.map { try FileHandle(forReadingFrom: URL(fileURLWithPath: $0)) } ?? .standardInput
+            let input = try open(file ?? InputFile.standardInput)
             var lines = LineBatches()
             var count = 0
             var isOver = false
             while !isOver {
                 let data = try input.read(upToCount: LineBatches.bytes) ?? Data()
                 isOver = data.isEmpty
-                lines.add(data)
+                try lines.add(data)
                 guard let batch = try lines.next(isLast: isOver) else { continue }
                 do {
                     count += try send(batch, client)
@@ -92,6 +93,14 @@ struct ArchiveCommand: AsyncParsableCommand {
             // An empty input sends no batch, and would hide a wrong archive or address.
             if count == 0 { _ = try send(LineBatches.Batch(firstLine: 1, bytes: []), client) }
             print("\(count) \(count == 1 ? "event was" : "events were") added.")
+        }
+
+        private func open(_ path: String) throws -> FileHandle {
+            do throws(InputFailure) {
+                return FileHandle(fileDescriptor: try InputFile.descriptor(of: path), closeOnDealloc: true)
+            } catch {
+                throw AdminClient.Failure(description: "\(path) cannot be read: \(error)")
+            }
         }
 
         private func send(_ batch: LineBatches.Batch, _ client: AdminClient) throws -> Int {

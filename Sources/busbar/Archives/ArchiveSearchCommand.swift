@@ -57,6 +57,7 @@ struct ArchiveSearchCommand: ScopedCommand {
 
     func run() async throws {
         let query = try ArchiveQuery(pattern: pattern, fields: fields, work: .unlimited)
+        StandardStreams.advise(onPattern: pattern)
         var calls = try tenant.calls(beside: node)
         var (total, found, most) = (Page(), 0, limit ?? .max)
         var told = ContinuousClock.now

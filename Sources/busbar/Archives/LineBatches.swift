@@ -1,5 +1,6 @@
 import EventModel
 import Foundation
+import TypedInput
 
 /// Cuts a text into batches of whole lines.
 struct LineBatches {
@@ -11,23 +12,21 @@ struct LineBatches {
 
     private var rest: [UInt8] = []
     private var line = 1
+    private var converter: UTF8Converter = UTF8Converter()
     /// How much of a text to read at a time.
     static let bytes = 256 << 10
 
-    mutating func add(_ data: Data) {
-        let isStart = line == 1 && rest.isEmpty
-        rest += data
-        // A byte-order mark, with which editors of Windows begin a text.
-        if isStart, rest.starts(with: [0xEF, 0xBB, 0xBF]) { rest.removeFirst(3) }
+    /// No data means that the text has ended.
+    mutating func add(_ data: Data) throws {
+        do { rest += try converter.convert([UInt8](data), isLast: data.isEmpty) } catch {
+            throw AdminClient.Failure(description: "The input cannot be read from line \(line) on: \(error).")
+        }
     }
 
     /// The lines that are complete; nil when there is none. The last line of a text may have no end.
     ///
-    /// - Throws: an error that names a line longer than any event, or a text in UTF-16.
+    /// - Throws: an error that names a line longer than any event.
     mutating func next(isLast: Bool) throws -> Batch? {
-        if line == 1, rest.starts(with: [0xFF, 0xFE]) || rest.starts(with: [0xFE, 0xFF]) {
-            throw AdminClient.Failure(description: "Line 1 is UTF-16; save the file as UTF-8.")
-        }
         guard let end = isLast ? rest.indices.last : rest.lastIndex(of: 0x0A) else {
             guard rest.count <= 2 * Quotas.maximumEventBytes else {
                 throw AdminClient.Failure(description: "Line \(line) is longer than any event.")

@@ -44,6 +44,7 @@ struct ReplayCommand: ScopedCommand {
     }
 
     func run() async throws {
+        StandardStreams.advise(onPattern: pattern)
         let client = try node.client()
         var view = try client.call(\.replay, request(now: .system))
         let address = String(view.path.dropFirst(AdminRoutes.shared.replayStatus.stem.count))

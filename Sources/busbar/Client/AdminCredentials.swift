@@ -103,7 +103,7 @@ struct AdminCredentials: ParsableArguments {
     private static func token(in file: String, secrets: RotatedSecrets?) throws(AdminClient.Failure) -> String? {
         let configured: [String]
         do {
-            configured = try AdminTokenFile.tokens(in: try TextFile.read(file))
+            configured = try AdminTokenFile.tokens(in: try TextFile.read(file, limit: .document))
         } catch {
             let reason = file.unreadable("\(error)", writtenAs: file)
             throw AdminClient.Failure(description: "the token file cannot be used: \(reason)")

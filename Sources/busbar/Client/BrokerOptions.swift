@@ -39,7 +39,7 @@ struct BrokerOptions: ParsableArguments {
     private static func read(_ file: String?, _ option: String) throws -> String? {
         guard let file, !file.isEmpty else { return file }
         let text: String
-        do { text = try SecretFile(file == "-" ? "/dev/stdin" : file).secret } catch {
+        do { text = try SecretFile(file).secret } catch {
             throw ValidationError("\(option) \(file) cannot be read: \(error)")
         }
         // An empty text would remove the value.

@@ -121,9 +121,7 @@ struct LocalGroup {
 
     /// Nil if no cell hosts the account. Throws if that is not certain.
     func hostIfAny(of account: String) throws -> GroupCell? {
-        guard let id = AccountID(account) else {
-            throw ValidationError("An account is twelve digits, not '\(account)'.")
-        }
+        let id: AccountID = try .argument(account)
         let answers: GroupAnswers<Bool> = ask { try $0.client().call(\.account, id).isHosted }
         var hosts: [GroupCell] = answers.found.filter(\.value).map(\.cell)
         if hosts.isEmpty {

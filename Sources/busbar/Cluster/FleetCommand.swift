@@ -1,4 +1,5 @@
 import AdminAPI
+import Advice
 import ArgumentParser
 import EventModel
 import NodeSupport
@@ -37,6 +38,9 @@ struct FleetCommand: AsyncParsableCommand {
             do { template = try TemplateFile.read(file, warn: { FleetCommand.warn([$0]) }) } catch {
                 throw AdminClient.Failure(description: "\(file): \(error)")
             }
+            FleetCommand.warn(
+                TemplateAdvice.onPolicies(of: template, vocabulary: PolicyCommand.vocabulary).map(\.description)
+            )
             var input = try FleetInput.with { ($0.action, $0.template) = ("apply", template.json.text) }
             (input.select, input.canaries) = (select.split(separator: ",").map(String.init), pace.canaries)
             try await pace.start(input, of: template.name, consent, node.client())

@@ -86,7 +86,7 @@ struct JoinCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let text = token == "-" ? try TextFile.read("/dev/stdin") : token
+        let text = token == "-" ? try TextFile.read(token, limit: .document) : token
         if GroupToken.isStart(text) { return try await join(GroupToken(text: text)) }
         let invitation = try JoinToken(text: text)
         let cell = invitation.edge?.name ?? invitation.cell

@@ -1,3 +1,4 @@
+import Advice
 import EventModel
 import NodeSettings
 import Rollouts
@@ -12,7 +13,9 @@ struct TemplateFile {
     /// `warn` gets what is valid but probably a mistake. It is also called before an error, which it may explain.
     static func read(_ path: String, warn: (String) -> Void) throws(TemplateError) -> FleetTemplate {
         let text: String
-        do { text = try TextFile.read(path) } catch { throw TemplateError(line: nil, "it cannot be read: \(error)") }
+        do { text = try TextFile.read(path, limit: .document) } catch {
+            throw TemplateError(line: nil, "it cannot be read: \(error)")
+        }
         return try template(in: text, warn: warn)
     }
 
@@ -87,8 +90,8 @@ struct TemplateFile {
         {
             throw TemplateError(line: line, "# begins a comment, so the value is empty: put it in quotes, as in \"#\"")
         }
-        if warnings.count < TemplateAdvice.maximumWarnings,
-            let advice = PatternSpelling.advice(on: scalar.string, readAs: value, at: keys),
+        if warnings.count < Advice.maximumCount, keys.starts(with: ["rules", "EventPattern"]),
+            let advice = PatternSpelling.advice(on: scalar.string, readAs: value, at: Array(keys.dropFirst(2))),
             !warnings.contains("line \(line): \(advice)")
         {
             warnings.append("line \(line): \(advice)")

@@ -48,6 +48,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
+            if let account { try AccountID.argument(account) }
             let client = try LetterClient(node, tenant)
             let answer = try client.queues(of: account)
             let showsKept: Bool = kept || !json
@@ -117,7 +118,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             discussion: scope.help()
         )
 
-        @Argument(help: "The name or ARN of the dead-letter queue, or the ARN of your rule on another account's bus.")
+        @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
         var queue: String
         @OptionGroup var choice: LetterOptions
         @Option(help: "The maximum number of letters.")
@@ -157,7 +158,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
                 if page["isLast"]?.bool != false { break }
             }
             for line in sum.withheldLines { StandardStreams.say("not shown: \(line)") }
-            guard left == limit, sum.withheld == 0, !json else { return }
+            guard left == limit, sum.withheld == 0 else { return }
+            try walk.warnOfAbsentReason()
+            guard !json else { return }
             print("There are no such letters.")
             for line in walk.lines(onOthers: sum.others) { print(line) }
         }
@@ -188,7 +191,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             )
         )
 
-        @Argument(help: "The dead-letter queue: its name, or its ARN.")
+        @Argument(help: "The dead-letter queue: its name, ARN or URL.")
         var queue: String
         @OptionGroup var choice: LetterOptions
         @Flag(help: "Do not ask.")
@@ -215,6 +218,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             let sum = try walk.sum("count")
             let account = ARN(walk.queue)?.account
             guard sum.free > 0 else {
+                try walk.warnOfAbsentReason()
                 return print(sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters.")
             }
             for line in sum.lines(account: account, now: .system) { print(line) }

@@ -13,7 +13,7 @@ extension DeadLetterCommand {
             )
         )
 
-        @Argument(help: "The name or ARN of the dead-letter queue, or the ARN of your rule on another account's bus.")
+        @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
         var queue: String
         @Argument(help: "The new file.")
         var file: String
@@ -42,6 +42,7 @@ extension DeadLetterCommand {
             defer { unlink(partial) }
             let output: FileHandle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
             let count: Int = try write(walk, to: output)
+            if count == 0 { try walk.warnOfAbsentReason() }
             try output.synchronize()
             try requireNewFile()
             guard rename(partial, file) == 0 else { throw systemFailure }

@@ -5,12 +5,13 @@ import NodeSettings
 import NodeSupport
 import Queues
 import SansIO
+import TypedInput
 
 /// Chooses the dead letters of a command.
 struct LetterOptions: ParsableArguments {
-    @Option(help: "Only letters with this error code, for example NO_PERMISSIONS.")
+    @Option(help: "Only letters with this error code, for example NO_PERMISSIONS, in any letter case.")
     var reason: String?
-    @Option(help: "Only letters for this target: its ARN, or a name in it.")
+    @Option(help: "Only letters for this target: its ARN, a name in it, or a queue's URL.")
     var target: String?
     @Option(help: "Only letters of this rule, schedule, function or MQTT source: its ARN, or its name.")
     var rule: String?
@@ -47,7 +48,7 @@ struct LetterWalk {
 
     static func isKept(_ queue: String) -> Bool { KeptOrigin(queueName: ARN(queue)?.resource ?? queue) != nil }
 
-    /// Finds a dead-letter queue by its ARN, or by a name that only one has.
+    /// Finds a dead-letter queue by its ARN or its URL, or by a name that only one has.
     init(_ client: LetterClient, _ name: String, _ options: LetterOptions) throws {
         self.client = client
         guard !LetterClient.isRule(name) else {
@@ -56,6 +57,7 @@ struct LetterWalk {
             }
             queue = name
             choice = try options.input(now: .system)
+            choice.target = choice.target.map(arn(ifURL:))
             choice.end = try LetterWalk(client, queue: name, end: nil).page("count", after: nil)["end"]?.string
             return
         }
@@ -63,6 +65,7 @@ struct LetterWalk {
         queue = try Self.queue(name, in: answer)
         choice = try options.input(now: .system)
         choice.end = answer.end
+        choice.target = choice.target.map(arn(ifURL:))
         let kept: [String] = answer.keptQueues.map(\.queue)
         // The node cannot tell an emptied queue from a mistyped name.
         if isKept, !kept.isEmpty, !answer.isKeptCut, !kept.contains(queue) {
@@ -74,7 +77,7 @@ struct LetterWalk {
         choice.remoteEnd = first["remoteEnd"]?.string
     }
 
-    /// The ARN of the dead-letter queue with a name, in the node's list of them.
+    /// The ARN of the dead-letter queue with a name or a URL, in the node's list of them.
     static func queue(_ name: String, in answer: LetterQueues) throws -> String {
         // A cell can have more queues than the list. Another account may have one with the same name behind its end.
         if name.hasPrefix("arn:") { return name }
@@ -83,8 +86,9 @@ struct LetterWalk {
                 "This cell has too many dead-letter queues to find one by its name: give the ARN of \(name)."
             )
         }
-        var found = (answer.queues + answer.keptQueues).map(\.queue).filter { ARN($0)?.resource == name }
-        if found.isEmpty { found = answer.remoteQueues.filter { ARN($0)?.resource == name } }
+        let typed: TypedQueue = TypedQueue(name)
+        var found = (answer.queues + answer.keptQueues).map(\.queue).filter(typed.mayBe)
+        if found.isEmpty { found = answer.remoteQueues.filter(typed.mayBe) }
         guard let first = found.first else {
             if isKept(name) { return name }
             let way = "`busbar dlq list` shows the dead-letter queues"
@@ -103,6 +107,12 @@ struct LetterWalk {
         choice = try .with { $0.end = end }
     }
 
+    /// Replaces the URL of a queue by its ARN, in the region of the letters unless the URL names one.
+    func arn(ifURL text: String) -> String {
+        guard !text.hasPrefix("arn:"), let region: String = ARN(queue)?.region else { return text }
+        return TypedQueue(text).arn(defaultRegion: region) ?? text
+    }
+
     /// Does something with the letters behind a cursor.
     func page(_ action: String, after cursor: JSONValue?, limit: Int = 100) throws -> JSONObject {
         // An operator sees every kept queue that has letters. A tenant may lack a permission, and should learn which.
@@ -110,6 +120,21 @@ struct LetterWalk {
         var body = choice
         (body.queue, body.action, body.limit, body.after) = (queue, action, limit, cursor?.string)
         return try client.send(body)
+    }
+
+    /// Call it when no letter was found: it names the error codes that occur, if that of `--reason` is not among them.
+    func warnOfAbsentReason() throws {
+        guard let reason: String = choice.reason else { return }
+        var all: LetterWalk = self
+        all.choice.reason = nil
+        let groups: [JSONObject]
+        // A tenant may be allowed to read letters, but not to count them.
+        do { groups = try all.sum("count", most: 1_000).groups } catch is SignedCalls.Failure { return }
+        let codes: [String] = Set(groups.compactMap { $0["reason"]?.string }).sorted()
+        guard !codes.isEmpty, !codes.contains(where: { $0.lowercased() == reason.lowercased() }) else { return }
+        let hint: String = Suggestion.closest(to: reason, among: codes).map { "; did you mean \($0)?" } ?? ""
+        let listed: String = codes.prefix(20).joined(separator: ", ")
+        StandardStreams.say("warning: no letter has the reason \(reason). They have \(listed)\(hint)")
     }
 
     /// Adds up what all letters are, or the first ones of a very long queue.

@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
+import TypedInput
 
 extension LocalGroup {
     /// The cells whose targets send letters to a queue. Only these can redrive them. With `isComplete`, those that do not
@@ -14,7 +15,7 @@ extension LocalGroup {
                 throw AdminClient.Failure(description: "it has too many queues to find one by its name: give the ARN")
             }
             let arns: [String] = (listed.queues + listed.keptQueues).map(\.queue) + listed.remoteQueues
-            return arns.filter { $0 == queue || ARN($0)?.resource == queue }
+            return arns.filter { $0 == queue || TypedQueue(queue).mayBe($0) }
         }
         guard let account else {
             let found: [GroupCell] = try cells(withOne: "dead-letter queue", named: queue, in: answers)

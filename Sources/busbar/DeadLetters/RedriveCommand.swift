@@ -21,10 +21,10 @@ extension DeadLetterCommand {
             )
         )
 
-        @Argument(help: "The name or ARN of the dead-letter queue, or the ARN of your rule on another account's bus.")
+        @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
         var queue: String
         @OptionGroup var choice: LetterOptions
-        @Option(help: "The ARN of a bus or a queue that gets the letters instead of their targets.")
+        @Option(help: "The ARN of a bus, or the ARN or URL of a queue, that gets the letters instead of their targets.")
         var to: String?
         @Option(help: "With --to and a bus: the source of the new events.")
         var source: String?
@@ -55,13 +55,14 @@ extension DeadLetterCommand {
 
         func run() async throws {
             var walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
-            walk.choice.to = to
+            walk.choice.to = to.map(walk.arn(ifURL:))
             walk.choice.source = source
             walk.choice.detailType = detailType
             walk.choice.messageGroup = messageGroup
             let account = ARN(walk.queue)?.account
             let plan = try walk.sum("plan")
             guard plan.free + plan.held + plan.received + plan.withheld > 0 else {
+                try walk.warnOfAbsentReason()
                 print("There are no such letters.")
                 for line in walk.lines(onOthers: plan.others) { print(line) }
                 return

@@ -46,12 +46,7 @@ struct MapCommand: ScopedCommand {
             return
         }
         var filter = BusMapFilter(bus: bus, cell: cell, isFull: full)
-        if let account {
-            filter.account = AccountID(account)
-            guard filter.account != nil else {
-                throw ValidationError("An account has twelve digits, not '\(account)'.")
-            }
-        }
+        filter.account = try account.map(AccountID.argument)
         let answer = try node.client().call(\.map, filter)
         for line in json ? [answer.map.text] : answer.lines { print(line) }
     }

@@ -1,10 +1,13 @@
 import AccessPolicy
 import AdminAPI
+import Advice
 import ArgumentParser
 import EventModel
 import Foundation
 import NodeSettings
 import NodeSupport
+
+extension PolicyPurpose: ExpressibleByArgument {}
 
 struct PolicyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -13,34 +16,20 @@ struct PolicyCommand: AsyncParsableCommand {
         subcommands: [Check.self, Explain.self, Simulate.self]
     )
 
-    enum Kind: String, ExpressibleByArgument, CaseIterable {
-        case resource
-        case queue
-        case identity
-        case trust
-
-        var attachment: PolicyDocument.Attachment {
-            switch self {
-            case .resource, .queue: .resource
-            case .identity: .identity
-            case .trust: .trust
-            }
-        }
-    }
-
     static func read(_ file: String) throws -> String {
         do {
-            return try TextFile.read(file)
+            return try TextFile.read(file, limit: .document)
         } catch {
             throw ValidationError("\(file) cannot be read: \(error).")
         }
     }
 
-    static func parse(_ file: String, _ kind: Kind, mode: PolicyDocument.Mode = .stored) throws -> PolicyDocument {
+    static func parse(_ file: String, _ kind: PolicyPurpose, mode: PolicyDocument.Mode = .stored) throws
+        -> PolicyDocument
+    {
         let text = try read(file)
         do throws(PolicyError) {
-            if kind == .queue { return try PolicyDocument(parsingQueuePolicy: text, mode: mode) }
-            return try PolicyDocument(parsing: text, attachment: kind.attachment, mode: mode)
+            return try kind.parse(text, mode: mode)
         } catch {
             throw ValidationError("\(file): \(error)")
         }
@@ -55,14 +44,21 @@ struct PolicyCommand: AsyncParsableCommand {
         @Argument(help: "The file that holds the policy.")
         var file: String
 
-        @Option(help: "What the policy is for: resource, queue (whose resources need not be ARNs), identity or trust.")
-        var kind = Kind.resource
+        @Option(
+            help:
+                "What the policy is for: resource, queue (whose resources need not be ARNs), identity, trust or guardrail."
+        )
+        var kind = PolicyPurpose.resource
 
         func run() async throws {
             let document = try PolicyCommand.parse(file, kind, mode: .new)
             let count = document.statements.count
             print("\(file) is valid: \(count) statement\(count == 1 ? "" : "s").")
-            var advice = document.advice(with: PolicyCommand.vocabulary()).map(\.description)
+            let advisor: PolicyTreeAdvice = PolicyTreeAdvice(
+                attachment: kind.attachment,
+                vocabulary: PolicyCommand.vocabulary()
+            )
+            var advice: [String] = advisor.all(on: document.text).map(\.description)
             let most = Quotas().busPolicyCharacters
             if kind == .resource, document.text.utf16.count > most {
                 advice.append(

@@ -1,5 +1,6 @@
 import AccessPolicy
 import AdminAPI
+import Advice
 import ArgumentParser
 import Authorization
 import EventModel

@@ -52,13 +52,14 @@ struct GuardrailCommand: ParsableCommand {
 
         func validate() throws {
             if attach.isEmpty { throw ValidationError("Name an organization, a path or an account with --attach.") }
+            for text in attach where TypedAccount.meant(by: text) != nil { try AccountID.argument(text) }
             if json, !dryRun { throw ValidationError("--json needs --dry-run.") }
         }
 
         /// Throws unless the guardrail is valid.
         func input() throws -> GuardrailInput {
             let policy: String
-            do { policy = try TextFile.read(file == "-" ? "/dev/stdin" : file) } catch {
+            do { policy = try TextFile.read(file, limit: .document) } catch {
                 throw ValidationError("\(file) cannot be read: \(error)")
             }
             let input: GuardrailInput = GuardrailInput(name: name, attachments: attach, policy: policy)
@@ -198,7 +199,7 @@ struct GuardrailCommand: ParsableCommand {
         }
 
         func validate() throws {
-            guard AccountID(account) != nil else { throw ValidationError("An account is twelve digits.") }
+            try AccountID.argument(account)
             guard [organization != nil, isOutside, forget].count(where: { $0 }) == 1 else {
                 throw ValidationError("Name an organization or a path, or else use --none or --forget.")
             }

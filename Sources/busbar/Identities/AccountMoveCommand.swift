@@ -31,7 +31,7 @@ extension AccountCommand {
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
-            guard AccountID(account) != nil else { throw ValidationError("An account is twelve digits.") }
+            try AccountID.argument(account)
             guard (to == nil) == undo else { throw ValidationError("Name the cell with --to, or give --undo.") }
             if undo, dryRun || force { throw ValidationError("--dry-run and --force need --to.") }
         }
@@ -46,7 +46,7 @@ extension AccountCommand {
         )
             async throws -> MoveView
         {
-            guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
+            let id: AccountID = try .argument(account)
             var view = try client.call(
                 \.move,
                 .with { ($0.account, $0.to, $0.force) = (account, to, force ? true : nil) }

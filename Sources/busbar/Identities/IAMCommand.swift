@@ -26,9 +26,7 @@ struct IAMCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            guard AccountID(account) != nil else {
-                throw ValidationError("An account is twelve digits, not '\(account)'.")
-            }
+            try AccountID.argument(account)
             let response = try node.client().call(\.identities, account)
             for identity in response.identities.sorted(by: { $0.arn < $1.arn }) {
                 print(identity.arn + (identity.isHidden ? " (hidden by the configuration)" : ""))

@@ -101,7 +101,7 @@ struct AccountCommand: AsyncParsableCommand {
         var force: Bool = false
 
         func run() async throws {
-            guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
+            let id: AccountID = try .argument(account)
             guard organization != nil || organizationPath.isEmpty else {
                 throw ValidationError("--organization-path needs --organization.")
             }
@@ -118,6 +118,7 @@ struct AccountCommand: AsyncParsableCommand {
                 try identities.setQuotas(quotas, of: id)
                 return previous
             }
+            for advice in named?.advice ?? [] { StandardStreams.say("warning: \(advice)") }
             if let previous, named == nil, !keepOrganization { warn(ofRemoved: previous) }
         }
 
@@ -153,7 +154,7 @@ struct AccountCommand: AsyncParsableCommand {
         @OptionGroup var file: IdentityOptions
 
         func run() async throws {
-            guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
+            let id: AccountID = try .argument(account)
             try file.edit(id) { try $0.remove(IdentityFile.Subject(account)) }
         }
     }

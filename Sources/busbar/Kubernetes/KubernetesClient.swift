@@ -62,7 +62,7 @@ struct KubernetesClient {
     }
 
     private static func read(_ file: String) throws -> String {
-        do { return try TextFile.read(file).trimmingCharacters(in: .whitespacesAndNewlines) } catch {
+        do { return try TextFile.read(file, limit: .document).trimmingCharacters(in: .whitespacesAndNewlines) } catch {
             throw Refusal(description: "\(file) cannot be read: \(error)")
         }
     }

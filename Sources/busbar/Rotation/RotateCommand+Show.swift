@@ -71,7 +71,7 @@ extension RotateCommand {
                 guard let path = node.cluster?.peers.certificateFiles.authorityFiles.first else {
                     throw lacking("peers.roots")
                 }
-                return try TextFile.read(path).split(separator: "\n").map(String.init)
+                return try TextFile.read(path, limit: .document).split(separator: "\n").map(String.init)
             }
         }
     }

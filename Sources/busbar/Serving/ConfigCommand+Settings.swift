@@ -75,13 +75,22 @@ extension ConfigCommand {
 
         @OptionGroup var node: AdminOptions
 
-        func cells(in group: LocalGroup) throws -> [GroupCell] {
-            try ConfigCommand.cells(changing: name, in: group)
+        func run(in group: LocalGroup) async throws {
+            let value: JSONValue = try SettingText.parse(value)
+            let cells: [GroupCell] = try ConfigCommand.cells(changing: name, in: group)
+            try await group.each(nil, output: groupOutput) { try await on($0).store(value) }
+            try NetworkCommand.advise(on: name, value) { try cells.map { try $0.client() } }
         }
 
         func run() async throws {
+            let value: JSONValue = try SettingText.parse(value)
+            try await store(value)
+            try NetworkCommand.advise(on: name, value) { [try node.client()] }
+        }
+
+        private func store(_ value: JSONValue) async throws {
             var input: SetInput = try .with { $0.name = name }
-            input.value = try SettingText.parse(value)
+            input.value = value
             let client: AdminClient = try node.client()
             try await finish(try client.call(\.setSetting, input), name, client)
         }

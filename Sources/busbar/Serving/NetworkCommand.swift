@@ -61,9 +61,16 @@ struct NetworkCommand: ParsableCommand {
             let value: JSONValue = try value()
             _ = try ConfigCommand.cells(changing: NetworkRule.section, in: group)
             try await group.each(nil, output: groupOutput) { try await on($0).store(value) }
+            try NetworkCommand.advise(on: NetworkCommand.setting(name), value) {
+                try group.cells.map { try $0.client() }
+            }
         }
 
-        func run() async throws { try await store(try value()) }
+        func run() async throws {
+            let value: JSONValue = try value()
+            try await store(value)
+            try NetworkCommand.advise(on: NetworkCommand.setting(name), value) { [try node.client()] }
+        }
 
         private func store(_ value: JSONValue) async throws {
             let setting: String = NetworkCommand.setting(name)
@@ -81,7 +88,9 @@ struct NetworkCommand: ParsableCommand {
             if !publicHost.isEmpty || noPublicHosts { entry["publicHosts"] = list(publicHost) }
             if let file: String = authorities {
                 do {
-                    entry["trustedCAs"] = .string(try NetworkReader.certificates(in: try TextFile.read(file)).joined())
+                    entry["trustedCAs"] = .string(
+                        try NetworkReader.certificates(in: try TextFile.read(file, limit: .document)).joined()
+                    )
                 } catch {
                     throw AdminClient.Failure(description: "--authorities \(file): \(error)")
                 }

@@ -41,7 +41,15 @@ struct StackClientOptions: ParsableArguments {
         let site: ResourceSite = try connect(patience: lease / 3).site(code: code)
         let console: StandardConsole = StandardConsole()
         do {
-            try command(StackSession(site: site, console: console, isJSON: json, lease: lease))
+            try command(
+                StackSession(
+                    site: site,
+                    console: console,
+                    isJSON: json,
+                    lease: lease,
+                    vocabulary: PolicyCommand.vocabulary
+                )
+            )
         } catch let failure as StackFailure where console.isInterrupted {
             for line in TerminalText.lines(failure.description) { console.say(line) }
             throw ExitCode(130)

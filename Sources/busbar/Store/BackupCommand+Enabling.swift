@@ -94,7 +94,7 @@ extension BackupCommand {
             input.accessKeyId = key?.id
             input.secretAccessKey = key?.secret
             input.roots = try bucket.roots.map { path in
-                do { return try TextFile.read(path) } catch {
+                do { return try TextFile.read(path, limit: .document) } catch {
                     throw Failure(description: "\(path) cannot be read: \(error)")
                 }
             }

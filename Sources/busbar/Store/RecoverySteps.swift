@@ -64,7 +64,12 @@ final class RecoverySteps {
         if let roots: String = bucket.roots {
             bucket.roots = bucketRoots
             files.files.removeAll { $0.path == bucketRoots }
-            files.files.append(RecoveryKit.File(bucketRoots, Data(try kit.withFiles { try TextFile.read(roots) }.utf8)))
+            files.files.append(
+                RecoveryKit.File(
+                    bucketRoots,
+                    Data(try kit.withFiles { try TextFile.read(roots, limit: .document) }.utf8)
+                )
+            )
         }
         try files.useCredentials(of: bucket)
         return files

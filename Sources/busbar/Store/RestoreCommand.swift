@@ -119,7 +119,7 @@ struct RestoreCommand: AsyncParsableCommand {
     static func dataDirectory(in file: String) throws -> String {
         let text: String
         do {
-            text = try TextFile.read(file)
+            text = try TextFile.read(file, limit: .configuration)
         } catch {
             throw BackupCommand.Failure(description: "\(file) cannot be read: \(error)")
         }

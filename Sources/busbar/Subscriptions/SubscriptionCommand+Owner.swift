@@ -3,6 +3,7 @@ import EventModel
 import RuleCatalog
 import SansIO
 import StackCalls
+import TypedInput
 
 /// The commands of the owner of a bus.
 extension SubscriptionCommand {
@@ -20,8 +21,10 @@ extension SubscriptionCommand {
             guard account.isEmpty != organization.isEmpty else {
                 throw ValidationError("Give either --account or --organization.")
             }
-            if account.contains(where: { AccountID($0) == nil }) { throw ValidationError("--account takes 12 digits.") }
-            if organization.contains(where: { $0.wholeMatch(of: /o-[A-Za-z0-9_\-]{1,64}/) == nil }) {
+            for text in account { try AccountID.argument(text) }
+            let isID: (String) -> Bool = { text in TypedOrganization(text).map { $0.isPlain && $0.id == text } ?? false
+            }
+            if !organization.allSatisfy(isID) {
                 throw ValidationError("--organization takes the ID of an organization, such as o-a1b2c3.")
             }
             guard BusAddress(arn: bus) != nil || bus.wholeMatch(of: /[A-Za-z0-9._\-]+/) != nil else {

@@ -3,6 +3,7 @@ import EventModel
 import EventPattern
 import RuleCatalog
 import SansIO
+import TypedInput
 
 /// The commands with which an account subscribes and unsubscribes.
 extension SubscriptionCommand {
@@ -93,11 +94,10 @@ extension SubscriptionCommand {
         }
 
         private func compactPattern() throws -> String {
-            let parsed: Pattern
-            do throws(PatternError) { parsed = try Pattern.parse(pattern) } catch {
+            do throws(PatternError) { _ = try Pattern.parse(pattern) } catch {
                 throw ValidationError("--pattern: \(error.message.replacing("\n at ", with: " at "))")
             }
-            for advice in parsed.advice { StandardStreams.say("warning: in the events of a bus, \(advice)") }
+            StandardStreams.advise(onPattern: pattern)
             return try JSONValue(parsing: pattern).text
         }
 
@@ -112,13 +112,15 @@ extension SubscriptionCommand {
         }
 
         private static func queue(_ text: String, _ calls: SubscriptionCalls) throws -> SubscriptionQueue {
-            let name: Substring = text.trimmingPrefix(calls.arn("sqs", ""))
-            guard name.utf8.count <= 80, name.wholeMatch(of: /[A-Za-z0-9_\-]+(?:\.fifo)?/) != nil else {
+            let queue: TypedQueue = TypedQueue(text)
+            guard queue.mayBe(in: calls.account.description, region: calls.region), queue.name.utf8.count <= 80,
+                queue.name.wholeMatch(of: /[A-Za-z0-9_\-]+(?:\.fifo)?/) != nil
+            else {
                 throw ValidationError(
-                    "'\(text)' is not the name or the ARN of a queue of account \(calls.account) in \(calls.region)."
+                    "'\(text)' is not the name, the ARN or the URL of a queue of account \(calls.account) in \(calls.region)."
                 )
             }
-            return SubscriptionQueue(name: String(name), calls: calls)
+            return SubscriptionQueue(name: queue.name, calls: calls)
         }
     }
 

@@ -68,7 +68,7 @@ extension TenantCommand {
             var seenNames: Set<String> = []
             return try accounts.map { text in
                 let parts: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-                let account: AccountID = try TenantCommand.account(String(parts[0]))
+                let account: AccountID = try AccountID.argument(String(parts[0]))
                 let own: String? = parts.count == 2 ? String(parts[1]) : name
                 guard own.map(TenantChange.isName) != false else {
                     throw ValidationError("The name in '\(text)' must have 1 to 64 letters, digits, '-' and '_'.")
@@ -154,7 +154,8 @@ extension TenantCommand {
                 show(tenant, at: place, keyID: key.id, secret: key.secret, cell: cell)
             }
             _ = StandardStreams.flush()
-            if let organization, let warning = book.warning(on: organization, of: tenants[0].account) {
+            guard let organization else { return }
+            for warning in book.warnings(on: .init(id: organization, paths: organizationPath), of: tenants[0].account) {
                 TenantCommand.say("")
                 TenantCommand.say(warning)
             }

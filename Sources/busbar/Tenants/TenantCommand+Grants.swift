@@ -4,6 +4,7 @@ import EventModel
 import Glibc
 import NodeSettings
 import NodeSupport
+import TypedInput
 
 extension TenantCommand {
     struct Grant: ScopedCommand {
@@ -32,6 +33,7 @@ extension TenantCommand {
         private var organization: String? { subjects.count == 1 && subjects[0].hasPrefix("o-") ? subjects[0] : nil }
 
         func validate() throws {
+            for text in subjects where TypedAccount.meant(by: text) != nil { try AccountID.argument(text) }
             guard organization != nil || subjects.allSatisfy({ AccountID($0) != nil }) else {
                 throw ValidationError("Name accounts of twelve digits, or one organization like o-a1b2c3.")
             }

@@ -8,7 +8,7 @@ extension TenantCommand.Remove {
     func cells(in group: LocalGroup) throws -> [GroupCell] {
         guard purge else { return [try group.host(of: account)] }
         if let host = try group.hostIfAny(of: account) { return [host] }
-        let id: AccountID = try TenantCommand.account(account)
+        let id: AccountID = try AccountID.argument(account)
         let answers: GroupAnswers<PurgeView> = group.ask { try $0.client().call(\.purgeStatus, id) }
         try answers.requireAll()
         let holding: [GroupCell] = answers.found.filter {

@@ -3,6 +3,7 @@ import ArgumentParser
 import EventModel
 import NodeSettings
 import NodeSupport
+import TypedInput
 
 extension TenantCommand {
     struct Quotas: ScopedCommand {
@@ -24,7 +25,7 @@ extension TenantCommand {
         func cells(in group: LocalGroup) throws -> [GroupCell] { [try group.host(of: account)] }
 
         func run() async throws {
-            let id: AccountID = try TenantCommand.account(account)
+            let id: AccountID = try AccountID.argument(account)
             let changes: [QuotaChange] = try QuotaChange.checked(quotas)
             let client: AdminClient = try node.client()
             var tenant: TenantView = try client.call(\.tenant, id)
@@ -49,10 +50,11 @@ extension QuotaChange {
     /// Reads `NAME=NUMBER` or `NAME=`. `subject` is what the error calls the argument.
     init(argument text: String, of subject: String) throws {
         let parts: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        guard parts.count == 2, parts[1].isEmpty || Int(parts[1]) != nil else {
+        let value: Int? = parts.last.flatMap { TypedNumber(String($0), in: .command).value }
+        guard parts.count == 2, parts[1].isEmpty || value != nil else {
             throw ValidationError("\(subject) takes NAME=NUMBER or NAME=, not '\(text)'.")
         }
-        self.init(name: String(parts[0]), value: Int(parts[1]))
+        self.init(name: String(parts[0]), value: value)
     }
 
     /// Reads arguments, and refuses unknown names and values out of range.

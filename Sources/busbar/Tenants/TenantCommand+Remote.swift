@@ -71,7 +71,7 @@ extension TenantCommand.Remove {
 
 extension TenantFiles.Tenant {
     init(_ view: TenantView) throws {
-        self.init(account: try TenantCommand.account(view.account))
+        self.init(account: try AccountID.argument(view.account))
         name = view.name
         organization = view.organization
         keys = view.keys

@@ -22,7 +22,7 @@ extension TenantCommand {
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
-            _ = try TenantCommand.account(account)
+            try AccountID.argument(account)
             guard Suspension.isValid(reason: reason) else {
                 throw ValidationError("--reason is one line of text with 1 to \(Suspension.maximumReasonBytes) bytes.")
             }
@@ -52,7 +52,7 @@ extension TenantCommand {
         var account: String
         @OptionGroup var node: AdminOptions
 
-        func validate() throws { _ = try TenantCommand.account(account) }
+        func validate() throws { try AccountID.argument(account) }
 
         func cells(in group: LocalGroup) throws -> [GroupCell] { [try group.host(of: account)] }
 

@@ -35,7 +35,7 @@ extension TenantCommand {
                 throw ValidationError("A month looks like 2027-01, not '\(month)'.")
             }
             if csv, json { throw ValidationError("Choose either --csv or --json.") }
-            for account in accounts { _ = try TenantCommand.account(account) }
+            for account in accounts { try AccountID.argument(account) }
         }
 
         func run() async throws {

@@ -16,14 +16,6 @@ struct TenantCommand: AsyncParsableCommand {
         ]
     )
 
-    /// Reads an account's twelve digits.
-    static func account(_ text: String) throws -> AccountID {
-        guard let account = AccountID(text) else {
-            throw ValidationError("An account is twelve digits, not '\(text)'.")
-        }
-        return account
-    }
-
     /// Writes a line that is not part of the result.
     static func say(_ line: String) { StandardStreams.say(line) }
 
@@ -44,7 +36,7 @@ struct TenantCommand: AsyncParsableCommand {
         var purge: Bool = false
 
         func run() async throws {
-            let account = try TenantCommand.account(account)
+            let account = try AccountID.argument(account)
             if let client = try node.remoteClient() { return try await remove(account, through: client) }
             let files = try node.files()
             try node.checkCanSubmit(files)

@@ -2,6 +2,7 @@ import AdminAPI
 import EventModel
 import NodeSettings
 import NodeSupport
+import TypedInput
 
 /// The usage of several cells in one month, and its three forms.
 struct UsageReport {
@@ -62,7 +63,11 @@ struct UsageReport {
     mutating func add(json text: String) throws {
         let malformed: AdminClient.Failure = .init(description: "it is not the output of `busbar tenant usage --json`")
         let document: Document
-        do { document = try Document(json: JSONValue(parsing: text).object ?? [:]) } catch { throw malformed }
+        let value: JSONValue
+        do throws(JSONError) { value = try JSONValue(parsing: text) } catch {
+            throw AdminClient.Failure(description: "\(malformed.description): \(error.words(in: Array(text.utf8)))")
+        }
+        do { document = try Document(json: value.object ?? [:]) } catch { throw malformed }
         guard !document.cells.isEmpty else { throw malformed }
         guard document.month == month else {
             throw AdminClient.Failure(description: "it has the month \(document.month), and this report \(month)")

@@ -36,7 +36,7 @@ struct PatternCommand: AsyncParsableCommand {
             } catch {
                 throw ValidationError(error.message.replacing("\n at ", with: " at "))
             }
-            for advice in parsed.advice { StandardStreams.say("warning: in the events of a bus, \(advice)") }
+            StandardStreams.advise(onPattern: text, for: nil)
             if strict, let fault = EventValidation.check(bytes) { throw ValidationError(fault.message) }
             let matches: Bool
             do {

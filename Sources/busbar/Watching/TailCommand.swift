@@ -59,10 +59,12 @@ struct TailCommand: ScopedCommand {
     }
 
     func run() async throws {
+        if let account { try AccountID.argument(account) }
         var source: any TailSource =
             endpoint == nil && profile == nil
             ? AdminTail(client: try node.client(), command: self) : try SignedTail(self)
         let name = try source.begin()
+        StandardStreams.advise(onPattern: pattern)
         if format == .text { StandardStreams.say("Events of \(name). Ctrl-C ends.") }
         var left = count ?? .max
         while left > 0 {

@@ -34,6 +34,7 @@ struct TopCommand: ScopedCommand {
 
     func run() async throws {
         let client = try node.client()
+        if let account { try AccountID.argument(account) }
         let request = try OverviewInput.with { $0.account = account }
         try await watch { Overviews(parts: [Overviews.Part(cell: "", view: try client.call(\.overview, request))]) }
     }

@@ -37,7 +37,7 @@ struct SourceSecretOption: ParsableArguments {
     func read() throws -> JSONValue? {
         guard let secretFile else { return nil }
         do {
-            return .string(try SecretFile(secretFile == "-" ? "/dev/stdin" : secretFile).secret)
+            return .string(try SecretFile(secretFile).secret)
         } catch {
             throw ValidationError("--secret-file \(secretFile) cannot be read: \(error)")
         }

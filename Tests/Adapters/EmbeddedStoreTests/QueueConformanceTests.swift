@@ -36,6 +36,23 @@ struct QueueConformanceTests {
     }
 
     @Test(arguments: StoreKind.allCases)
+    func receivesThatHideNothingSeeAllMessages(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        try test.send(QueueSend(queue: 4, messages: (1...3).map { .sample($0) }, durable: true))
+        let peek = { (limit: Int) in
+            try test.receive(4, now: 10, limit: limit, hiddenUntil: 10).messages.map(\.key.major)
+        }
+        #expect(try (0..<4).flatMap { _ in try peek(1) } == [1, 2, 3, 1])
+        try test.reopen()
+        #expect(try peek(1) == [2])
+        #expect(try peek(2) == [1, 3])
+        try test.send(QueueSend(queue: 4, messages: [.sample(4)], durable: true))
+        #expect(try peek(10) == [1, 2, 3, 4])
+        #expect(try test.receive(4, now: 10, hiddenUntil: 20).messages.map(\.key.major) == [1, 2, 3, 4])
+        #expect(try peek(10) == [])
+    }
+
+    @Test(arguments: StoreKind.allCases)
     func deletedMessagesAreGoneForGood(kind: StoreKind) throws {
         let test = try StoreUnderTest(kind)
         try test.send(QueueSend(queue: 4, messages: [.sample(1), .sample(2)], durable: true))

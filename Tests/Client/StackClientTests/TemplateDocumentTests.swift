@@ -93,16 +93,6 @@ import Testing
         }
     }
 
-    @Test func theEncodingsAndLineEndsOfWindowsAreRead() throws {
-        let text = "a: |\r\n  ü😀\r\nb: 1\r\n"
-        let big: [UInt8] = text.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
-        let little: [UInt8] = text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-        let marks: [[UInt8]] = [[0xEF, 0xBB, 0xBF], [0xFE, 0xFF], [0xFF, 0xFE], [], []]
-        for (mark, bytes) in zip(marks, [Array(text.utf8), big, little, big, little]) {
-            #expect(try InputFile.text(of: mark + bytes) == "a: |\n  ü😀\nb: 1\n")
-        }
-    }
-
     @Test func whatIsNoTextFileIsRefusedWithoutWaiting() throws {
         let folder = try ProjectFolder()
         try folder.write("zip", [0x50, 0x4B, 3, 4, 0, 0])
@@ -110,7 +100,7 @@ import Testing
         try folder.write("large", [UInt8](repeating: 0x23, count: TemplateDocument.maximumBytes + 1))
         mkfifo(folder["pipe"], 0o600)
         let cases: [(String, String)] = [
-            (folder["zip"], "binary file"), (folder["latin"], "line 2: this is not UTF-8"),
+            (folder["zip"], "binary file"), (folder["latin"], "line 2 is not UTF-8"),
             (folder["large"], "more than 1048576 bytes"), (folder["pipe"], "nothing was written"),
             (folder["none"], "No such file"), (folder.path, "is a folder"), ("/dev/zero", "device"),
         ]

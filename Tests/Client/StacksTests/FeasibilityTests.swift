@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import Foundation
 import SansIO
@@ -181,7 +182,9 @@ import Testing
         var options = ProjectOptions(path: file.path)
         options.name = "app"
         let project = try StackProject(options, environment: [:]) { _ in }
-        let session = StackSession(site: bench.scene.site(), console: Console(), isJSON: false, lease: .seconds(3))
+        let session = StackSession(site: bench.scene.site(), console: Console(), isJSON: false, lease: .seconds(3)) {
+            PolicyVocabulary()
+        }
         let permissions = StackSession.Permissions(deletes: true, destroysData: true, acceptsRisks: true)
         let words = "template.yaml:3: R: the bus typo does not exist"
         #expect(bench.failure { _ = try session.diff(project) }.contains(words))

@@ -71,7 +71,7 @@ def receiving():
         sqs.send_message(QueueUrl=url, MessageBody=body)
     [first] = receive(url, 1)
     time.sleep(1.1)
-    equal(bodies(receive(url, 1, VisibilityTimeout=0)), ["1"])
+    equal(bodies(receive(url, 1, VisibilityTimeout=30)), ["1"])
     sqs.change_message_visibility(QueueUrl=url, ReceiptHandle=first["ReceiptHandle"], VisibilityTimeout=0)
     sqs.delete_message(QueueUrl=url, ReceiptHandle=first["ReceiptHandle"])
     text = "Message does not exist or is not available for visibility timeout change."

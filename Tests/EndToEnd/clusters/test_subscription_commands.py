@@ -254,7 +254,7 @@ def test_resources_of_others_are_neither_taken_over_nor_deleted(node):
         ("exactly one of", []),
         ("needs --webhook", ["--queue", "q", "--connection", "c"]),
         ("takes a URL", ["--webhook", "example.com"]),
-        ("not the name or the ARN", ["--queue", queue_arn(B, "q")]),
+        ("not the name, the ARN or the URL", ["--queue", queue_arn(B, "q")]),
         ("must be different", ["--queue", "q", "--dead-letter-queue", queue_arn(A, "q")]),
     ):
         assert text in create(team, "orders", *words, status=64)

@@ -66,5 +66,5 @@ def test_bad_questions_are_answered_in_words(shell):
 
     doubtful = allow.replace("events:*", "events:PutEvents").replace('"*"', '"arn:aws:sqs:r:1:q"')
     said = shell(f"echo '{doubtful}' > odd.json; busbar policy check --kind identity odd.json; echo status $?")
-    assert "warning: statement 1: none of the actions is used with any of the resources" in said
+    assert ": statement 1: none of the actions is used with any of the resources" in said
     assert "status 1" in said

@@ -71,12 +71,13 @@ import Testing
     @Test func aFileInUTF16IsNamed() throws {
         let folder = try TemporaryFolders.make("busbar-credentials").path
         let file = "\(folder)/credentials"
-        try Data([0xFF, 0xFE, 0x5B, 0x00]).write(to: URL(fileURLWithPath: file))
+        try Data([0x5B, 0xFC]).write(to: URL(fileURLWithPath: file))
         let variables = [
             "AWS_PROFILE": "a", "AWS_CONFIG_FILE": "\(folder)/none", "AWS_SHARED_CREDENTIALS_FILE": file,
         ]
         let failure = #expect(throws: AWSSettings.Missing.self) { try AWSSettings(.init(), environment: variables) }
-        #expect(failure?.description == "\(file) cannot be read: line 1 is UTF-16; save the file as UTF-8")
+        let cause = "line 1 is not UTF-8, but probably Latin-1; save the file as UTF-8"
+        #expect(failure?.description == "\(file) cannot be read: \(cause)")
     }
 
     @Test(arguments: [

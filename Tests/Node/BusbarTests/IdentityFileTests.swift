@@ -58,7 +58,7 @@ import Testing
             try IdentityFile.decode(Data("{\"version\":1,\n\"accounts\":[}\n".utf8), "f")
         }
         #expect(error?.description.hasPrefix("f is not an identity file: ") == true)
-        #expect(error?.description.hasSuffix(" in line 2") == true)
+        #expect(error?.description.contains(" in line 2: check the commas") == true)
     }
 
     @Test func aFileIsMadeEditedAndReadBack() throws {

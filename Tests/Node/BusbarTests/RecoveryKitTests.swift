@@ -200,7 +200,7 @@ import Testing
         #expect(failure { try kit.install() }.contains(key))
         #expect(try contents().count == 1)
         _ = try kit.install(replacing: true)
-        #expect(try [key, key + ".before-restore"].map(TextFile.read) == [original, generated])
+        #expect(try [key, key + ".before-restore"].map { try TextFile.read($0) } == [original, generated])
         #expect(try ConfigurationFile.check(file).configuration.accounts.count == 1)
     }
 

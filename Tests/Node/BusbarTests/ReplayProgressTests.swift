@@ -47,10 +47,11 @@ import Testing
 
     @Test func linesAreCutWhereTheyEnd() throws {
         var lines = LineBatches()
-        lines.add(Data("a\nb\nc".utf8))
-        #expect(try lines.next(isLast: false) == LineBatches.Batch(firstLine: 1, bytes: Array("a\nb\n".utf8)))
+        let first = "the first line\nb\n"
+        try lines.add(Data("\(first)c".utf8))
+        #expect(try lines.next(isLast: false) == LineBatches.Batch(firstLine: 1, bytes: Array(first.utf8)))
         #expect(try lines.next(isLast: false) == nil)
-        lines.add(Data("d".utf8))
+        try lines.add(Data("d".utf8))
         #expect(try lines.next(isLast: true) == LineBatches.Batch(firstLine: 3, bytes: Array("cd".utf8)))
         #expect(try lines.next(isLast: true) == nil)
     }

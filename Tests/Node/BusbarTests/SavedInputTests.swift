@@ -141,8 +141,8 @@ import Testing
                 Array("x\n# Z".utf8) + [0xFC] + Array("rich\n".utf8),
                 "line 2 is not UTF-8, but probably Latin-1; save the file as UTF-8"
             ),
-            ([0xFF, 0xFE, 0x61, 0x00], "line 1 is UTF-16; save the file as UTF-8"),
-            ([0x00, 0x61, 0x00, 0x0A], "line 1 is UTF-16; save the file as UTF-8"),
+            ([0xFF, 0xFE, 0x61, 0x00], "a"),
+            ([0x00, 0x61, 0x00, 0x0A], "a\n"),
         ] as [([UInt8], String)]
     )
     func aTextIsDecodedOrItsEncodingIsNamed(bytes: [UInt8], expected: String) {
@@ -160,8 +160,17 @@ import Testing
         let place = "line 10: accounts[0].keys[0].secretFile names a file that cannot be read: "
         #expect(Self.problems(text, in: folder) == [place + "No such file or directory; a path belongs here"])
         let file = "\(folder)/orders-service.secret"
-        try Data([0xFF, 0xFE, 0x61, 0x00]).write(to: URL(fileURLWithPath: file))
-        #expect(Self.problems(text, in: folder) == [place + "\(file): line 1 is UTF-16; save the file as UTF-8"])
+        try Data([0x61, 0xFC]).write(to: URL(fileURLWithPath: file))
+        let cause = "line 1 is not UTF-8, but probably Latin-1; save the file as UTF-8"
+        #expect(Self.problems(text, in: folder) == [place + "\(file): \(cause)"])
+    }
+
+    @Test func onlyTheFirstUnknownKeysAreNamed() {
+        let found = Self.problems(Self.node + (0..<1_000).map { "key\($0): 1\n" }.joined())
+        #expect(
+            found.count == 101 && found.last == "line 111: the file has 900 further unknown keys",
+            "\(found.suffix(1))"
+        )
     }
 
     @Test func aMisspeltActionIsWarnedOf() throws {

@@ -40,10 +40,14 @@ struct SecretFileTests {
     }
 
     @Test(arguments: [[0xFF, 0xFE, 0x61, 0x00], [0x00, 0x61]] as [[UInt8]])
-    func anEdgeNamesTheEncodingOfASecret(bytes: [UInt8]) throws {
-        let folder = try folder(with: Data(bytes))
+    func anEdgeReadsASecretInUTF16(bytes: [UInt8]) throws {
+        #expect(try fleet("secrets: \(try folder(with: Data(bytes)))").secret("till").get().text == "a")
+    }
+
+    @Test func anEdgeNamesTheEncodingOfASecret() throws {
+        let folder = try folder(with: Data([0x61, 0xFC]))
         let fleet = try fleet("secrets: \(folder)")
-        let cause = "line 1 is UTF-16; save the file as UTF-8"
+        let cause = "line 1 is not UTF-8, but probably Latin-1; save the file as UTF-8"
         #expect(throws: TemplateError(line: nil, "the edge cannot read the file \(folder)/till: \(cause)")) {
             try fleet.secret("till").get()
         }

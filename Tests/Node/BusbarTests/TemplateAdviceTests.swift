@@ -1,4 +1,4 @@
-import EventPattern
+import Advice
 import Rollouts
 import Testing
 
@@ -59,12 +59,25 @@ struct TemplateAdviceTests {
         #expect(try warnings("{id: [\(numbers)], detail: {a: [\(numbers)]}}").count == 40)
     }
 
-    @Test func aPatternOfAnyOriginHasTheAdviceOnTheEnvelope() throws {
-        let text = #"{"account": [700000000001, "a"], "id": [{"anything-but": 7}], "detail": {"account": [1]}}"#
+    @Test func aPolicyIsJudgedApartFromItsPlaceholders() throws {
+        let text = """
+            name: t
+            buses:
+            - Name: b
+              Policy:
+                Statement:
+                - Effect: Deny
+                  Principal: {AWS: '${edge.account}'}
+                  Resource: 'arn:aws:events:us-east-1:${edge.account}:event-bus/b'
+                  Action: events:PutEvent
+            """
+        let found = TemplateAdvice.onPolicies(
+            of: try TemplateFile.template(in: text),
+            vocabulary: PolicyCommand.vocabulary
+        )
         #expect(
-            try Pattern.parse(text).advice == [
-                #"account is always a string, so 700000000001 never matches: write "700000000001""#,
-                #"id is always a string, so anything-but 7 excludes nothing: write "7""#,
+            found.map(\.description) == [
+                "line 9: statement 1: there is no action events:PutEvent; did you mean events:PutEvents?"
             ]
         )
     }

@@ -1,3 +1,4 @@
+import Advice
 import EventModel
 
 /// What a change of the plan means for the enrolled edges.
@@ -94,7 +95,7 @@ package struct FleetPreview: Sendable {
 
     /// Names only the first edge to which a warning applies.
     private mutating func warn(of found: [String], in template: FleetTemplate, at edge: String) {
-        for text in found where warnings.count < TemplateAdvice.maximumWarnings {
+        for text in found where warnings.count < Advice.maximumCount {
             let warning: String = "template \(template.name), \(text)"
             if !warnings.contains(where: { $0.utf8.starts(with: warning.utf8) }) {
                 warnings.append("\(warning) (for the edge \(edge))")

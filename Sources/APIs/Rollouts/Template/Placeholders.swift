@@ -9,6 +9,11 @@ enum Placeholders {
             && text.allSatisfy { isPlain($0) || "._-".contains($0) }
     }
 
+    /// Whether a text means the same on every edge.
+    static func isFree(_ text: String) -> Bool {
+        !["${edge.", "${label.", "${secret.", "${var.", "$${"].contains { text.utf8.firstRange(of: $0.utf8) != nil }
+    }
+
     /// The NAME of a text that is exactly `${secret.NAME}`.
     static func secretName(_ text: String) -> String? { name(in: text, after: "${secret.") }
 

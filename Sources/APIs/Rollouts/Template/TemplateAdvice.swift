@@ -1,8 +1,9 @@
+import AccessPolicy
+import Advice
 import EventModel
-import EventPattern
 import SansIO
 
-/// Finds the values in a template's patterns that are valid, but miss events because of their type.
+/// The advice on a template's patterns and policies, and on the types of its variables.
 package struct TemplateAdvice: Sendable {
     /// A value of a pattern that is nothing but `${var.NAME}`, in a field that can have any type.
     private struct VariableUse: Sendable {
@@ -12,12 +13,7 @@ package struct TemplateAdvice: Sendable {
         let isExcluded: Bool
     }
 
-    /// The most warnings about one template, and about one change.
-    package static let maximumWarnings: Int = 20
-    private static let maximumShownBytes: Int = 100
-
-    /// What holds for every edge. Each begins with its line.
-    package private(set) var warnings: [String] = []
+    private var found: [Advice] = []
     /// The first use of each variable without a default, whose type only an edge's value can suggest.
     private var openUses: [TextKey: VariableUse] = [:]
     private var defaults: [TextKey: JSONValue] = [:]
@@ -28,17 +24,41 @@ package struct TemplateAdvice: Sendable {
         }
         for rule in template.document["rules"]?.list ?? [] {
             guard let written = rule["EventPattern"] else { continue }
-            do { visit(try written.parsed(as: "EventPattern"), at: "") } catch {
-                assertionFailure("a template's documents have been parsed: \(error)")
+            let pattern: TemplateNode = Self.document(written)
+            for advice in PatternAdvice.all(on: pattern, for: .events, isKnown: Placeholders.isFree) {
+                found.add(advice)
             }
+            visit(pattern, at: "")
         }
+    }
+
+    /// What holds for every edge. Each begins with its line.
+    package var warnings: [String] { found.map(\.description) }
+
+    /// The advice on the policies of buses and queues. `vocabulary` is asked only if there is one.
+    package static func onPolicies(of template: FleetTemplate, vocabulary: () -> PolicyVocabulary) -> [Advice] {
+        let buses: [TemplateNode] = template.document["buses"]?.list ?? []
+        let queues: [TemplateNode] = (template.document["queues"]?.list ?? []).compactMap { $0["Attributes"] }
+        let policies: [TemplateNode] = (buses + queues).compactMap { $0["Policy"] }
+        guard !policies.isEmpty else { return [] }
+        let advisor: PolicyTreeAdvice = PolicyTreeAdvice(
+            attachment: .resource,
+            vocabulary: vocabulary(),
+            isKnown: Placeholders.isFree
+        )
+        return Array(policies.flatMap { advisor.all(on: document($0)) }.prefix(Advice.maximumCount))
+    }
+
+    /// A document may be written as a string. One that is not JSON stays so, and is refused when it is rendered.
+    private static func document(_ written: TemplateNode) -> TemplateNode {
+        do { return try written.parsed(as: "the document") } catch { return written }
     }
 
     /// The warnings about an edge's own values. They do not name it, so that those of several edges are equal.
     package func warnings(for edge: EdgeFacts) -> [String] {
         edge.variables.sorted { $0.key < $1.key }.compactMap { name, text in
             guard let use = openUses[TextKey(name)], let value = Self.literal(text) else { return nil }
-            return Self.warning(about: use, being: value, otherwise: "give the variable a default in quotes")
+            return Self.advice(on: use, being: value, otherwise: "give the variable a default in quotes").description
         }
     }
 
@@ -54,7 +74,7 @@ package struct TemplateAdvice: Sendable {
                 for branch in member.value.list ?? [] { visit(branch, at: path) }
                 continue
             }
-            let inner: String = Self.shown(path.isEmpty ? member.key : "\(path).\(member.key)")
+            let inner: String = Advice.shown(path.isEmpty ? member.key : "\(path).\(member.key)")
             if let values = member.value.list { check(values, at: inner) } else { visit(member.value, at: inner) }
         }
     }
@@ -65,9 +85,7 @@ package struct TemplateAdvice: Sendable {
             values.flatMap { $0["numeric"]?.list ?? [] }.compactMap { $0.text.map { TextKey($0) } }
         )
         for node in values {
-            if node["numeric"] != nil {
-                add(PatternAdvice.text(for: .numericRange, at: path), line: node.line)
-            } else if let excluded = node["anything-but"] {
+            if let excluded = node["anything-but"] {
                 for value in excluded.list ?? [excluded] { check(value, at: path, isExcluded: true) }
             } else if node.text.map({ compared.contains(TextKey($0)) }) != true {
                 check(node, at: path, isExcluded: false)
@@ -76,24 +94,19 @@ package struct TemplateAdvice: Sendable {
     }
 
     private mutating func check(_ node: TemplateNode, at path: String, isExcluded: Bool) {
-        guard case .scalar(let value) = node.content else { return }
-        guard let text = value.string else {
-            let shown: String = Self.shown(value.text)
-            let operand: PatternAdvice.Operand =
-                value.isNull ? .null : isExcluded ? .excludedNumber(shown) : .literal(shown)
-            return add(PatternAdvice.text(for: operand, at: path), line: node.line)
+        guard !PatternAdvice.isAlwaysString(path), let name = node.text.flatMap(Placeholders.variableName) else {
+            return
         }
-        guard !PatternAdvice.isAlwaysString(path), let name = Placeholders.variableName(text) else { return }
         let use: VariableUse = VariableUse(name: name, line: node.line, path: path, isExcluded: isExcluded)
         if let given = defaults[TextKey(name)] {
             guard given.string == nil else { return }
-            add(Self.warning(about: use, being: given, otherwise: "put the variable's default in quotes"))
+            found.add(Self.advice(on: use, being: given, otherwise: "put the variable's default in quotes"))
         } else if openUses[TextKey(name)] == nil {
             openUses[TextKey(name)] = use
         }
     }
 
-    private static func warning(about use: VariableUse, being value: JSONValue, otherwise: String) -> String {
+    private static func advice(on use: VariableUse, being value: JSONValue, otherwise: String) -> Advice {
         let placeholder: String = "${var.\(use.name)}"
         let kind: String = value.bool == nil ? "number" : "truth value"
         let fix: String =
@@ -104,22 +117,7 @@ package struct TemplateAdvice: Sendable {
             } else {
                 "write {numeric: [\"=\", \"\(placeholder)\"]}"
             }
-        return "line \(use.line): \(placeholder) becomes a string, which never equals a \(kind) in \(use.path): "
-            + "\(fix), or \(otherwise) if the field is a string"
-    }
-
-    private static func shown(_ text: String) -> String {
-        guard text.utf8.count > maximumShownBytes else { return text }
-        return String(decoding: text.utf8.prefix(maximumShownBytes), as: UTF8.self) + "..."
-    }
-
-    private mutating func add(_ text: String?, line: Int) {
-        if let text { add("line \(line): \(text)") }
-    }
-
-    private mutating func add(_ warning: String) {
-        guard warnings.count < Self.maximumWarnings, !warnings.contains(where: { $0.utf8.elementsEqual(warning.utf8) })
-        else { return }
-        warnings.append(warning)
+        let fact: String = "\(placeholder) becomes a string, which never equals a \(kind) in \(use.path)"
+        return Advice(line: use.line, "\(fact): \(fix), or \(otherwise) if the field is a string")
     }
 }

@@ -13,6 +13,8 @@ struct QueueReceiving {
     let redrive: QueueRedrive?
     var receipt = QueueReceipt(messages: [])
     var movedBytes = 0
+    /// Whether hidden messages whose time has come return to their places first.
+    var returnsDue: Bool = true
 
     /// Whether the receive has moved as much to the dead-letter queue as it may.
     var hasMovedMuch: Bool {
@@ -44,9 +46,23 @@ extension RocksEngine {
         )
         guard limit > 0 else { return receiving.receipt }
         try spillResidents(of: queue, through: residents[queue]?.lastTimedOut(at: now))
-        if queues[queue].count > 0, try !takeRows(&receiving) { return receiving.receipt }
-        takeResidents(&receiving)
+        // A receive that hides nothing would otherwise find the same messages each time.
+        receiving.returnsDue = hiddenUntil > now
+        guard try takeVisible(&receiving), !receiving.returnsDue, receiving.isOpen else { return receiving.receipt }
+        let firstCount: Int = receiving.receipt.messages.count
+        try flush()
+        receiving.returnsDue = true
+        receiving.receipt.nextVisibleAt = nil
+        _ = try takeVisible(&receiving)
+        receiving.receipt.sortMessages(after: firstCount)
         return receiving.receipt
+    }
+
+    /// Returns false if it stopped at a corrupt block.
+    private func takeVisible(_ receiving: inout QueueReceiving) throws(StoreError) -> Bool {
+        if queues[receiving.queue].count > 0, try !takeRows(&receiving) { return false }
+        takeResidents(&receiving)
+        return true
     }
 
     /// Takes the visible messages that have rows. Returns false if it stopped at a corrupt block.
@@ -56,7 +72,7 @@ extension RocksEngine {
         if !batch.isEmpty, try fillFromLine(&receiving) { return true }
         try flush(before: .queue(queue))
         try passRemoved(of: queue)
-        if try returnVisible(queue, now) { try flush() }
+        if receiving.returnsDue, try returnVisible(queue, now, except: receiving.receipt.messages) { try flush() }
         var walk = QueueWalk(queue, queues[queue], try database)
         if groups.isUsed(queue) {
             try takeInTurn(&receiving, &walk)
@@ -85,7 +101,8 @@ extension RocksEngine {
     /// and in a cell one commit. Returns false, and changes nothing, if the unwritten rows could affect the result.
     private func fillFromLine(_ receiving: inout QueueReceiving) throws(StoreError) -> Bool {
         let (queue, state) = (receiving.queue, queues[receiving.queue])
-        guard state.count >= receiving.limit, state.firstReady == nil, state.firstHidden.time > receiving.now.ordered,
+        guard receiving.receipt.messages.isEmpty, state.count >= receiving.limit, state.firstReady == nil,
+            state.firstHidden.time > receiving.now.ordered,
             state.removed < Self.removedPerPass, !groups.isUsed(queue), receiving.redrive?.maxReceiveCount != 0
         else { return false }
         var walk = QueueWalk(queue, state, try database)
@@ -289,15 +306,23 @@ extension RocksEngine {
         try outcome.get()
     }
 
-    /// Returns messages to their places in the queue whose time has come.
+    /// Returns messages to their places in the queue whose time has come, except those that this receive has taken.
     ///
     /// - Returns: whether there were any.
-    private func returnVisible(_ queue: UInt64, _ now: Timestamp) throws(StoreError) -> Bool {
+    private func returnVisible(_ queue: UInt64, _ now: Timestamp, except taken: [ReceivedMessage]) throws(StoreError)
+        -> Bool
+    {
         guard queues[queue].firstHidden.time <= now.ordered else { return false }
         let rows = try hiddenRows(queue)
         var count = 0
+        var firstSkipped: HiddenMessages.Place?
         while rows.isValid, count < Self.returnLimit, RowKey.word(1, of: rows.key) <= now.ordered {
             let key = MessageKey(major: RowKey.word(2, of: rows.key), minor: RowKey.word(3, of: rows.key))
+            guard !taken.contains(where: { $0.key == key }) else {
+                firstSkipped = firstSkipped ?? Self.hiddenPlace(of: rows)
+                rows.next()
+                continue
+            }
             let message = QueuedKey(queue: queue, key: key)
             guard let hidden = try messageRow(message) else {
                 throw StoreError(.corrupt, "message \(key.major) of queue \(queue) has no row")
@@ -310,7 +335,7 @@ extension RocksEngine {
             rows.next()
         }
         try rows.check()
-        queues.advance(queue, firstHidden: Self.hiddenPlace(of: rows))
+        queues.advance(queue, firstHidden: firstSkipped ?? Self.hiddenPlace(of: rows))
         return count > 0
     }
 

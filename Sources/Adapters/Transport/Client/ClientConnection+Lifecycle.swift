@@ -106,7 +106,7 @@ extension ClientConnection {
     /// Reports the end to the owner and the streams. Only the first call counts.
     func end() {
         guard phase != .closed else { return }
-        let error = failure ?? lost("\(target.endpoint) closed the connection")
+        let error = failure ?? lost("\(target.endpoint) closed the connection\(tls?.cipherAdvice ?? "")")
         phase = .closed
         proxyDial.take()?.cancel()
         hostDial.take()?.cancel()

@@ -138,7 +138,8 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        close(lost("the connection to \(target.endpoint) failed: \(ConnectFailure.words(error))"))
+        let cause: String = ConnectFailure.words(error) + (tls?.cipherAdvice ?? "")
+        close(lost("the connection to \(target.endpoint) failed: \(cause)"))
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -28,6 +28,7 @@ final class RequestSeries {
             target: request.target,
             authority: request.authority,
             headers: request.headers.contains(where: isHost) ? request.headers.filter { !isHost($0) } : request.headers,
+            spellings: request.spellings,
             maximumResponseBytes: maximumResponseBytes
         )
     }

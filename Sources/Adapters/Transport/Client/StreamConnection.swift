@@ -250,7 +250,7 @@ final class StreamConnection: ChannelDuplexHandler {
     }
 
     private func endByServer() {
-        let when = phase == .connecting && tls != nil ? " during the TLS handshake" : ""
+        let when = phase == .connecting && tls != nil ? " during the TLS handshake\(tls?.cipherAdvice ?? "")" : ""
         end(ClientFailure(.reset, "\(route.server) closed the connection\(when)"))
     }
 

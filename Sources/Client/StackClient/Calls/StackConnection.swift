@@ -93,7 +93,9 @@ package final class StackConnection {
             (path: String) throws -> String? in
             guard FileManager.default.fileExists(atPath: path) else { return nil }
             noteFile(path)
-            do { return try TextFile.read(path) } catch { throw StackFailure("\(path) cannot be read: \(error)") }
+            do { return try TextFile.read(path, limit: .document) } catch {
+                throw StackFailure("\(path) cannot be read: \(error)")
+            }
         }
         for path in paths(in: settings.source) { noteFile(path) }
         let hosts: ServiceHosts = toAWS ? .aws : .endpoint(settings.endpoint)

@@ -1,4 +1,5 @@
 import Foundation
+import InputFiles
 import SansIO
 import TemplateTree
 
@@ -117,6 +118,9 @@ struct FunctionSource {
 
     /// Nil for a file that cannot be read, which the packing of the folder reports.
     private func text(of name: String) -> String? {
-        FileManager.default.contents(atPath: "\(location)/\(name)").map { String(decoding: $0, as: UTF8.self) }
+        do { return try StackFile.text(at: "\(location)/\(name)", maximumBytes: InputFile.Limit.document.bytes) } catch
+        {
+            return nil
+        }
     }
 }

@@ -1,4 +1,5 @@
 import ClientSettings
+import InputFiles
 import SansIO
 import StackResources
 import TemplateTree
@@ -56,7 +57,7 @@ package final class LocalCode: CodeSource {
         guard !path.utf8.contains(0) else { throw TemplateError(line: nil, "no path has the character NUL") }
         let lowercased: String = path.lowercased()
         if lowercased.hasSuffix(".zip") || lowercased.hasSuffix(".jar"), !InputFile.isFolder(path) {
-            let bytes: [UInt8] = try InputFile.bytes(at: path, maximumBytes: FunctionCode.maximumZipBytes)
+            let bytes: [UInt8] = try StackFile.bytes(at: path, maximumBytes: FunctionCode.maximumZipBytes)
             if let fault = ZipReader.fault(in: bytes) {
                 throw TemplateError(line: nil, "\(fault); build the zip again")
             }

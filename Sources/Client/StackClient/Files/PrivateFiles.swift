@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import InputFiles
 import SansIO
 import TemplateTree
 
@@ -89,7 +90,7 @@ struct PrivateFiles {
     private static func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
     private static func bytes(at path: String) throws(TemplateError) -> [UInt8] {
-        do { return try InputFile.bytes(at: path, maximumBytes: maximumComparedBytes) } catch {
+        do { return try StackFile.bytes(at: path, maximumBytes: maximumComparedBytes) } catch {
             throw TemplateError(line: nil, "\(path): \(error.message)")
         }
     }

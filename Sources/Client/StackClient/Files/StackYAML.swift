@@ -1,3 +1,4 @@
+import Advice
 import EventModel
 import SansIO
 import TemplateTree
@@ -6,12 +7,13 @@ import Yams
 
 /// Reads CloudFormation's YAML: it expands short tags such as `!Ref`, and merges mappings with `<<`.
 struct StackYAML {
-    private static let maximumWarnings: Int = 20
     /// The tags of YAML that leave a scalar's text as it is.
     private static let scalarTags: [Yams.Tag.Name] = [.implicit, .str, .int, .float, .bool, .null, .timestamp]
 
     /// What is valid, but probably a mistake.
     private(set) var warnings: [String] = []
+    /// The keys and functions that lead to the value that is being read.
+    private var keys: [String] = []
 
     mutating func value(of node: Node, line: Int) throws(TemplateError) -> TemplateNode {
         let tag: String = node.writtenTag?.rawValue ?? ""
@@ -27,7 +29,11 @@ struct StackYAML {
             )
         }
         guard let scalar = node.scalar else { return try collection(node, line: line) }
-        return TemplateNode(line: line, .scalar(try TemplateYAML.value(of: scalar, line: line)))
+        let value: JSONValue = try TemplateYAML.value(of: scalar, line: line)
+        if scalar.style == .plain, tag == Yams.Tag.Name.implicit.rawValue {
+            noteSpelling(of: scalar.string, readAs: value, line: line)
+        }
+        return TemplateNode(line: line, .scalar(value))
     }
 
     /// The long form of a short tag.
@@ -38,6 +44,8 @@ struct StackYAML {
             let parts: [JSONValue] = text.split(separator: ".", maxSplits: 1).map { .string(String($0)) }
             argument = TemplateNode(name == "GetAtt" && parts.count == 2 ? .array(parts) : .string(text), line: line)
         } else {
+            keys.append("Fn::\(name)")
+            defer { keys.removeLast() }
             argument = try collection(node, line: line)
         }
         let key: String = name == "Ref" || name == "Condition" ? name : "Fn::\(name)"
@@ -69,6 +77,8 @@ struct StackYAML {
             if name.string == "<<", name.style == .plain {
                 merged += try mergedMembers(of: element, line: keyLine)
             } else {
+                keys.append(name.string)
+                defer { keys.removeLast() }
                 try own.append(name.string, try value(of: element, line: keyLine))
             }
         }
@@ -90,8 +100,19 @@ struct StackYAML {
         return found
     }
 
+    /// SAM calls the pattern of a function's event `Pattern`.
+    private mutating func noteSpelling(of text: String, readAs value: JSONValue, line: Int) {
+        guard warnings.count < Advice.maximumCount,
+            let start = keys.firstIndex(where: { $0 == "EventPattern" || $0 == "Pattern" }),
+            !keys[start...].contains(where: { $0 == "Ref" || $0.hasBytePrefix("Fn::") }),
+            let advice = PatternSpelling.advice(on: text, readAs: value, at: Array(keys[(start + 1)...]))
+        else { return }
+        let warning: String = Advice(line: line, advice).description
+        if !warnings.contains(warning) { warnings.append(warning) }
+    }
+
     private mutating func noteTypography(of scalar: Node.Scalar) {
-        guard warnings.count < Self.maximumWarnings, scalar.string.utf8.contains(where: { $0 >= 0x80 }) else { return }
+        guard warnings.count < Advice.maximumCount, scalar.string.utf8.contains(where: { $0 >= 0x80 }) else { return }
         let untagged: Node = .scalar(Node.Scalar(scalar.string, .implicit, scalar.style, scalar.mark))
         for warning in YAMLText.warnings(about: untagged) where !warnings.contains(warning) { warnings.append(warning) }
     }

@@ -11,7 +11,7 @@ package enum TemplateDocument {
     package static func read(_ path: String, maximumBytes: Int = maximumBytes, warn: (String) -> Void = { _ in })
         throws(TemplateError) -> TemplateNode
     {
-        let text: String = try InputFile.text(at: path, maximumBytes: maximumBytes)
+        let text: String = try StackFile.text(at: path, maximumBytes: maximumBytes)
         return try parse(text, maximumBytes: maximumBytes, warn: warn)
     }
 
@@ -19,7 +19,7 @@ package enum TemplateDocument {
     package static func parse(_ text: String, maximumBytes: Int = maximumBytes, warn: (String) -> Void = { _ in })
         throws(TemplateError) -> TemplateNode
     {
-        if StackJSON.isMeant(by: text) { return try StackJSON.root(of: text, maximumDepth: maximumDepth) }
+        if TemplateJSON.isMeant(by: text) { return try TemplateJSON.root(of: text, maximumDepth: maximumDepth) }
         let root: Node = try TemplateYAML.compose(text, maximumBytes: maximumBytes, maximumDepth: maximumDepth)
         var yaml: StackYAML = StackYAML()
         defer { for warning in yaml.warnings { warn(warning) } }

@@ -1,4 +1,5 @@
 import EventModel
+import TypedInput
 
 /// The accounts to which the operator grants something.
 package enum Grantee: Equatable, Sendable {
@@ -17,13 +18,8 @@ package enum Grantee: Equatable, Sendable {
         } else if let range: AccountRange = AccountRange(text) {
             self = .range(range)
         } else {
-            let path: String = text.hasSuffix("/") ? text : text + "/"
-            let parts: [Substring] = path.dropLast().split(separator: "/", omittingEmptySubsequences: false)
-            let isPlain: (UInt8) -> Bool = { $0 > 0x20 && $0 < 0x7F && !"*?,".utf8.contains($0) }
-            guard path.hasPrefix("o-"), path.utf8.count <= 512, path.utf8.allSatisfy(isPlain), parts[0].count > 2,
-                !parts.contains(where: \.isEmpty)
-            else { return nil }
-            self = .organization(path)
+            guard let place: TypedOrganization = TypedOrganization(text) else { return nil }
+            self = .organization(place.path)
         }
     }
 

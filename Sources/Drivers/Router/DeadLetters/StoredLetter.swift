@@ -126,7 +126,7 @@ extension StoredLetter.Kind {
 
 /// Chooses dead letters. A member that is nil chooses all.
 public struct LetterChoice: Sendable {
-    /// The `ERROR_CODE`.
+    /// The `ERROR_CODE`, in any letter case.
     public var reason: String?
     /// The target: its ARN, or a name in it.
     public var target: String?
@@ -142,8 +142,10 @@ public struct LetterChoice: Sendable {
     /// Creates a choice of all letters.
     public init() {}
 
+    private static func isCode(_ code: String?, _ wanted: String) -> Bool { code?.lowercased() == wanted.lowercased() }
+
     func includes(_ letter: StoredLetter) -> Bool {
-        if let reason, reason != letter.code, reason != letter.attributeCode { return false }
+        if let reason, !Self.isCode(letter.code, reason), !Self.isCode(letter.attributeCode, reason) { return false }
         if let target, !Self.isNamed(letter.target, target) { return false }
         if let rule, !Self.isNamed(letter.rule, rule) { return false }
         if let busOwner, BusAddress(arn: letter.target)?.account != busOwner { return false }

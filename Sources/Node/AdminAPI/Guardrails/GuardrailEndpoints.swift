@@ -1,4 +1,5 @@
 import AccessPolicy
+import Advice
 import Assembly
 import Authorization
 import EventModel
@@ -11,6 +12,9 @@ import Trust
 
 /// `/guardrails`, which `busbar guardrail` asks. Belongs to the shard.
 package struct GuardrailEndpoints {
+    /// Each is compared with all known accounts.
+    private static let maximumProposals: Int = 2
+
     private let keeper: GuardrailKeeper
     private let node: AssembledNode
     private var router: EventRouter { node.router }
@@ -52,9 +56,13 @@ package struct GuardrailEndpoints {
     /// What is doubtful about a guardrail's policy and its attachments.
     private func warnings(about guardrail: Guardrail) -> [String] {
         let binding: Set<Guardrail.Attachment>? = keeper.bindingAttachments(hosting: router.catalog.declared)
-        return guardrail.warnings(with: router.decider.vocabulary)
-            + Self.unmatched(guardrail, among: binding).map {
-                "the attachment \($0) binds no account that this cell knows. Check its spelling, unless such accounts will follow"
+        let advisor: PolicyTreeAdvice = PolicyTreeAdvice(attachment: .guardrail, vocabulary: router.decider.vocabulary)
+        let unmatched: [String] = Self.unmatched(guardrail, among: binding)
+        let known: [String] = unmatched.isEmpty ? [] : (binding ?? []).map(\.description)
+        return advisor.all(on: guardrail.document).map(\.description)
+            + unmatched.enumerated().map { index, name in
+                "the attachment \(name) binds no account that this cell knows. Check its spelling, unless such accounts will follow."
+                    + (index < Self.maximumProposals ? OrganizationAdvice.proposal(for: name, among: known) : "")
             }
     }
 

@@ -63,6 +63,14 @@ extension NodeCore {
         diagnosis.findings += admin.rotation?.findings(of: configuration.cell) ?? []
         diagnosis.findings += admin.offsite?().findings(of: configuration.cell) ?? []
         diagnosis.add(admin.kits?.diagnosis ?? Diagnosis())
+        AdviceCheck(parts, cell: configuration.cell).run { [self] findings in
+            diagnosis.findings += findings
+            diagnosePolicies(adding: diagnosis, completion: completion)
+        }
+    }
+
+    private func diagnosePolicies(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
+        var diagnosis = found
         StoredPolicyCheck(parts, cell: configuration.cell).run { [self] findings in
             diagnosis.findings += findings
             guard let cluster else { return completion(diagnosis) }

@@ -90,11 +90,11 @@ package struct CellGroup: Equatable, Sendable {
         try ConfigurationFolder.names(in: folder).compactMap { try entry("\(folder)/\($0)") }
     }
 
-    /// Nil for a file without a group, and for one that the user may not read: the command then fails as for a single cell.
+    /// Nil for a file without a group, and for one that cannot be read: the command then fails as for a single cell.
     private static func entry(_ file: String) throws -> Entry? {
-        guard FileManager.default.isReadableFile(atPath: file), let bytes = FileManager.default.contents(atPath: file)
-        else { return nil }
-        let text: String = String(decoding: bytes, as: UTF8.self)
+        guard TextFile.isRegular(file) else { return nil }
+        let text: String
+        do { text = try TextFile.read(file, limit: .configuration) } catch { return nil }
         guard text.contains(#/(^|\n)["']?group["']? *:/#.matchingSemantics(.unicodeScalar)) else { return nil }
         let root: Node = try ConfigurationFile.root(of: text, file: file)
         guard root.mapping?["group"] != nil else { return nil }

@@ -135,8 +135,10 @@ package struct RecoveryKit: Codable, Equatable, Sendable {
         guard stat(path, &status) == 0, access(path, R_OK) == 0 else {
             throw Failure("\(path) cannot be read: \(String(cString: strerror(errno)))")
         }
-        guard status.st_mode & S_IFMT == S_IFREG, let content = FileManager.default.contents(atPath: path) else {
-            throw Failure("\(path) is not a regular file")
+        guard status.st_mode & S_IFMT == S_IFREG else { throw Failure("\(path) is not a regular file") }
+        let content: Data
+        do { content = Data(try InputFile.bytes(at: path, limit: .data)) } catch {
+            throw Failure("\(path) cannot be read: \(error)")
         }
         return File(path, content, isPublic: status.st_mode & S_IROTH != 0, isTracked: isTracked)
     }

@@ -34,6 +34,8 @@ struct ConnectionCredentials: CustomStringConvertible {
     }
 
     let authorization: Authorization
+    /// The name of the header with an API key, as it was written.
+    let keyName: String?
     let headers: [Parameter]
     let query: [Parameter]
     let body: [Parameter]
@@ -89,6 +91,7 @@ struct ConnectionCredentials: CustomStringConvertible {
             )
         }
         if case .client(let client) = authorization { secrets += [client.pair, client.encodedPair] }
+        keyName = block["ApiKeyName"]?.string
         let invocation = parameters[ConnectionParameters.invocation]?.object
         headers = read("HeaderParameters", of: invocation)
         query = read("QueryStringParameters", of: invocation)

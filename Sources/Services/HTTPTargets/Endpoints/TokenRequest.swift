@@ -50,7 +50,9 @@ extension ConnectionCredentials.OAuthClient {
         }
         setDefault("accept", "application/json")
         let url = URLEncoding.adding(parameters, to: endpoint)
-        return HTTPClientRequest(method: method, url: url, headers: fields, body: content)
+        var request = HTTPClientRequest(method: method, url: url, headers: fields, body: content)
+        request?.spell(headers.map(\.key))
+        return request
     }
 }
 

@@ -111,9 +111,8 @@ struct EndpointRequest {
             return .failure(.permanent("INVALID_PARAMETER", text))
         }
         let query = Self.merged(values.query, credentials.query) { $0 }
-        var headers = Self.merged(values.headers, credentials.headers) {
-            $0.lowercased()
-        }.map { HTTPField.written($0.key, $0.value) }
+        let written = Self.merged(values.headers, credentials.headers) { $0.lowercased() }
+        var headers = written.map { HTTPField.written($0.key, $0.value) }
         headers.removeAll { Self.isReserved($0.name) || !Self.isFieldValue($0.value) }
         if isStrict { headers.removeAll { Self.removedByAWS.contains($0.name) } }
         headers.append(HTTPField("user-agent", Self.userAgent))
@@ -135,6 +134,7 @@ struct EndpointRequest {
             return .failure(.permanent("INVALID_PARAMETER", text))
         }
         request.needsFields = false
+        request.spell([credentials.keyName].compactMap { $0 } + written.map(\.key))
         return .success(Head(request: request, form: form))
     }
 
@@ -254,6 +254,14 @@ struct EndpointRequest {
         object.members.removeAll { keys.contains(TextKey($0.key)) }
         object.members += added.members
         return JSONValue.object(object).bytes[...]
+    }
+}
+
+extension HTTPClientRequest {
+    /// Keeps the spelling of the names that have capital letters.
+    mutating func spell(_ names: [String]) {
+        let capitalized: [String] = names.filter { $0.utf8.contains { (0x41...0x5A).contains($0) } }
+        if !capitalized.isEmpty { spellings = capitalized }
     }
 }
 

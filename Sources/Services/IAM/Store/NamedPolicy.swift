@@ -49,6 +49,17 @@ extension IAMStore {
             + policies(of: account).flatMap(\.namedPolicies)
     }
 
+    /// Those that were stored through the API, with only the default version of each managed policy.
+    package func storedPolicies(of account: AccountID) -> [NamedPolicy] {
+        let identities: [IAMIdentity] = identityIDs(of: account).compactMap { identity(id: $0, in: account) }
+        let managed: [NamedPolicy] = policies(of: account).compactMap { policy in
+            policy.text.map {
+                NamedPolicy(arn: policy.arn, name: "its default version", text: $0, attachment: .identity)
+            }
+        }
+        return identities.flatMap { $0.namedPolicies(in: account) } + managed
+    }
+
     /// Logs the likely mistakes of a policy that was just stored.
     func warn(about policy: NamedPolicy) {
         router.context.work(about: ARN(policy.arn).flatMap { AccountID($0.account) }).charge(

@@ -20,8 +20,8 @@ package final class LogSearch {
         package var id: String { "\(UInt64(bitPattern: ingested.milliseconds))\(serial)" }
     }
 
-    /// Covers a page of the shortest events, as hits and as the values of a response.
-    package static let reservedBytes: Int = 5 << 20
+    /// Covers a page of the shortest events, as hits, as candidates of a ``SortedPage``, and as the values of a response.
+    package static let reservedBytes: Int = 6 << 20
     /// So much of a stream's name does not count for the size of a page.
     private static let freeNameBytes: Int = 128
     private static let turnSteps: Int = 1_000_000
@@ -34,12 +34,14 @@ package final class LogSearch {
     package var filter: LogFilter = LogFilter()
     /// Whether the response repeats the name of the stream in each event.
     package var showsStreams: Bool = false
-    /// In the order of the store.
+    /// In the order of the store, unless the search is sorted.
     package private(set) var hits: ArraySlice<Hit> = []
     /// Where a search that has stopped early continues, in its direction.
     package private(set) var continuation: LogPosition?
     /// How far a backward search has come in the minute before its ``continuation``, if one call could not read that minute.
     package private(set) var resumption: LogPosition?
+    /// Where a sorted search continues; nil at the end.
+    package private(set) var sortedContinuation: SortedPosition?
 
     private let storage: LogStorage
     private let archive: UInt64
@@ -48,6 +50,8 @@ package final class LogSearch {
     /// The name of the stream with an ID; nil if its events are not wanted.
     private let stream: (UInt64) -> String?
     private var bytes: Int = 0
+    /// That of the first event that was examined.
+    private var firstMinute: Int64?
 
     init(
         _ archive: UInt64,
@@ -83,6 +87,25 @@ package final class LogSearch {
             completion(
                 result.map { stop in
                     continuation = stop
+                    return self
+                }
+            )
+        }
+    }
+
+    /// Finds the earliest events from a place on.
+    package func sorted(from given: SortedPosition, completion: @escaping Completion) {
+        let from: SortedPosition = given.place.isBefore(start) ? SortedPosition(start) : given
+        let capacity: SortedPage.Capacity = SortedPage.Capacity(count: limit, bytes: Self.pageBytes)
+        var page: SortedPage = SortedPage(from: from, capacity: capacity, size: size(of:))
+        scan(from: from.place, to: end, stopsEarly: true) { hit in
+            page.take(hit)
+        } completion: { [self] result in
+            completion(
+                result.map { stop in
+                    page.finish(at: stop, firstMinute: firstMinute)
+                    hits = page.hits[...]
+                    sortedContinuation = page.next
                     return self
                 }
             )
@@ -180,6 +203,7 @@ package final class LogSearch {
                 guard place.isBefore(to) else { return completion(.success(nil)) }
                 // Each event gets most of a budget, so the result of a filter does not depend on where pages end.
                 if stopsEarly, work.isRunningLow, from.isBefore(place) { return completion(.success(place)) }
+                firstMinute = firstMinute ?? place.minute
                 work.spend(Self.eventSteps + stored.envelopeBytes)
                 do throws(LogFault) {
                     if !place.isBefore(from), let hit = try hit(stored, at: place), !take(hit) {

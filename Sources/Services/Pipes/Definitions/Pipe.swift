@@ -36,6 +36,14 @@ package struct Pipe: TaggedRecord {
 
     package var minimumLogFormat: UInt8 { hasQuotedPaths ? StoreMark.formatWithKeptLetters : Self.minimumLogFormat }
 
+    /// The patterns of its filters; none if a key protects them.
+    package var unencryptedPatterns: [String] {
+        guard boundKey == nil, let object = JSONObject(untrusted: Array(parameters.utf8)) else { return [] }
+        let filters: [JSONValue] =
+            object["SourceParameters"]?.object?["FilterCriteria"]?.object?["Filters"]?.array ?? []
+        return filters.compactMap { $0.object?["Pattern"]?.string }
+    }
+
     package init(source: ARN, target: ARN, role: String, created: Timestamp) {
         self.source = source
         self.target = target

@@ -263,7 +263,7 @@ struct DenyTable {
         }
         // Each needs its own action, and some an action of the ordinary API too.
         let table: [(String, Resource, String, String?)] = [
-            ("GetMap ExplainEvent TestPattern TestSchedule TestTransformer", none, "", nil),
+            ("GetMap ExplainEvent TestPattern TestPolicy TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers GetLetterKeeping SetLetterKeeping", none, "", nil),
             ("ListRoleBindings", none, "", nil), ("DeleteRoleBindings", none, "'rule':'\(rule.arn)'", nil),
             ("ListSubscribers", bus, "'bus':'b'", "events:ListRules"),

@@ -219,9 +219,9 @@ extension EffectScene {
         } else if route.cause == .moveBack {
             deny([])
             base.root("sqs:SendMessage", Self.message)
-            for _ in 0..<2 {
-                base.root("sqs:ReceiveMessage", "'QueueUrl':'out','MaxNumberOfMessages':10,'VisibilityTimeout':0")
-            }
+            // Each message is received once, and then moves to the dead-letter queue.
+            let fields = "'QueueUrl':'out','MaxNumberOfMessages':10,'VisibilityTimeout':0"
+            while base.root("sqs:ReceiveMessage", fields)["Messages"]?.array?.isEmpty == false {}
         }
     }
 

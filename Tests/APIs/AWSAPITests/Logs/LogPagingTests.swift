@@ -56,11 +56,44 @@ import Testing
 
     @Test(arguments: [
         ("DescribeLogStreams", "6162"), ("ListLogGroups", "z"), ("FilterLogEvents", "b/1/0"),
-        ("GetLogEvents", "f/1/0;1/0"), ("GetLogEvents", "b/1/0;"),
+        ("FilterLogEvents", "f/1/0~1"), ("GetLogEvents", "f/1/0~1/0"), ("GetLogEvents", "f/1/0;1/0"),
+        ("GetLogEvents", "b/1/0;"),
     ])
     func aTokenOfAnotherKindIsRefused(operation: String, token: String) {
         scene.call("CreateLogStream")
         #expect(scene.error(operation, "'nextToken':'\(token)'").contains("nextToken is invalid"))
+    }
+
+    @Test func theEventsOfTwoWritersAreSortedAcrossPages() {
+        let start = scene.now / 60_000 * 60_000
+        for (stream, times) in [("a", [1, 3]), ("b", [2, 4])] as [(String, [Int64])] {
+            scene.call("CreateLogStream", "'logStreamName':'\(stream)'")
+            scene.call(
+                "PutLogEvents",
+                "'logStreamName':'\(stream)',\(LogScene.events(times.map { (start + $0, "\($0)") }))"
+            )
+        }
+        #expect(scene.messages("'limit':2") == ["1", "2", "3", "4"])
+    }
+
+    /// Some events are so large that bytes end a page, and some have equal times.
+    @Test(arguments: 1...4 as ClosedRange<UInt64>) func pagesOfAnySizeGiveEachEventOnceAndInOrder(seed: UInt64) {
+        var random = SeededGenerator(seed: seed)
+        scene.call("CreateLogStream")
+        let start = scene.now / 60_000 * 60_000 - 180_000
+        let events = (0..<40).map { (number: Int) -> (time: Int64, message: String) in
+            let padding = String(repeating: "x", count: seed == 1 && number % 4 == 0 ? 240_000 : 0)
+            let time =
+                seed == 2 ? Int64(number) * 4_000 : .random(in: 0..<12, using: &random) * (seed == 1 ? 7_000 : 15_000)
+            return (start + time, "\(number) \(number % 3 == 0 ? "drop" : "keep") \(padding)")
+        }
+        for event in events { scene.call("PutLogEvents", LogScene.events([event])) }
+        let expected = events.sorted { $0.time < $1.time }.map { $0.message.prefix(8) }
+        for limit in seed == 1 ? [10_000] : [1, 3, 10_000] {
+            #expect(scene.messages("'limit':\(limit)").map { $0.prefix(8) } == expected, "limit \(limit)")
+            let kept = scene.messages("'limit':\(limit),'filterPattern':'keep'").map { $0.prefix(8) }
+            #expect(kept == expected.filter { $0.contains("keep") }, "limit \(limit)")
+        }
     }
 
     /// Calls an operation with a budget of the test.

@@ -98,6 +98,15 @@ import Testing
         #expect(reason == #"body.kind must be "order"; or body must be "ping", but is absent"#)
     }
 
+    /// AWS drops it.
+    @Test func aBodyThatIsNotJSONLacksEveryField() throws {
+        let scene = PollerScene()
+        let filter = try MessageFilter(patterns: [#"{"body":{"kind":[{"exists":false}]}}"#])
+        scene.send("ping", #"{"kind":"order"}"#)
+        scene.start { $0.filter = filter }
+        #expect(scene.running == [["ping"]])
+    }
+
     @Test(arguments: ["ReceiveMessage", "DeleteMessage"]) func aDenyHoldsUntilItIsRemoved(action: String) {
         let scene = PollerScene()
         scene.start()

@@ -5,7 +5,8 @@ import SigV4
 package enum FuzzChecks {
     /// By the name of their folder in `Tests/Fuzz/Inputs`.
     package static let named: [String: @Sendable ([UInt8]) throws -> Void] = [
-        "CBORFuzzer": cbor, "MQTTFuzzer": mqtt, "PatternFuzzer": pattern, "PeerFrameFuzzer": peerFrame,
+        "CBORFuzzer": cbor, "InputFuzzer": typedInput, "MQTTFuzzer": mqtt, "PatternFuzzer": pattern,
+        "PeerFrameFuzzer": peerFrame,
         "PolicyFuzzer": policy, "SigV4Fuzzer": signedRequest, "WebhookFuzzer": webhook,
     ]
 

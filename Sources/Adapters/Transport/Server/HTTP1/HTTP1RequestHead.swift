@@ -40,7 +40,12 @@ struct HTTP1RequestHead {
         bytes.append(static: "\r\n")
         for field in request.headers {
             guard HeaderRules.isUsableName(field.name), !HeaderRules.isConnectionSpecific(field.name) else { continue }
-            bytes.append(contentsOf: field.name.utf8)
+            // Only the case of ASCII letters can differ, so the spelling is a usable name too.
+            let spelling: String? = request.spellings.first {
+                $0.utf8.count == field.name.utf8.count
+                    && $0.utf8.elementsEqual(field.name.utf8) { HeaderRules.lower($0) == $1 }
+            }
+            bytes.append(contentsOf: (spelling ?? field.name).utf8)
             bytes.append(static: ": ")
             bytes.appendFieldValue(field.value)
             bytes.append(static: "\r\n")

@@ -119,7 +119,7 @@ export async function sampleArchive(archive) {
 /**
  * @param {string} pattern
  * @param {Sample[]} events
- * @returns {Promise<{ problem?: string, results?: Verdict[] }>}
+ * @returns {Promise<{ problem?: string, results?: Verdict[], warnings?: { text: string }[] }>}
  */
 export const testPattern = (pattern, events) =>
   call("inspect", "TestPattern", { pattern, events: events.map((sample) => sample.text) });

@@ -1,6 +1,7 @@
 import { call } from "../api/client.js";
 import { sampleArchive } from "../api/samples.js";
 import { now } from "../api/session.js";
+import { advice, onPattern } from "../ui/advice.js";
 import { code } from "../ui/code.js";
 import { destructive, dialog, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -202,7 +203,9 @@ export async function archivePage(view) {
       }),
     ];
   };
-  const pattern = archive.EventPattern ? code(archive.EventPattern) : muted("All events of the bus are kept.");
+  const pattern = archive.EventPattern
+    ? [advice(onPattern("events"), archive.EventPattern), code(archive.EventPattern)]
+    : muted("All events of the bus are kept.");
   return [
     heading(ArchiveName, archive.Description || archive.ArchiveArn, controls, link("#/archives", "Archives")),
     h(

@@ -61,7 +61,13 @@ function filterFields(patterns) {
     'A pattern such as {"body": {"state": ["paid"]}}. Messages that match no filter are deleted. Without filters, all pass.';
   /** @param {number} index */
   const filter = (index) =>
-    patternField(index ? "Or" : "Filter", `filter${index}`, patterns[index], index ? "Empty it to remove it." : hint);
+    patternField(
+      index ? "Or" : "Filter",
+      `filter${index}`,
+      patterns[index],
+      index ? "Empty it to remove it." : hint,
+      "messages",
+    );
   const list = h(
     "div",
     "stack",

@@ -1,4 +1,5 @@
 import { call } from "../api/client.js";
+import { advice, onPattern } from "../ui/advice.js";
 import { code } from "../ui/code.js";
 import { destructive } from "../ui/dialog.js";
 import { fill, h, refill } from "../ui/dom.js";
@@ -85,7 +86,7 @@ function controls(pipe, reload) {
 function stages(pipe) {
   const { BatchSize, MaximumBatchingWindowInSeconds: window } = pipe.SourceParameters?.SqsQueueParameters ?? {};
   const { Level, CloudwatchLogsLogDestination: logs } = pipe.LogConfiguration ?? {};
-  const filters = filtersOf(pipe).map((pattern) => code(pattern));
+  const filters = filtersOf(pipe).map((pattern) => [advice(onPattern("messages"), pattern), code(pattern)]);
   const source = facts({
     Queue: resource(pipe.Source),
     Batch: BatchSize && `Up to ${count(BatchSize, "message")}${window ? ` within ${window} s` : ""}`,

@@ -1,5 +1,6 @@
 // The resource policy of a bus or a queue.
 import { parseObject } from "../api/http.js";
+import { advice, onPolicy } from "../ui/advice.js";
 import { code, editor } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { field } from "../ui/forms.js";
@@ -28,10 +29,11 @@ export function policyCard(policy, grant, { read, put }, done) {
   const replaces = { noun: "policy", shown: { Policy: policy }, read, fields: ["Policy"] };
   const Statement = [{ Sid: "partner", Effect: "Allow", Principal: { AWS: "ACCOUNT_ID" }, ...grant }];
   const text = pretty(policy ?? JSON.stringify({ Version: "2012-10-17", Statement }));
-  const edit = () =>
-    formDialog("Resource policy", {
+  const edit = () => {
+    const { element, input } = editor("policy", text);
+    return formDialog("Resource policy", {
       label: "Save policy",
-      fields: field("Policy", editor("policy", text).element, "It replaces the present policy at once."),
+      fields: [field("Policy", element, "It replaces the present policy at once."), advice(onPolicy, input)],
       request(values) {
         parseField("The policy", values.policy);
         return put(compact(values.policy));
@@ -39,7 +41,9 @@ export function policyCard(policy, grant, { read, put }, done) {
       replaces,
       done,
     });
-  return card("Policy", policy ? padded(code(policy)) : empty("No policy", "Other accounts have no access."), [
+  };
+  const shown = policy && padded(advice(onPolicy, policy), code(policy));
+  return card("Policy", shown || empty("No policy", "Other accounts have no access."), [
     button(policy ? "Edit policy" : "Add policy", edit),
     policy &&
       destructive("Remove policy", "All that this policy allows or denies ends at once.", put(""), done, replaces),

@@ -10,6 +10,7 @@ import {
   testPattern,
   toSample,
 } from "../api/samples.js";
+import { warningNotices } from "../ui/advice.js";
 import { code, editor } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
@@ -60,7 +61,8 @@ export class PatternTest {
   /** @param {() => boolean} isCurrent */
   async run(isCurrent) {
     const [events, pattern] = [this.events, compact(this.editor.input.value)];
-    const { problem, results } = pattern ? await testPattern(pattern, events) : { problem: "", results: undefined };
+    const untested = { problem: "", results: undefined, warnings: undefined };
+    const { problem, results, warnings } = pattern ? await testPattern(pattern, events) : untested;
     if (!isCurrent()) return undefined;
     // The whole event replaces an excerpt once it is known.
     this.selected = events.find(({ id }) => id === this.selected?.id) ?? events[0];
@@ -70,6 +72,7 @@ export class PatternTest {
     fill(
       this.verdict,
       problem && notice("warn", "The pattern is not valid", problem),
+      warningNotices(warnings),
       result &&
         notice(
           result.matches ? "good" : "bad",

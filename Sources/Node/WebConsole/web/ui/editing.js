@@ -1,6 +1,8 @@
 // Forms that change a resource without touching what the user left alone.
+import { advice, onPattern } from "./advice.js";
 import { editor } from "./code.js";
 import { formDialog } from "./dialog.js";
+import { h } from "./dom.js";
 import { field, input, valuesOf } from "./forms.js";
 import { compact, pretty } from "./json.js";
 
@@ -31,9 +33,12 @@ export function exactDialog(title, originals, { request, review, ...options }) {
  * @param {string} name
  * @param {string | undefined} pattern
  * @param {string} [hint]
+ * @param {"events" | "messages"} [subject]
  */
-export const patternField = (label, name, pattern, hint) =>
-  field(label, editor(name, pretty(pattern ?? "")).element, hint);
+export function patternField(label, name, pattern, hint, subject = "events") {
+  const { element, input } = editor(name, pretty(pattern ?? ""));
+  return h("div", "stack", field(label, element, hint), advice(onPattern(subject), input));
+}
 
 /**
  * Indentation would count against the size limit.

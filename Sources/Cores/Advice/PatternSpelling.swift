@@ -1,18 +1,18 @@
 import EventModel
 
 /// Advice on the values of a pattern that stand without quotes, and whose type may not be what their author sees in them. Only the
-/// file has this spelling. `TemplateAdvice` knows the rest.
-enum PatternSpelling {
+/// file has this spelling. ``PatternAdvice`` knows the rest.
+package enum PatternSpelling {
     /// Their operands have one type, and any other is an error.
     private static let typedOperators: [String] = [
         "prefix", "suffix", "wildcard", "equals-ignore-case", "cidr", "numeric", "exists",
     ]
 
-    /// `keys` lead from the top of the template to the value.
-    static func advice(on text: String, readAs value: JSONValue, at keys: [String]) -> String? {
-        let fields: [String] = keys.dropFirst(2).filter { $0 != "$or" && $0 != "anything-but" }
+    /// `keys` lead from the top of the pattern to the value.
+    package static func advice(on text: String, readAs value: JSONValue, at keys: [String]) -> String? {
+        let fields: [String] = keys.filter { $0 != "$or" && $0 != "anything-but" }
         let path: String = fields.joined(separator: ".")
-        guard keys.starts(with: ["rules", "EventPattern"]), path.hasPrefix("detail."), let field = fields.last,
+        guard path.hasPrefix("detail."), let field = fields.last,
             !typedOperators.contains(field), text.utf8.count <= 64
         else { return nil }
         switch value {

@@ -1,14 +1,15 @@
 import SansIO
-import TemplateTree
 
 /// The members of a mapping that is being read. It refuses a repeated key, which would silently replace a resource or a value.
-struct MemberList {
-    private(set) var members: [TemplateNode.Member] = []
+package struct MemberList {
+    package private(set) var members: [TemplateNode.Member] = []
     private var lines: [TextKey: Int] = [:]
 
-    func contains(_ key: String) -> Bool { lines[TextKey(key)] != nil }
+    package init() {}
 
-    mutating func append(_ key: String, _ value: TemplateNode) throws(TemplateError) {
+    package func contains(_ key: String) -> Bool { lines[TextKey(key)] != nil }
+
+    package mutating func append(_ key: String, _ value: TemplateNode) throws(TemplateError) {
         if let first = lines.updateValue(value.line, forKey: TextKey(key)) {
             throw value.error("this key stands twice (first on line \(first)): rename or remove one")
         }

@@ -1,31 +1,43 @@
 import EventModel
-import TemplateTree
+import TypedInput
 
 /// Reads JSON with its lines. A YAML parser would refuse some JSON, such as escaped emoji, and misread mistakes such as comments.
-struct StackJSON {
+package struct TemplateJSON {
     private var reader: JSONReader
     private let maximumDepth: Int
+    private let allowsRepeatedKeys: Bool
     private var line: Int = 1
     /// The offset up to which lines are counted.
     private var counted: Int = 0
 
     /// Whether a text is meant as JSON: it begins with a key or a value in quotes, or with a comment of JavaScript. `{a: 1}` is YAML.
-    static func isMeant(by text: String) -> Bool {
+    package static func isMeant(by text: String) -> Bool {
         let signs: [UInt8] = Array(text.utf8.lazy.filter { $0 > 0x20 }.prefix(3))
         return ["{\"", "{/", "//", "/*", "[\"", "[{\""].contains { signs.starts(with: $0.utf8) }
     }
 
-    static func root(of text: String, maximumDepth: Int) throws(TemplateError) -> TemplateNode {
-        var json: StackJSON = StackJSON(text, maximumDepth: maximumDepth)
-        let first: JSONToken = try json.next()
-        let root: TemplateNode = try json.value(beginningWith: first, line: json.line)
+    package static func root(of text: String, maximumDepth: Int) throws(TemplateError) -> TemplateNode {
+        var json: TemplateJSON = TemplateJSON(text, maximumDepth: maximumDepth, allowsRepeatedKeys: false)
+        let root: TemplateNode = try json.firstValue()
         _ = try json.next()
         return root
     }
 
-    private init(_ text: String, maximumDepth: Int) {
+    /// Reads a text as an event pattern is read: a key may be repeated, and what follows the value is ignored.
+    package static func firstValue(of text: String, maximumDepth: Int) throws(TemplateError) -> TemplateNode {
+        var json: TemplateJSON = TemplateJSON(text, maximumDepth: maximumDepth, allowsRepeatedKeys: true)
+        return try json.firstValue()
+    }
+
+    private init(_ text: String, maximumDepth: Int, allowsRepeatedKeys: Bool) {
         reader = JSONReader(Array(text.utf8), maximumDepth: maximumDepth)
         self.maximumDepth = maximumDepth
+        self.allowsRepeatedKeys = allowsRepeatedKeys
+    }
+
+    private mutating func firstValue() throws(TemplateError) -> TemplateNode {
+        let first: JSONToken = try next()
+        return try value(beginningWith: first, line: line)
     }
 
     private mutating func value(beginningWith token: JSONToken, line start: Int) throws(TemplateError) -> TemplateNode {
@@ -44,12 +56,18 @@ struct StackJSON {
 
     private mutating func members() throws(TemplateError) -> [TemplateNode.Member] {
         var list: MemberList = MemberList()
+        var all: [TemplateNode.Member] = []
         while true {
             let key: JSONToken = try next()
-            guard key.kind == .key else { return list.members }
+            guard key.kind == .key else { return allowsRepeatedKeys ? all : list.members }
             let keyLine: Int = line
             let member: TemplateNode = try value(beginningWith: try next(), line: keyLine)
-            try list.append(JSONStrings.text(reader.bytes, key), member)
+            let name: String = JSONStrings.text(reader.bytes, key)
+            if allowsRepeatedKeys {
+                all.append(TemplateNode.Member(key: name, value: member))
+            } else {
+                try list.append(name, member)
+            }
         }
     }
 
@@ -82,26 +100,9 @@ struct StackJSON {
 
     private func words(for error: JSONError) -> String {
         if error.reason == .tooDeep { return "values are nested more than \(maximumDepth) levels deep" }
-        let sign: UInt8 = reader.bytes.dropFirst(error.offset).first ?? 0
-        let previous: UInt8? = reader.bytes.prefix(error.offset).last { $0 > 0x20 }
-        let advice: String
-        if error.reason == .invalidNumber {
-            advice = "put it in quotes"
-        } else if error.reason == .unexpectedEnd {
-            advice = "a closing quote or bracket is missing"
-        } else if error.reason == .controlCharacter || error.reason == .invalidEscape {
-            advice = #"close the string, or write a line break as \n, a tab as \t and a backslash as \\"#
-        } else if "/#".utf8.contains(sign) {
-            advice = "JSON has no comments, so remove this one"
-        } else if sign == UInt8(ascii: "!") {
-            advice = #"JSON has no short tags, so write {"Ref": …} or {"Fn::…": …}"#
-        } else if previous == UInt8(ascii: ","), "]}".utf8.contains(sign) {
-            advice = "remove the comma before the closing bracket"
-        } else if sign >= 0x80 {
-            advice = "replace typographic quotes and no-break spaces with ordinary ones"
-        } else {
-            advice = "check the commas, quotes and brackets here and on the line above"
-        }
-        return "this is not JSON (\(error.reason.rawValue)): \(advice)"
+        let isTag: Bool = reader.bytes.dropFirst(error.offset).first == UInt8(ascii: "!")
+        let advice: String? =
+            isTag ? #"JSON has no short tags, so write {"Ref": …} or {"Fn::…": …}"# : error.advice(in: reader.bytes)
+        return "this is not JSON (\(error.reason.rawValue))" + (advice.map { ": \($0)" } ?? "")
     }
 }
