@@ -384,6 +384,7 @@ class Run:
             environments: list[Future[bool]] = [pool.submit(self.step, "install_python_tools", name) for name in names]
             self.step("install_packages", "curl", "git", "iproute2")
             self.step("install_function_tools")
+            self.step("install_systemd_analyze")
             self.step("install_promtool")
             self.step("install_helm")
             self.step("install_mosquitto")

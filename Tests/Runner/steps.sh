@@ -61,6 +61,11 @@ install_function_tools() {
     command -v node >/dev/null || install_packages nodejs
 }
 
+# This package does not replace the init system, and a minimal system lacks it.
+install_systemd_analyze() {
+    command -v systemd-analyze >/dev/null || install_packages systemd
+}
+
 # Installing Debian's broker would start its service, so it is unpacked, and only its libraries are installed.
 install_mosquitto() {
     local libraries=()

@@ -20,6 +20,7 @@ from prerequisites import ROOT
 C = "777788889999"
 SECRET = "secret-for-tests"
 GUIDE = "docs/guides/testing.md"
+KILLING_TEST = "test_kill.py"
 
 
 def start(workspace, *options, **variables):
@@ -133,7 +134,7 @@ def test_the_pytest_fixture_starts_and_stops_a_node(workspace):
 
 def test_the_node_of_the_fixture_ends_with_a_killed_pytest(workspace):
     temporary, folder = workspace.folder(), shutil.copytree(ROOT / "deploy/examples/testing", workspace.folder() / "testing")
-    (folder / "test_kill.py").write_text("import os\n\n\ndef test_kill(busbar):\n    os.kill(os.getpid(), 9)\n")
-    killed = workspace.run(sys.executable, "-m", "pytest", "-p", "no:xdist", "test_kill.py", cwd=folder, BUSBAR=BUSBAR, TMPDIR=temporary)
+    (folder / KILLING_TEST).write_text("import os\n\n\ndef test_kill(busbar):\n    os.kill(os.getpid(), 9)\n")
+    killed = workspace.run(sys.executable, "-m", "pytest", "-p", "no:xdist", KILLING_TEST, cwd=folder, BUSBAR=BUSBAR, TMPDIR=temporary)
     assert killed.status == -signal.SIGKILL, killed.transcript
     harness.until("the node removes its directory", lambda: not [name for name in os.listdir(temporary) if name.startswith("busbar")])
