@@ -80,6 +80,7 @@ equal(page("/readyz", absent.admin_url)[0], 503, "readiness of a member that is 
 leader = serving(cell, elected, 120)
 until("the member is ready", lambda: page("/readyz", absent.admin_url)[0] == 200, 60)
 equal(absent.said("needs a checkpoint"), 0, "checkpoints")
+absent.restore_link()
 equal(stored(leader), sent)
 for member in lost:
     member.start()
@@ -95,6 +96,7 @@ until("the purge is over", lambda: leader.run("cell", "force-purge").strip() == 
 last = small.view()["commitIndex"]
 small.kill()
 sent += store(leader, GROWTH_MEGABYTES)
+until("the others have everything", lambda: all(m.seen_by(leader).get("missingEntries") == 0 for m in cell.others(leader, small)), 60)
 leader.run("encryption", "rotate", "--force")
 check("drop their old log" in leader.run("cell", "force-purge"), "a purge can be forced as soon as it has begun")
 until("the logs are truncated", lambda: all(m.view()["firstIndex"] > last + 1 for m in cell.others(small)), 60)

@@ -23,6 +23,9 @@ class Member(cell_members.Member):
         shape = ["tbf", "rate", f"{megabits}mbit", "burst", "64kb", "latency", "400ms"]
         subprocess.run(["tc", "qdisc", "replace", "dev", self.place.link, "root", *shape], check=True)
 
+    def restore_link(self):
+        subprocess.run(["tc", "qdisc", "delete", "dev", self.place.link, "root"], check=True)
+
     @property
     def received_bytes(self):
         """All bytes towards this member, with the headers of TLS, TCP, IP and Ethernet."""
