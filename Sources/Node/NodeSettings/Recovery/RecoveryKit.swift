@@ -58,6 +58,8 @@ package struct RecoveryKit: Codable, Equatable, Sendable {
     package var secret: KitSecret?
     /// The text of the node's ``RotatedSecrets``; nil if it has none.
     package var rotated: String?
+    /// In the escrow of a cell in a group, the group's record. Nil in a kit, and until the group has adopted its record.
+    package var group: GroupRecord?
 
     private static let format: Int = 1
 

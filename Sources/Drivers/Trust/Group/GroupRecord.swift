@@ -1,0 +1,53 @@
+/// The cells and machines of a cell group, as the issuing cell has recorded them (decision 102).
+package struct GroupRecord: Codable, Equatable, Sendable {
+    package struct Cell: Codable, Equatable, Sendable {
+        package enum State: String, Codable, CaseIterable, Sendable {
+            case active
+            /// It is being removed. It serves its accounts until they have moved, and gets no new ones.
+            case leaving
+            /// It is retired. It has no accounts, and cannot be recovered.
+            case removed
+
+            /// A state of a later release must not make a cell disappear.
+            package init(from decoder: any Decoder) throws {
+                self = State(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .active
+            }
+        }
+
+        package var name: String
+        package var state: State
+
+        package init(name: String, state: State) {
+            self.name = name
+            self.state = state
+        }
+    }
+
+    package struct Machine: Codable, Equatable, Sendable {
+        /// Its node name, which is the same in all cells, and outlasts changes of its address.
+        package var name: String
+        /// The cells in which it is enrolled, in order.
+        package var cells: [String]
+
+        package init(name: String, cells: [String]) {
+            self.name = name
+            self.cells = cells
+        }
+    }
+
+    /// The issuing cell, and then the others by name, including removed ones.
+    package var cells: [Cell]
+    /// By name.
+    package var machines: [Machine]
+
+    package init(cells: [Cell], machines: [Machine]) {
+        self.cells = cells
+        self.machines = machines
+    }
+
+    /// The cells that are not removed, in order.
+    package var names: [String] { cells.filter { $0.state != .removed }.map(\.name) }
+
+    /// Nil for a cell that has never been in the group.
+    package func state(of cell: String) -> Cell.State? { cells.first { $0.name == cell }?.state }
+}
