@@ -101,7 +101,8 @@ package final class AssembledNode {
                 quotaSources,
                 prerequisitesOf: [partners, webhookSources.grants]
             ) + networks.joinMoves(of: router, outbound.endpoints, brokers, iam, webIdentities),
-            findCell: environment.node
+            findCell: environment.node,
+            isGone: environment.isGone
         )
         if let network = environment.network, let forwarder = router.forwarder, let settings = settings.router.peers {
             let annotate = explainer.answerRemoteCells()

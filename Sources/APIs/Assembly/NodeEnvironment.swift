@@ -39,6 +39,8 @@ package protocol NodeEnvironment: RouterEnvironment {
 
     /// The node of the cell with this name.
     func node(ofCell name: String) -> Result<PeerNode, MoveFault>
+    /// Whether the cell with this name is retired, or is a revoked edge. Nothing waits for such a cell.
+    func isGone(cell name: String) -> Bool
     /// Describes the remote cell that hosts an account, in lines for a person.
     func describeCell(hosting account: AccountID) -> [String]
     /// Called when encryption begins.

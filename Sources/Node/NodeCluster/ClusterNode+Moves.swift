@@ -29,12 +29,7 @@ extension ClusterNode {
     /// The node of another cell that accepts connections.
     package func node(ofCell name: String) -> Result<PeerNode, MoveFault> {
         guard name != identity.cell else { return .failure(MoveFault("\(name) is this cell")) }
-        var nodes = dialledAccounts.hostingNodes
-        nodes += configuredCells.flatMap(\.nodes).map { PeerNode(identity: $0.identity, endpoint: $0.endpoint) }
-        for member in gossip?.driver.members ?? [] where [.alive, .suspect].contains(member.state) {
-            nodes.append(PeerNode(identity: member.identity, endpoint: member.description.peer))
-        }
-        nodes.removeAll { !$0.identity.isNode(of: name) }
+        let nodes: [PeerNode] = reachableNodes(ofCell: name)
         guard let node = nodes.last else {
             let text = "no node of cell \(name) is known that accepts connections; `busbar cluster members` shows them"
             return .failure(MoveFault(text))
@@ -44,6 +39,30 @@ extension ClusterNode {
             return .failure(MoveFault("several cells have the name \(name): \(names.joined(separator: " and "))"))
         }
         return .success(follower[CellIdentity(of: node.identity)]?.leader ?? node)
+    }
+
+    private func reachableNodes(ofCell name: String) -> [PeerNode] {
+        var nodes: [PeerNode] = dialledAccounts.hostingNodes
+        nodes += configuredCells.flatMap(\.nodes).map { PeerNode(identity: $0.identity, endpoint: $0.endpoint) }
+        for member in gossip?.driver.members ?? [] where [.alive, .suspect].contains(member.state) {
+            nodes.append(PeerNode(identity: member.identity, endpoint: member.description.peer))
+        }
+        return nodes.filter { $0.identity.isNode(of: name) && !isRetired(CellIdentity(of: $0.identity)) }
+    }
+
+    /// Whether a cell is retired, or is an edge that this cell has revoked. Only a name with its authority can be that of an edge.
+    package func isGone(cell name: String) -> Bool {
+        let parts: [String] = name.split(separator: "/").map(String.init)
+        guard parts.count == 2 else {
+            guard isRetired(CellIdentity(authority: configuration.trustDomain, cell: name)) else { return false }
+            // A cell of another authority may have the same name, and may be down.
+            let known: [NodeIdentity] = (gossip?.driver.members ?? []).map(\.identity)
+            return reachableNodes(ofCell: name).isEmpty
+                && !known.contains { $0.cell == name && !isRetired(CellIdentity(of: $0)) }
+        }
+        let cell: CellIdentity = CellIdentity(authority: parts[0], cell: parts[1])
+        return isRetired(cell)
+            || absenceWatch.enrolledEdges().contains { $0.revoked != nil && CellIdentity(of: $0.identity) == cell }
     }
 
     /// What an operator has to do after a move to the named cell: without a relay, edges reach only the cells that they dial.

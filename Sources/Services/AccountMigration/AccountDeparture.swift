@@ -20,13 +20,25 @@ final class AccountDeparture {
     /// What happens next after a pause.
     private var waiting: (timer: TimerToken, action: () -> Void)?
     /// Whether the other cell was asked to host the account, and has not answered.
-    var isCommitting: Bool { state.phase == .committing }
+    private var isCommitting: Bool { state.phase == .committing }
+    /// Whether the move waits for the other cell, which has failed to respond or is busy.
+    private(set) var isStalled: Bool = false
+    /// Whether an operator has given the other cell up.
+    private var isAbandoned: Bool = false
+    /// Whether the other cell will never respond, so that this one decides alone.
+    private var isAlone: Bool { isAbandoned || moves.isGone(cell) }
+    /// Runs while a request is in flight.
+    private var responseTimer: TimerToken?
+    /// The number of the request whose response counts.
+    private var requests: UInt64 = 0
     /// Whether the store knows of the move. Until then, the account is served.
     private var isStored = false
     /// Why the account stays here.
     private var fault: String?
     private static let pause = Duration.seconds(1)
     private static let timeout = Duration.seconds(60)
+    /// After this many pauses without a response, the status says so.
+    private static let silentPauses: Int = 10
     private var context: RouterContext { moves.context }
 
     init(_ account: AccountID, to cell: String, _ state: MoveDeparture, _ moves: AccountMoves) {
@@ -77,6 +89,27 @@ final class AccountDeparture {
         return true
     }
 
+    /// Ends the move without the other cell, as its retirement does.
+    func abandon() {
+        isAbandoned = true
+        if !undo() { hurry() }
+    }
+
+    /// What an operator can do about a move that waits for the other cell.
+    var remedy: String {
+        let ifLost: String = "If it is lost for good, \(AccountMoves.lastResort(for: account, without: cell))"
+        switch state.phase {
+        case .copying where state.isUndone:
+            return "wait up to a minute for the request that cell \(cell) has not responded to"
+        case .copying:
+            return "make cell \(cell) reachable, or keep the account here with `busbar account move \(account) --undo`"
+        case .committing:
+            return "start a node of cell \(cell): only that cell knows whether it hosts the account already. \(ifLost)"
+        case .leaving:
+            return "start a node of cell \(cell), which has the account. \(ifLost)"
+        }
+    }
+
     private func act(_ step: MoveDeparture.Step) {
         switch step {
         case .offer: offer()
@@ -110,6 +143,7 @@ final class AccountDeparture {
             case .failure(let error):
                 context.notice(.storeFailed(error))
                 guard error.code != .closed else { return }
+                status.text = "waiting until this cell can store the move; see `busbar doctor`: \(error.reason)"
                 later { [self] in store(then: then) }
             }
         }
@@ -166,6 +200,7 @@ final class AccountDeparture {
     }
 
     private func send(_ sent: MoveDeparture.Sent, _ request: MoveFrame.Request) {
+        guard !isAlone else { return keep() }
         last = (sent, request)
         guard let links = context.forwarder?.links, let trustDomain = context.settings.peers?.trustDomain else {
             return end("this node knows no other cells")
@@ -176,7 +211,7 @@ final class AccountDeparture {
         case .failure(let missing): return lose(sent, missing.text)
         }
         let frame = MoveFrame(account: account, copy: state.copy, request: request)
-        links.exchange(frame.encoded, path: PeerPath.move, with: node.address, timeout: Self.timeout) { [self] result in
+        exchange(frame.encoded, with: node, over: links, otherwise: keep) { [self] result in
             switch result {
             case .failure(let error): lose(sent, error.message)
             case .success(let reply):
@@ -197,6 +232,51 @@ final class AccountDeparture {
                 if answer.version < frame.version { hearUnread(frame, to: sent) } else { hear(answer, to: sent) }
             }
         }
+    }
+
+    /// Sends a request. If the other cell is found to be gone meanwhile, `otherwise` runs instead of the completion.
+    private func exchange(
+        _ body: [UInt8],
+        with node: PeerNode,
+        over links: any PeerLinkPort,
+        otherwise: @escaping () -> Void,
+        completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
+    ) {
+        assert(responseTimer == nil, "one request is in flight at a time")
+        requests += 1
+        awaitResponse(pauses: 0, otherwise: otherwise)
+        links.exchange(body, path: PeerPath.move, with: node.address, timeout: Self.timeout) {
+            [self, number = requests] result in
+            guard number == requests else { return }
+            if let timer = responseTimer.take() { context.clock.cancel(timer) }
+            if moves.isGone(cell) { otherwise() } else { completion(result) }
+        }
+    }
+
+    private func awaitResponse(pauses: Int, otherwise: @escaping () -> Void) {
+        if pauses == Self.silentPauses { stall("it has not responded yet") }
+        responseTimer = context.clock.schedule(after: Self.pause, for: .account(account)) { [self] in
+            responseTimer = nil
+            guard isAlone else { return awaitResponse(pauses: pauses + 1, otherwise: otherwise) }
+            requests += 1
+            otherwise()
+        }
+    }
+
+    private func stall(_ reason: String) {
+        isStalled = true
+        status.text =
+            status.isMoved
+            ? "cell \(cell) hosts the account, and must confirm that the move is over: \(reason)"
+            : "waiting for cell \(cell): \(reason)"
+    }
+
+    /// Serves the account again, because the other cell is gone. What that cell may have accepted after a commit is lost with it.
+    private func keep() {
+        let isPossible: Bool = state.undo()
+        assert(isPossible, "the data is complete until the cell leaves")
+        fault = isAbandoned ? "the move was undone without cell \(cell)" : "cell \(cell) is retired"
+        release()
     }
 
     /// Goes on without a refused piece if its service is optional. The next piece gets its number.
@@ -230,15 +310,16 @@ final class AccountDeparture {
         if answer.status == .refused { fault = fault ?? answer.text }
         // The receiver cannot remove its copy now. It tries again by itself, and the account need not wait for that.
         if answer.status == .busy, sent == .cancel, !answer.text.isEmpty { return lose(sent, answer.text) }
-        if answer.status == .busy, !answer.text.isEmpty { status.text = "waiting for cell \(cell): \(answer.text)" }
         let step = state.heard(answer.status, to: sent)
+        isStalled = false
+        if step == .again, !answer.text.isEmpty { stall(answer.text) }
         if step == .again { later { [self] in act(step) } } else { act(step) }
     }
 
     private func lose(_ sent: MoveDeparture.Sent, _ text: String) {
         // Nothing has happened yet, so the operator decides whether to try again.
         guard isStored else { return end(fault ?? "cell \(cell) does not respond: \(text)") }
-        status.text = "waiting for cell \(cell): \(text)"
+        stall(text)
         let step = state.lost(sent)
         if step == .again { later { [self] in act(step) } } else { act(step) }
     }
@@ -282,26 +363,32 @@ final class AccountDeparture {
 
     /// Lets the other cell forget the move, which it must do before the account can move on, and forgets it here.
     private func forget() {
+        guard !isAlone else { return finish() }
         guard let links = context.forwarder?.links, case .success(let node) = moves.findCell(cell) else {
             return forgetLater("cell \(cell) is not known now")
         }
         let body = MoveFrame(account: account, copy: state.copy, request: .forget).encoded
-        links.exchange(body, path: PeerPath.move, with: node.address, timeout: Self.timeout) { [self] result in
+        exchange(body, with: node, over: links, otherwise: finish) { [self] result in
             guard case .success(let reply) = result, let answer = try? MoveAnswer(decoding: reply.body),
                 answer.status == .done
             else { return forgetLater("cell \(cell) does not respond") }
-            moves.note(nil, of: account) { [self] result in
-                guard case .success = result else { return later { [self] in forget() } }
-                source = nil
-                status.text = "Account \(account) has moved to cell \(cell)."
-                status.isOver = true
-            }
+            finish()
+        }
+    }
+
+    private func finish() {
+        moves.note(nil, of: account) { [self] result in
+            guard case .success = result else { return later { [self] in forget() } }
+            source = nil
+            status.text = "Account \(account) has moved to cell \(cell)."
+            if isAlone { status.text += " That cell is gone, and its backup has the only copy of the account." }
+            status.isOver = true
         }
     }
 
     /// Waits for the other cell, which may take long. Everything is removed here, unless somebody adds the account again.
     private func forgetLater(_ text: String) {
-        status.text = "cell \(cell) hosts the account, and must confirm that the move is over: \(text)"
+        stall(text)
         later { [self] in
             if context.catalog.declared.contains(account) { leave() } else { forget() }
         }

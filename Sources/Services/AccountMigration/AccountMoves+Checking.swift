@@ -19,7 +19,7 @@ extension AccountMoves {
         if let known = departures[account], !known.status.isOver {
             return refuse("account \(account) is moving to cell \(known.cell) already")
         }
-        if let text = obstacle(toLeaving: account) { return refuse(text) }
+        if let text = obstacle(toLeaving: account, for: cell) { return refuse(text) }
         ask(cell, about: account, offer: offer(for: account), completion: completion)
     }
 

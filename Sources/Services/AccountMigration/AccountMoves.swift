@@ -56,6 +56,8 @@ public final class AccountMoves: MigrationPort {
     let keeper: (any IdentityKeeper)?
     /// Finds the node of a cell by the name of the cell.
     let findCell: (String) -> Result<PeerNode, MoveFault>
+    /// Whether a cell will never respond again, by its name.
+    let isGone: (String) -> Bool
     /// Called when this cell hosts an account more, or one less.
     public var onHostingChange: () -> Void = {}
     /// Returns what an operator has to do after a move to the named cell.
@@ -86,13 +88,16 @@ public final class AccountMoves: MigrationPort {
     var departures: [AccountID: AccountDeparture] = [:]
     var receptions: [AccountID: AccountReception] = [:]
     private lazy var freezeWatch = FreezeWatch(self)
+    private lazy var arrivalWatch: ArrivalWatch = ArrivalWatch(self)
 
     package init(
         _ router: EventRouter,
         keeper: (any IdentityKeeper)?,
         requirements: [CellRequirement],
-        findCell: @escaping (String) -> Result<PeerNode, MoveFault>
+        findCell: @escaping (String) -> Result<PeerNode, MoveFault>,
+        isGone: @escaping (String) -> Bool
     ) {
+        self.isGone = isGone
         (self.router, self.keeper, self.requirements, self.findCell) = (router, keeper, requirements, findCell)
         self.requirements.append(.offsiteBackup { [unowned self] in hasOffsiteBackup() })
     }
@@ -106,10 +111,13 @@ public final class AccountMoves: MigrationPort {
     /// The accounts that are moving away, also before the store knows.
     package var leaving: [AccountID] { departures.filter { !$0.value.status.isOver }.map(\.key) }
 
-    /// What an operator has to do after the move of an account from this cell; empty until another cell hosts the account.
+    /// What an operator can do while the move of an account waits for the other cell, or has to do after the move.
     public func advice(on account: AccountID) -> [String] {
-        guard let departure = departures[account], departure.status.isMoved else { return [] }
-        return advise(departure.cell)
+        guard let departure = departures[account] else { return [] }
+        guard departure.status.isOver else {
+            return departure.isStalled ? ["The move goes on by itself. To end the wait, \(departure.remedy)."] : []
+        }
+        return departure.status.isMoved ? advise(departure.cell) : []
     }
 
     /// Begins to move an account to another cell, or goes on with it. ``status(of:)`` shows what becomes of it.
@@ -127,20 +135,22 @@ public final class AccountMoves: MigrationPort {
         {
             return
         }
-        if let text = obstacle(toLeaving: account) { throw MoveFault(text) }
+        if let text = obstacle(toLeaving: account, for: cell) { throw MoveFault(text) }
         let departure = AccountDeparture(account, to: cell, MoveDeparture(copy: 0), self)
         departures[account] = departure
         departure.start(force: force)
     }
 
-    func obstacle(toLeaving account: AccountID) -> String? {
+    func obstacle(toLeaving account: AccountID, for cell: String) -> String? {
+        guard !isGone(cell) else { return "cell \(cell) is retired" }
         guard router.isServing, !router.isDraining else { return "the node is starting, stopping or draining" }
         guard context.catalog.state.accounts.contains(account) else {
             return "this node does not host account \(account)"
         }
         if case .arrival(_, let former)? = context.catalog.state.moves[account] {
             let text = "account \(account) has just come from cell \(former), which has not removed its copy yet"
-            return "\(text); run `busbar account move` there again, and then here"
+            return "\(text); run `busbar account move` there again, and then here. "
+                + "If that cell is lost for good, \(Self.lastResort(for: account, without: former))"
         }
         return AccountData(account, self).obstacle
     }
@@ -162,6 +172,32 @@ public final class AccountMoves: MigrationPort {
         }
     }
 
+    /// Ends a move from this cell without the other one, which an operator knows to be lost for good. The account stays here
+    /// unless its removal has begun.
+    package func abandonDeparture(of account: AccountID) throws(MoveFault) {
+        guard let departure = departures[account], !departure.status.isOver else {
+            throw MoveFault("account \(account) is not moving from or to this node")
+        }
+        departure.abandon()
+    }
+
+    /// The same for an account that has an ``origin(of:)``. It stays if this cell hosts it already. Completes when the move is off
+    /// the record.
+    package func abandonArrival(of account: AccountID, completion: @escaping () -> Void) {
+        arrivalWatch.abandon(account, completion: completion)
+    }
+
+    /// The cell from which an account is coming, until the move has ended here.
+    package func origin(of account: AccountID) -> String? {
+        if case .arrival(_, let cell)? = context.catalog.state.moves[account] { cell } else { nil }
+    }
+
+    /// How an operator ends a move whose other cell is lost.
+    static func lastResort(for account: AccountID, without cell: String) -> String {
+        "run `busbar cell retire \(cell.split(separator: "/").last ?? "")`. If it cannot be retired, make sure that it never "
+            + "starts again, and run `busbar account move \(account) --undo --force`"
+    }
+
     /// Goes on with the moves that the store knows, and removes copies that were not complete.
     package func resume() {
         for (account, record) in context.catalog.state.moves.sorted(by: { $0.key < $1.key }) {
@@ -179,6 +215,7 @@ public final class AccountMoves: MigrationPort {
             }
         }
         freezeWatch.begin()
+        arrivalWatch.begin()
     }
 
     /// Stores how far a move is, and lets this cell act accordingly.
@@ -188,6 +225,7 @@ public final class AccountMoves: MigrationPort {
             if case .success = result {
                 if wasHosted != context.catalog.state.accounts.contains(account) { onHostingChange() }
                 freezeWatch.begin()
+                arrivalWatch.begin()
             }
             completion(result)
         }
@@ -260,16 +298,20 @@ extension AccountMoves {
             awaitBackup { send(answer) }
         }
         if let text = obstacle(toReceiving: account) { return completion(MoveAnswer(.refused, text)) }
-        if let reception = receptions[account] {
-            return reception.receive(frame, from: node, completion: completion)
-        }
+        reception(of: account, from: CellIdentity(of: node).description)
+            .receive(frame, from: node, completion: completion)
+    }
+
+    /// The reception that is in progress or on record, or else a new one for the sender.
+    func reception(of account: AccountID, from sender: String) -> AccountReception {
+        if let reception = receptions[account] { return reception }
         var arrival: MoveArrival?
-        var cell = CellIdentity(of: node).description
+        var cell: String = sender
         if case .arrival(let known, let from)? = context.catalog.state.moves[account] {
             (arrival, cell) = (known, from)
         }
         let reception = AccountReception(account, from: cell, arrival, self)
         receptions[account] = reception
-        reception.receive(frame, from: node, completion: completion)
+        return reception
     }
 }

@@ -126,6 +126,23 @@ final class AccountReception {
         }
     }
 
+    /// Ends the move without the sender: a committed account stays, and a partial copy is removed. The caller repeats this until
+    /// the move is off the record.
+    func endWithoutSender() {
+        guard !isBusy, let state else { return }
+        guard state.isCommitted else { return clear() }
+        isBusy = true
+        note(nil) { [self] answer in
+            isBusy = false
+            guard answer.status == .done else { return }
+            moves.receptions[account] = nil
+            moves.onNews(
+                account,
+                "The move of account \(account) has ended without cell \(cell). The account stays here."
+            )
+        }
+    }
+
     /// Removes the copy without a request of the sender, and tries again later if that fails.
     func clear() {
         isBusy = true

@@ -64,11 +64,6 @@ extension AccountMoves {
 
 extension AccountDeparture {
     fileprivate var frozen: FrozenAccount {
-        let command = "`busbar account move \(account) --undo`"
-        let advice =
-            isCommitting
-            ? "start a node of cell \(cell): only that cell knows whether it hosts the account already"
-            : "make cell \(cell) reachable, or keep the account here with \(command)"
-        return FrozenAccount(account: account, cell: cell, state: status.text, advice: advice)
+        FrozenAccount(account: account, cell: cell, state: status.text, advice: remedy)
     }
 }

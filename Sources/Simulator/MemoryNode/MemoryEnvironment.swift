@@ -42,6 +42,8 @@ package struct MemoryEnvironment: NodeEnvironment {
     package var network: (any PeerNetwork)?
     /// The nodes of other cells, by the name of the cell.
     package var cells: (String) -> PeerNode? = { _ in nil }
+    /// Whether a cell is retired, by its name with or without the authority.
+    package var goneCells: (String) -> Bool = { _ in false }
     package var cellDescription: (AccountID) -> [String] = { _ in [] }
     package var fitness: () -> String? = { nil }
     package var onNotice: (RouterNotice) -> Void = { _ in }
@@ -55,6 +57,7 @@ package struct MemoryEnvironment: NodeEnvironment {
     package var unfitCause: String? { fitness() }
     package func notice(_ notice: RouterNotice) { onNotice(notice) }
     package func describeCell(hosting account: AccountID) -> [String] { cellDescription(account) }
+    package func isGone(cell name: String) -> Bool { goneCells(name) }
     package func makeSealer(key: [UInt8]) -> (any SecretSealer)? { Sealer(cipher: cipher, key: key) }
     /// A history in memory stays in plaintext.
     package func encryptHistory(with key: BlockCipher) {}

@@ -26,14 +26,19 @@ extension AccountCommand {
         var undo = false
         @Flag(help: "Only check whether the account can move, and whether the cell has the settings that it needs.")
         var dryRun: Bool = false
-        @Flag(help: "Move although the cell lacks settings that the account needs, such as encryption.")
+        @Flag(
+            help: """
+                Move although the cell lacks settings that the account needs, such as encryption. With --undo: end the move \
+                without the other cell, which must never start again.
+                """
+        )
         var force: Bool = false
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
             try AccountID.argument(account)
             guard (to == nil) == undo else { throw ValidationError("Name the cell with --to, or give --undo.") }
-            if undo, dryRun || force { throw ValidationError("--dry-run and --force need --to.") }
+            if undo, dryRun { throw ValidationError("--dry-run needs --to.") }
         }
 
         /// Begins a move, or undoes it if `to` is nil. Reports its progress, and returns its last status.
@@ -52,10 +57,12 @@ extension AccountCommand {
                 .with { ($0.account, $0.to, $0.force) = (account, to, force ? true : nil) }
             )
             var told = ""
+            var advised: Set<String> = []
             while view.state == .moving {
                 let line = Self.line(view)
                 if line != told { report(line) }
                 told = line
+                for text in view.advice ?? [] where advised.insert(text).inserted { report(text) }
                 try await Task.sleep(for: .milliseconds(500))
                 view = try client.call(\.moveStatus, id)
             }

@@ -61,7 +61,13 @@ import Testing
     @Test func aRequirementThatTheReceiverDoesNotKnowIsAWarning() throws {
         let future = CellRequirement("future", needs: { _ in ["on"] }) { _, _ in nil }
         let router = scene.peers.cell(0).router
-        let later = AccountMoves(router, keeper: scene.keepers[0], requirements: [future], findCell: moves(0).findCell)
+        let later = AccountMoves(
+            router,
+            keeper: scene.keepers[0],
+            requirements: [future],
+            findCell: moves(0).findCell,
+            isGone: moves(0).isGone
+        )
         try later.move(scene.a, to: "c1")
         scene.peers.run(.seconds(30))
         #expect(scene.hosts == [1])

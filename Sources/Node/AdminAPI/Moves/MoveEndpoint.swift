@@ -24,6 +24,13 @@ struct MoveEndpoint {
             do throws(MoveFault) {
                 if let cell = input.to {
                     try node.moves.move(account, to: cell, force: input.force == true)
+                } else if input.force == true {
+                    if let origin = node.moves.origin(of: account) {
+                        return node.moves.abandonArrival(of: account) {
+                            reply.send(MoveView(state: .stayed, text: "The move from cell \(origin) has ended here."))
+                        }
+                    }
+                    try node.moves.abandonDeparture(of: account)
                 } else {
                     try node.moves.undo(account)
                 }

@@ -107,6 +107,8 @@ final class SystemEnvironment: NodeEnvironment {
         cluster?.node(ofCell: name) ?? .failure(MoveFault("no cell \(name) is known"))
     }
 
+    func isGone(cell name: String) -> Bool { cluster?.isGone(cell: name) == true }
+
     func makeSealer(key: [UInt8]) -> (any SecretSealer)? {
         (try? SealingKey(hexadecimal: Hexadecimal.text(key))).map(ConnectionSealer.init)
     }
