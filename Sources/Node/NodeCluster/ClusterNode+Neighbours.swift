@@ -22,6 +22,7 @@ extension ClusterNode: NeighbourPort {
         }
         neighbours.gossipSeeds = configuration.gossip?.seeds ?? []
         neighbours.uplinkSeeds = keeper == nil ? nil : namedSeeds
+        neighbours.replacedSeeds = configuredSeeds.filter { !namedSeeds.contains($0) }
         neighbours.uplinks = dialled.compactMap { status in
             status.peer.map {
                 Neighbours.Uplink(

@@ -73,7 +73,7 @@ package final class ClusterNode {
     package var keeper: UplinkKeeper? { peers.keeper }
     package var namedSeeds: [NodeEndpoint] { templateSeeds ?? configuredSeeds }
     var uplinkSeeds: [NodeEndpoint] { promoted.relocate(seeds: namedSeeds) }
-    private var configuredSeeds: [NodeEndpoint]
+    private(set) var configuredSeeds: [NodeEndpoint]
     var templateSeeds: [NodeEndpoint]? {
         didSet { if isStarted, templateSeeds != oldValue { dial(configuredSeeds) } }
     }

@@ -57,6 +57,8 @@ package struct Neighbours {
     package var gossipSeeds: [NodeEndpoint] = []
     /// Nil unless the node is an edge.
     package var uplinkSeeds: [NodeEndpoint]?
+    /// The seeds in the file of an edge, while those of a template replace them.
+    package var replacedSeeds: [NodeEndpoint] = []
     package var uplinks: [Uplink] = []
     package var isMetered: Bool = false
 

@@ -9,11 +9,15 @@ struct CellSearch {
     private struct Home {
         let node: PeerNode
         let incarnation: Incarnation
+        /// Whether a name of the cell or a configured address has led there, so that the cell need not have announced it.
+        var isVouchedFor: Bool = false
     }
 
     /// The members that a standby has named.
     private struct Referral {
         let members: [PeerNode]
+        /// Where the standby has responded.
+        let entrance: NodeEndpoint
         /// Whether the standby is in the address book. At any other address, it may belong to a trial restore.
         let isTrusted: Bool
     }
@@ -30,6 +34,8 @@ struct CellSearch {
     private var rows: SuccessionRows = SuccessionRows()
     /// The cells that the node has to find after a promotion, each with its configured addresses.
     private var wanted: [CellIdentity: [NodeEndpoint]] = [:]
+    /// See ``Neighbours/replacedSeeds``.
+    private var replacedSeeds: [NodeEndpoint] = []
     private var connected: Set<CellIdentity> = []
     /// The members of the cells that gossip has known, and misses now.
     private var absent: [CellIdentity: [PeerNode]] = [:]
@@ -47,6 +53,7 @@ struct CellSearch {
         let context: FactContext = relay.context
         rows = relay.set
         connected = neighbours.connected
+        replacedSeeds = neighbours.replacedSeeds
         wanted = [:]
         absent = [:]
         cellsOfSeeds = [:]
@@ -78,13 +85,15 @@ struct CellSearch {
         let cell: CellIdentity = CellIdentity(of: standby.identity)
         let isTrusted: Bool = absent[cell]?.contains(standby) == true
         guard isTrusted || referrals[cell]?.isTrusted != true || members != referrals[cell]?.members else { return }
-        referrals[cell] = Referral(members: members, isTrusted: isTrusted)
+        referrals[cell] = Referral(members: members, entrance: standby.endpoint, isTrusted: isTrusted)
     }
 
     private mutating func surveyUplinks(_ seeds: [NodeEndpoint]) {
         endpoints += seeds
         for seed in seeds {
-            guard let cell = rows.seeds[seed.description].flatMap({ rows.others[$0]?.identity }) else { continue }
+            let parts: [Substring] = rows.seeds[seed.description]?.split(separator: "/") ?? []
+            guard parts.count == 2 else { continue }
+            let cell: CellIdentity = CellIdentity(authority: String(parts[0]), cell: String(parts[1]))
             cellsOfSeeds[seed] = cell
             wanted[cell, default: []].append(seed)
         }
@@ -109,8 +118,9 @@ struct CellSearch {
         }
     }
 
-    /// A cell that was never promoted counts only at the addresses that it has announced as its own.
+    /// A cell that was never promoted counts only at the addresses that it has announced as its own, or that are vouched for.
     private func isCurrent(_ home: Home, of cell: CellIdentity) -> Bool {
+        if home.isVouchedFor { return home.incarnation == rows.others[cell.description]?.incarnation ?? .first }
         guard let succession = rows.others[cell.description], succession.incarnation == home.incarnation else {
             return false
         }
@@ -136,6 +146,12 @@ struct CellSearch {
             probe(node.endpoint, Self.searchInterval...Self.absentInterval)
         }
         for (cell, configured) in wanted {
+            // Any of these may lead to the cell again, and the failure of those in use justifies the others.
+            if misses(cell), !replacedSeeds.isEmpty || rows.others[cell.description]?.endpoints.isEmpty == false {
+                for endpoint in configured + replacedSeeds + [found[cell]?.node.endpoint].compactMap({ $0 }) {
+                    probe(endpoint, Self.searchInterval...Self.searchInterval)
+                }
+            }
             guard let succession = rows.others[cell.description] else { continue }
             let isPromoted: Bool = succession.incarnation > .first
             let isThere: Bool = connected.contains(cell) && (!isPromoted || found[cell] != nil)
@@ -145,25 +161,44 @@ struct CellSearch {
         return targets
     }
 
+    /// Whether a cell that is missed counts at the address of its leader although it has not announced that.
+    ///
+    /// That is so if the addresses in use fail, and one of its `names` or a configured address has led to the leader, perhaps
+    /// through a standby. A standby address proves nothing, because a trial restore may run there.
+    private func isVouchedFor(_ leader: PeerNode, names: [String], works: (NodeEndpoint) -> Bool?) -> Bool {
+        let cell: CellIdentity = CellIdentity(of: leader.identity)
+        guard misses(cell), let configured = wanted[cell] else { return false }
+        var entrances: [NodeEndpoint] = [leader.endpoint]
+        if let referral = referrals[cell], referral.members.contains(leader) { entrances.append(referral.entrance) }
+        let inUse: [NodeEndpoint] =
+            found[cell].map { [$0.node.endpoint] } ?? configured + (absent[cell] ?? []).map(\.endpoint)
+        return !inUse.isEmpty && inUse.allSatisfy { works($0) == false }
+            && entrances.contains { names.contains($0.host) || configured.contains($0) || replacedSeeds.contains($0) }
+    }
+
     /// Takes the response of a leader. Returns whether it is one of the nodes that were searched for.
     ///
     /// Of several addresses that lead to the same node, a configured one counts, and otherwise the first as long as it `works`.
+    /// That is nil for an address that was not tried.
     mutating func note(
         _ node: PeerNode,
         of incarnation: Incarnation,
+        named names: [String],
         rows: SuccessionRows,
-        works: (NodeEndpoint) -> Bool
+        works: (NodeEndpoint) -> Bool?
     ) -> Bool {
         self.rows = rows
         let cell: CellIdentity = CellIdentity(of: node.identity)
-        let home: Home = Home(node: node, incarnation: incarnation)
+        var home: Home = Home(node: node, incarnation: incarnation)
+        if !isCurrent(home, of: cell) { home.isVouchedFor = isVouchedFor(node, names: names, works: works) }
         guard let configured = wanted[cell] ?? absent[cell].map({ _ in [] }), isCurrent(home, of: cell) else {
             let isLatest: Bool = incarnation == rows.others[cell.description]?.incarnation ?? .first
             return isLatest && absent[cell]?.contains { $0.endpoint == node.endpoint } == true
         }
         if let known = found[cell], isCurrent(known, of: cell), known.node != node,
             known.node.identity == node.identity,
-            works(known.node.endpoint), configured.contains(known.node.endpoint) || !configured.contains(node.endpoint)
+            works(known.node.endpoint) == true,
+            configured.contains(known.node.endpoint) || !configured.contains(node.endpoint)
         {
             return false
         }

@@ -114,7 +114,9 @@ extension FactKeeper {
         for seed in neighbours.uplinkSeeds ?? [] {
             let peer: NodeIdentity? = neighbours.uplinks.first { $0.node.endpoint == seed }?.node.identity
             let cell: String? = peer.map { CellIdentity(of: $0).description } ?? successions.set.seeds[seed.description]
-            if let cell, successions.set.others[cell] != nil { seeds[seed.description] = cell }
+            // Otherwise the edge has nowhere else to look for the cell.
+            guard let cell, successions.set.others[cell] != nil || !neighbours.replacedSeeds.isEmpty else { continue }
+            seeds[seed.description] = cell
         }
         return seeds
     }
@@ -139,8 +141,8 @@ extension FactKeeper {
         if let standby = outcome.standby { askForRoster(PeerNode(identity: standby, endpoint: endpoint)) }
         guard members != nil, let leader = outcome.leader, let incarnation = outcome.incarnation else { return }
         let node: PeerNode = PeerNode(identity: leader, endpoint: endpoint)
-        let isWanted: Bool = search.note(node, of: incarnation, rows: successions.set) { [inquiries] in
-            inquiries.contacts[$0]?.failures == 0
+        let isWanted: Bool = search.note(node, of: incarnation, named: outcome.names, rows: successions.set) {
+            [inquiries] in inquiries.contacts[$0].map { $0.failures == 0 }
         }
         guard isWanted else { return }
         ports.neighbours.follow(homes: search.homes, cellsOfSeeds: search.cellsOfSeeds)

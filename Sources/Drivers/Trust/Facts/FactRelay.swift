@@ -13,6 +13,8 @@ package struct FactOutcome {
     /// The node that has responded with its facts, and therefore leads its cell.
     var leader: NodeIdentity?
     var incarnation: Incarnation?
+    /// The host names that the leader has stated for its cell.
+    var names: [String] = []
     /// The node that has responded that it does not lead.
     var standby: NodeIdentity?
 
@@ -209,7 +211,8 @@ package final class FactRelay<Facts: FactSet> {
                         problem: isSettled ? nil : Facts.kind.disagreement,
                         isSettled: isSettled,
                         leader: NodeIdentity(reply.identity, trustDomain: context.trustDomain),
-                        incarnation: Facts.incarnation(in: response)
+                        incarnation: Facts.incarnation(in: response),
+                        names: Facts.names(in: response)
                     )
                 )
             }

@@ -81,4 +81,10 @@ package protocol FactSet: Sendable {
     func agrees(with response: Message, in context: FactContext) -> Bool
     /// That of the sender, if the message states it.
     static func incarnation(in message: Message) -> Incarnation?
+    /// The host names of the sender's cell, if the message states them.
+    static func names(in message: Message) -> [String]
+}
+
+extension FactSet {
+    package static func names(in message: Message) -> [String] { [] }
 }

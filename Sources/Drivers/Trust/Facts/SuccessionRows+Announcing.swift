@@ -56,6 +56,7 @@ extension SuccessionRows {
         let names: [String] = (listenerHosts ?? announcedHosts).sorted().filter { name in
             !place.standby.contains(name) && !place.endpoints.contains { $0.host == name }
         }
+        if let listenerHosts { self.names = listenerHosts.filter(names.contains) }
         // Members may have different ports, and a promoted cell has that of the member from which it is restored.
         let ports: [UInt16] = Set(place.endpoints.map(\.port)).sorted()
         let standby: [NodeEndpoint] = [place.standby, names].flatMap { hosts in

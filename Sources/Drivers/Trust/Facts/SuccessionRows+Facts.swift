@@ -15,6 +15,8 @@ extension SuccessionRows: FactSet {
         var versions: [String: CellSuccession.Version]
         /// Some that the receiver lacks.
         var offers: [CellSuccession]
+        /// See ``SuccessionRows/names``; nil if there are none, and from release 0.4.0.
+        var names: [String]?
     }
 
     package static let kind: FactKind = FactKind(
@@ -38,6 +40,7 @@ extension SuccessionRows: FactSet {
     package var image: SuccessionRows {
         var image: SuccessionRows = self
         image.withheld = []
+        image.names = []
         return image
     }
 
@@ -83,7 +86,12 @@ extension SuccessionRows: FactSet {
         let lacking: [CellSuccession] =
             theirs.map { theirs in offered.filter { Self.isNews($0, to: theirs.versions) } } ?? []
         let offers: [CellSuccession] = Array(lacking.shuffled(using: &generator).prefix(Self.maximumOffers))
-        return Message(incarnation: incarnation, versions: versions(in: context), offers: offers)
+        return Message(
+            incarnation: incarnation,
+            versions: versions(in: context),
+            offers: offers,
+            names: names.isEmpty ? nil : names
+        )
     }
 
     package func news(in message: Message, in context: FactContext) -> [CellSuccession] {
@@ -117,4 +125,6 @@ extension SuccessionRows: FactSet {
     }
 
     package static func incarnation(in message: Message) -> Incarnation? { message.incarnation }
+
+    package static func names(in message: Message) -> [String] { message.names ?? [] }
 }

@@ -24,6 +24,8 @@ package struct SuccessionRows: Equatable, Sendable {
     package var confirmed: [String] = []
     /// Those of ``others`` that other nodes could no longer verify. They stay in force here. This is not stored.
     var withheld: [CellSuccession] = []
+    /// The names by which clients reach this cell. A succession does not tell them from standby addresses. This is not stored.
+    var names: [String] = []
     private var claimed: CellSuccession?
 
     /// Version 0.2.0 leaves the rows below `leader/` unencrypted too, so a node can go back to it.
