@@ -94,6 +94,7 @@ import Testing
                 revocations: AuthorityRevocations(set ?? RevocationSet(using: port), of: signer),
                 trust: NodeTrustStore(peers),
                 grace: settings.grace,
+                loaded: day(-1),
                 now: day(number)
             )
         }

@@ -36,6 +36,8 @@ struct IssuancePolicy {
     let revocations: AuthorityRevocations
     let trust: any TrustStorePort
     let grace: Duration
+    /// When the issuer has read its registry. It knows all certificates that were issued later.
+    let loaded: Timestamp
     let now: Timestamp
 
     /// How long a certificate outlives the end of its coverage. Connections and gossip move to the next one meanwhile.
@@ -190,7 +192,9 @@ struct IssuancePolicy {
                 throw JoinFailure("its certificates were revoked while the clock of the issuing cell was ahead")
             }
             // Otherwise the caller tries again in a moment.
-            if start <= now { try issue(&record, to: proof.peer.request, names: names, start: start) }
+            if start <= now, pause(before: start) == nil {
+                try issue(&record, to: proof.peer.request, names: names, start: start)
+            }
         }
         for (index, ending) in record.endings.enumerated()
         where !ending.isReplaced && ending.cutoff < known.peer.start && proof.peer.fingerprint == known.peer.fingerprint
@@ -253,6 +257,19 @@ struct IssuancePolicy {
         )
     }
 
+    /// How long the enrollment of a name must wait; nil if it need not.
+    func pause(beforeEnrolling node: NodeIdentity, known: Enrollee?) -> Duration? {
+        pause(before: start(of: node, after: known?.revoked == nil ? known : nil))
+    }
+
+    /// The time until a certificate may have this start; see ``Signer/latestStart(at:)``. Nil also if the start follows a cutoff
+    /// from a clock that was ahead, for which nobody could wait.
+    private func pause(before start: Timestamp) -> Duration? {
+        let lead: Duration = start - signer.latestStart(at: now)
+        guard lead > .zero, lead <= Signer.longestLead else { return nil }
+        return lead - .milliseconds(now.milliseconds % 1_000)
+    }
+
     /// The record of a node with an ending, if its latest certificate covers anything beyond these names.
     func noteExcess(_ known: Enrollee, over names: [String]) throws -> Enrollee {
         let cutoff: Int64 = min(known.peer.start, (now.seconds + 2) * 1_000)
@@ -293,9 +310,12 @@ struct IssuancePolicy {
 
     /// The entries that revoke all certificates of a name so far, also those that a restored cell does not know.
     func entries(revokingName node: NodeIdentity, _ record: Enrollee?) -> [EdgeSerial] {
-        let latest: Timestamp = min(start(of: node, after: record), now + .seconds(2))
+        let latest: Timestamp = min(max(start(of: node, after: record), latestUnknownStart), now + .seconds(2))
         return revocations.entries(revoking: node, cutoff: latest)
     }
+
+    /// The latest start of a certificate that the registry and the lists may lack after a restore.
+    var latestUnknownStart: Timestamp { signer.latestStart(at: min(loaded, now)) }
 
     /// The entries for the certificates that a revoked key has got while a restored cell had forgotten the revocation. Earlier
     /// releases and other programs need them.

@@ -58,7 +58,7 @@ extension Issuer {
         let names: [String] =
             [credentialURI(of: cell, policy.signer), credentialMark(of: cell, policy.signer)]
             + keys.filter { policy.revocations.cutoff(of: $0) == nil }
-        let cutoff: Timestamp = credentialStart(of: cell, policy)
+        let cutoff: Timestamp = max(credentialStart(of: cell, policy), policy.latestUnknownStart)
         return Withdrawal(
             entries: names.flatMap { AuthorityRevocations.entry(for: $0, cutoff: cutoff) },
             change: registry.set(remainder, as: id)

@@ -33,6 +33,8 @@ package final class Issuer {
     private var revokedNames: Set<String> = []
     /// The cells whose retirement the maintenance is finishing.
     private var retiring: Set<String> = []
+    /// See ``IssuancePolicy/loaded``.
+    private let loaded: Timestamp
     private var isMerging: Bool = false
     /// When the list of each CA began after the last ``refresh(_:revoking:completion:)``. Machines may have it in their files.
     private var listStarts: [AuthorityKind: Timestamp] = [:]
@@ -60,6 +62,7 @@ package final class Issuer {
         self.store = store
         self.view = view
         self.ports = ports
+        loaded = ports.clock.wall
     }
 
     /// Certificates are verified by the wall clock.
@@ -94,6 +97,7 @@ package final class Issuer {
             revocations: AuthorityRevocations(relay.set, of: signer),
             trust: ports.trust,
             grace: settings.grace,
+            loaded: loaded,
             now: now
         )
     }
@@ -211,6 +215,13 @@ package final class Issuer {
                     if let error { return completion(.failure(error)) }
                     enroll(application, spending: spend, completion: completion)
                 }
+            }
+            let identity: NodeIdentity = try policy.signer.identity(cell: application.cell, node: application.node)
+            if let pause = policy.pause(beforeEnrolling: identity, known: known) {
+                _ = ports.clock.schedule(after: pause, for: .node) { [self] in
+                    enroll(application, spending: spend, completion: completion)
+                }
+                return
             }
             var record: Enrollee = try policy.enroll(
                 application,

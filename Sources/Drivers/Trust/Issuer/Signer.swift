@@ -24,6 +24,8 @@ package struct Signer: Sendable {
     static let longestBackdating: Duration = .seconds(3_600)
     /// As in a handshake.
     static let toleratedSkew: Duration = .seconds(60)
+    /// See ``latestStart(at:)``.
+    static let longestLead: Duration = .seconds(3)
     private static let maximumHosts: Int = 32
 
     /// Trusts the caller that the CA fits its kind.
@@ -133,6 +135,10 @@ package struct Signer: Sendable {
 
     /// When a certificate that is issued now begins, in whole seconds like the times of certificates.
     func start(at now: Timestamp) -> Timestamp { Timestamp(milliseconds: now.seconds * 1_000) + (.zero - backdating) }
+
+    /// The latest start of a certificate that is issued now. One that follows a cutoff of the same second begins after
+    /// ``start(at:)``, and waits if it would begin after this. So this time covers all certificates so far without knowing them.
+    func latestStart(at now: Timestamp) -> Timestamp { start(at: now) + min(backdating, Self.longestLead) }
 
     /// After a third of the lifetime, well before any alarm, and at once if the clock was ahead at the issue. A new certificate
     /// of the CA needs new ones below it, even with the same key: nodes notice a changed chain only by its leaf.
