@@ -4,6 +4,7 @@ import Compression
 import EmbeddedStore
 import Encryption
 import EventModel
+import Foundation
 import NodeSettings
 import NodeSupport
 import Offsite
@@ -49,7 +50,7 @@ struct DirectoryRestore {
             accessTime: taken,
             lines: ["Restored to \(data): \(backup.summary)"]
         )
-        var rows: [ConfigurationEntry] = []
+        var stored: StoredIdentities?
         try copy(into: data) { store in
             if let reach = try repeatLog(in: store) {
                 let notes: [String] = try latest.map { try $0.rules.carry($0.state, into: store) } ?? []
@@ -59,11 +60,13 @@ struct DirectoryRestore {
                 report.lines += RestorePipeline.lines(access: report.accessTime, data: reach.time, notes: notes)
                 report.lines.append(reach.isEnd ? last + " The log has no later ones." : last)
             }
-            rows = try store.cellStateRows()
+            stored = try StoredIdentities(in: store)
             try renew(store, of: report.time)
         }
         // A single node keeps its identities in the file alone.
-        if log != nil || identities != nil { report.lines += updateIdentityFile(from: rows, in: data) }
+        if let stored, log != nil || identities != nil {
+            report.lines += try updateIdentityFile(from: stored, in: data)
+        }
         return report
     }
 
@@ -97,7 +100,7 @@ struct DirectoryRestore {
                     guard error.code == .corrupt else { throw error }
                     StandardStreams.say("warning: later revocations may be unknown, because \(error.message)")
                 }
-                let rules: RestoreRules = RestoreRules(isMember: true, reader: try reader(of: store))
+                let rules: RestoreRules = RestoreRules(reader: try reader(of: store))
                 latest = Latest(rules: rules, state: try rules.latestState(of: store), time: time)
                 throw Discard()
             }
@@ -127,15 +130,23 @@ struct DirectoryRestore {
         try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: rows + settle(store))
     }
 
+    private static func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
+
     /// A restored cell accepts edits only of the identities in its store. Returns what there is to say.
-    private func updateIdentityFile(from rows: [ConfigurationEntry], in data: String) -> [String] {
+    private func updateIdentityFile(from stored: StoredIdentities, in data: String) throws -> [String] {
+        let files: [String] = backup.manifest.files.map { Self.resolved("\(data)/\($0.path)") }
+        if log == nil, !stored.isOfCell, let identities, files.contains(Self.resolved(identities)) {
+            // The rows may be from before `cell go-alone`, and have keys that were deleted since.
+            try stored.continueWith(file: identities)
+            return []
+        }
         let copy: String? = backup.manifest.files.map(\.path).first { name in
             !name.hasPrefix("rocksdb/") && !name.hasPrefix("journal/")
                 && IdentityFile.cellVersion(ofFile: "\(data)/\(name)") != nil
         }
         guard let file = identities ?? copy.map({ "\(data)/\($0)" }) else { return [] }
         do {
-            guard try IdentityFile.restore(file, from: rows, keeping: file + ".before-restore") else { return [] }
+            guard try stored.write(to: file) else { return [] }
             return ["\(file) now has the identities of the restored store."]
         } catch {
             return ["Warning: the cell will ignore changes of tenants and keys until it has started: \(error)"]

@@ -9,6 +9,7 @@ import Offsite
 import Replication
 import ServiceKit
 import StorePorts
+import Trust
 
 struct GoAloneCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -34,7 +35,7 @@ struct GoAloneCommand: AsyncParsableCommand {
     @Flag(help: "With --revoke-others: stop and start the systemd units, and wait until the cells serve.")
     var start: Bool = false
 
-    @Flag(help: "With --revoke-others: do not ask.")
+    @Flag(help: "Do not ask.")
     var yes: Bool = false
 
     @Option(help: "The node's configuration file. With --revoke-others, the default is all cells of this machine.")
@@ -42,7 +43,7 @@ struct GoAloneCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard !revokeOthers else { return }
-        guard !start, !yes else { throw ValidationError("--start and --yes need --revoke-others.") }
+        guard !start else { throw ValidationError("--start needs --revoke-others.") }
         guard config != nil else {
             throw ValidationError("Give --revoke-others to continue as a cell, or --config to become a single node.")
         }
@@ -72,11 +73,29 @@ struct GoAloneCommand: AsyncParsableCommand {
         }
         var files = try StateFiles(loaded)
         let lines = try Self.leaveCell(node.store) { state in
+            try Confirmation.review(Self.plan(for: node, leaving: state), question: "Continue alone?", yes: yes)
             try CellDirectory.noteStandby(in: node.dataDirectory)
             try Self.renewStore(of: node)
             return try files.leave(state)
         }
         for line in lines { print(line) }
+    }
+
+    /// The plan for a member that becomes a single node. It uses its own file then, which may lack the bucket of the cell.
+    private static func plan(for node: NodeConfiguration, leaving state: CellState) -> ChangePlan {
+        var plan: ChangePlan = ChangePlan()
+        plan.steps = [
+            "Cell \(node.cell) continues as the single node \(node.node). What only other members have stored is lost"
+        ]
+        if let url = SharedOffsite.url(in: state), !state.ledger.holds(SettingKey.offsiteURL),
+            node.offsite?.bucket.url.description != url
+        {
+            plan.missing.append(
+                "the configuration lacks the section `offsite` for \(url), so that backup ends here. A restore from it would "
+                    + "bring back the keys that are deleted from now on"
+            )
+        }
+        return plan
     }
 
     /// The lost members may have sent events that this one does not know.
@@ -86,7 +105,7 @@ struct GoAloneCommand: AsyncParsableCommand {
         // This is still the original, whose standby may have been promoted.
         let pending: [UInt8]? = try store.value(at: PlannedSwitch.row)
         let kept: ConfigurationChange = ConfigurationChange(key: PlannedSwitch.row, value: pending)
-        try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: [kept])
+        try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: [kept, StoredIdentities.mirrorRemoval])
     }
 
     private static func failure(_ text: String) -> BackupCommand.Failure { BackupCommand.Failure(description: text) }

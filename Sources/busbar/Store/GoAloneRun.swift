@@ -4,6 +4,7 @@ import Backups
 import Foundation
 import NodeSettings
 import NodeSupport
+import Trust
 
 /// One run of `cell go-alone --revoke-others`, for the cells of this machine. It continues an interrupted one.
 struct GoAloneRun {
@@ -58,9 +59,9 @@ struct GoAloneRun {
 
     private func confirm(_ survivors: [GoAloneSurvivor]) throws {
         guard !survivors.isEmpty else { return }
-        var consequences: [String] = []
+        var plan: ChangePlan = ChangePlan()
         let isAllowed: Bool = each(survivors) { survivor in
-            consequences += try survivor.consequences()
+            plan.merge(try survivor.plan())
             guard survivor.isRunning, !start else { return }
             throw RecoveryFailure("its node runs: stop it first, or add --start")
         }
@@ -69,9 +70,9 @@ struct GoAloneRun {
             throw RecoveryFailure("nothing was changed\(advice)")
         }
         let asked: ContinuousClock.Instant = .now
-        try Confirmation.ask(consequences: consequences, question: "Continue alone?", yes: yes)
+        try Confirmation.review(plan, question: "Continue alone?", yes: yes)
         // The others may have come back while the question was open.
-        guard ContinuousClock.now < asked + .seconds(10) || each(survivors, { _ = try $0.consequences() }) else {
+        guard ContinuousClock.now < asked + .seconds(10) || each(survivors, { _ = try $0.plan() }) else {
             throw RecoveryFailure("nothing was changed")
         }
     }

@@ -9,6 +9,7 @@ import NodeSupport
 import Replication
 import SansIO
 import StorePorts
+import Trust
 
 /// This machine's member of one cell, which `cell go-alone --revoke-others` makes the only one.
 struct GoAloneSurvivor {
@@ -60,7 +61,7 @@ struct GoAloneSurvivor {
     static func client(_ file: String) throws -> AdminClient { try AdminOptions.parse(["--config", file]).client(nil) }
 
     /// What the operator must agree to. It throws if the member must not continue alone, and changes nothing.
-    func consequences() throws -> [String] {
+    func plan() throws -> ChangePlan {
         if try Superseded(in: data) != nil {
             throw RecoveryFailure("it was recovered elsewhere, and this node is superseded")
         }
@@ -77,19 +78,25 @@ struct GoAloneSurvivor {
         )
         if let refusal = verdict.refusal { throw RecoveryFailure(refusal) }
         _ = try editedConfiguration()
-        guard !others.isEmpty else { return ["Cell \(node.cell) has no other member, and begins a new log."] }
+        var plan: ChangePlan = ChangePlan()
+        guard !others.isEmpty else {
+            plan.steps = ["Cell \(node.cell) has no other member, and begins a new log"]
+            return plan
+        }
         let names: String = others.map(\.name).joined(separator: ", ")
-        var lines: [String] = [
-            "Cell \(node.cell) continues on \(node.node) without \(names). What only they have stored is lost, and they "
-                + "must never start again with their data."
+        plan.losses = [
+            "cell \(node.cell) continues on \(node.node) without \(names). What only they have stored is lost, and they "
+                + "must never start again with their data"
         ]
         if !verdict.running.isEmpty {
-            lines.append(
-                "Still running: \(verdict.running.joined(separator: ", ")). Stop them, and let them join again."
-            )
+            plan.steps = [
+                "Still running: \(verdict.running.joined(separator: ", ")). Stop them, and let them join again"
+            ]
         }
-        if !hasLog, !isBegun { lines.append("\(data) has no log, so the store may lack the latest changes.") }
-        return lines
+        if !hasLog, !isBegun {
+            plan.missing = ["\(data) has no log, so the store may lack the latest changes, such as deletions of keys"]
+        }
+        return plan
     }
 
     /// The configuration without the other members; nil if it names none.

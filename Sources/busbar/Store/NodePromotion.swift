@@ -19,6 +19,7 @@ struct NodePromotion {
     var asIs: Bool = false
     /// Whether it is promoted although its node would not serve.
     var isForced: Bool = false
+    var consent: Consent = .ofCaller
     /// The ID of the incarnation; nil for a random one.
     var id: UInt64?
     /// For a bucket that the caller has not opened.
@@ -48,7 +49,12 @@ struct NodePromotion {
         let backup: OffsiteBackup = try opened ?? open()
         let promotion: CellPromotion = try makePromotion(in: backup.settings)
         let id: UInt64 = id ?? .random(in: 1 ... .max)
-        if let restored { try prepare(restored, for: backup, id: id, check: promotion.check) }
+        if let restored {
+            try prepare(restored, for: backup, id: id) {
+                try promotion.check()
+                try review(restored, against: backup)
+            }
+        }
         let owner: DataOwner = try DataOwner(of: data)
         defer { owner.end() }
         let lock: PromotionLock = try await takeLock()
@@ -61,6 +67,7 @@ struct NodePromotion {
             try catchUp(with: backup, lock: lock)
         }
         let marker: Unpromoted? = try Unpromoted(in: data)
+        if let marker { try review(marker) }
         let outcome: CellPromotion.Outcome = try await Self.decide(promotion, in: backup.repository, id: id)
         do { try warn(after: marker, backup) } catch {
             StandardStreams.say("warning: the promotion is complete, but the bucket cannot be compared: \(error)")

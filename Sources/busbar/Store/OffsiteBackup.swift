@@ -109,12 +109,10 @@ final class OffsiteBackup {
 
     /// Locks the store's directory for a restore that fits the copy to this machine.
     func restore(into store: EmbeddedStoreConfiguration, lock: PromotionLock? = nil) throws -> OffsiteRestore {
-        let isMember = node.cellMembers != nil
         let restore = try OffsiteRestore(
             repository,
             url: "\(url)",
             store: store,
-            isMember: isMember,
             reader: reader,
             lock: lock
         ) {

@@ -36,6 +36,9 @@ struct PromoteCommand: AsyncParsableCommand {
     @Flag(help: "Promote also if the node would not serve. Neither it nor the original may serve afterwards.")
     var force: Bool = false
 
+    @Flag(help: "Do not ask if a copy from a directory has access keys that were deleted later.")
+    var yes: Bool = false
+
     @Option(help: "A recovery kit, if the root key alone does not open the backup.")
     var kit: String?
 
@@ -44,6 +47,7 @@ struct PromoteCommand: AsyncParsableCommand {
     func run() async throws {
         try await Self.promote(config: TenantFiles.path(config), start: start, asIs: asIs) { promotion in
             promotion.isForced = force
+            promotion.consent = .ofOperator(yes: yes)
             promotion.options = bucket
             promotion.kit = try kit.map { try RecoveryKit(file: $0) }
         }
@@ -60,6 +64,7 @@ struct PromoteCommand: AsyncParsableCommand {
         let node = try LoadedConfiguration(config, environment: environment).configuration
         var promotion: NodePromotion = NodePromotion(node, backup: nil, config: config)
         promotion.asIs = asIs
+        promotion.consent = .ofOperator(yes: false)
         try adjust(&promotion)
         if let outcome = try await promotion.run() {
             print("Promoted cell \(node.cell) to incarnation \(outcome.succession.incarnation).")

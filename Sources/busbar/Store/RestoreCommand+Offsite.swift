@@ -64,10 +64,12 @@ extension RestoreCommand {
         var pipeline: RestorePipeline = RestorePipeline(.bucket(backup), into: data, node: backup.node)
         guard !follow else { return try Self.follow(pipeline, at: backup.url) }
         pipeline.until = until.flatMap { Timestamp(rfc3339: $0) }
+        try review()
         let report: RestoreReport = try pipeline.run()
         for line in report.lines { print(line) }
         print("The backup cannot know the following. Repeat them before clients connect:")
-        let isMember: Bool = backup.node.cellMembers != nil
+        // A single node keeps more in its files, also one that has been a member.
+        let isMember: Bool = try backup.node.cellMembers != nil && StoredIdentities.isOfCell(storeIn: data)
         for line in Self.unknown(after: report.accessTime, past: report.time, isMember: isMember) {
             print("  - \(line)")
         }

@@ -9,6 +9,7 @@ import NodeSupport
 import Offsite
 import SansIO
 import StorePorts
+import Trust
 import Yams
 
 struct RestoreCommand: AsyncParsableCommand {
@@ -97,6 +98,7 @@ struct RestoreCommand: AsyncParsableCommand {
                     "\(backup) is not sealed, so leave out --kit. `busbar recover` also installs a kit"
                 )
             }
+            try review()
             report = try pipeline.run()
         } catch let error as StoreError { throw RestoreFailure(error.message) }
         for line in report.lines { print(line) }
@@ -107,6 +109,18 @@ struct RestoreCommand: AsyncParsableCommand {
             )
         }
         if let advice = RootKeyCheck.advice(forStoreIn: directory, file: config) { StandardStreams.say(advice) }
+    }
+
+    /// Says what the copy will lack. It never asks: the arguments have chosen the state, and nothing that exists is changed.
+    func review() throws {
+        var plan: ChangePlan = ChangePlan()
+        if let until {
+            plan.losses.append("the data of the copy goes back to \(until)")
+        } else if !BucketURL.isURL(backup), log == nil {
+            let time: String = try Backup(at: backup).manifest.time
+            plan.losses.append("the copy has nothing from after \(time), and keys that were deleted since work in it")
+        }
+        try Confirmation.review(plan, question: "Restore?", yes: true)
     }
 
     /// It may also if the settings cannot be read, for example because the bucket's credentials are not installed yet.

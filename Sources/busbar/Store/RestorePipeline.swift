@@ -116,7 +116,7 @@ struct RestorePipeline {
 
     /// Adds a warning of rows that no table declares. A follower gives it once.
     private func checking(_ settle: @escaping Settling) -> Settling {
-        let rules: RestoreRules = RestoreRules(isMember: true, reader: nil)
+        let rules: RestoreRules = RestoreRules(reader: nil)
         var hasWarned: Bool = false
         return { store in
             if !hasWarned, let text = try rules.warning(aboutUndeclaredRowsIn: store) {

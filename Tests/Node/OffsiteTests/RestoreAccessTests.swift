@@ -24,14 +24,14 @@ import Testing
         #"{"version":1,"accounts":[\#(ids.map(account).joined(separator: ","))]}"#
     }
 
-    private func goBack(from earlier: [String: String?], over later: [String: String?], isMember: Bool = true) throws
+    private func goBack(from earlier: [String: String?], over later: [String: String?]) throws
         -> (rows: [String: String], notes: String)
     {
         try rig.write(earlier, event: "kept")
         let time = rig.now
         try rig.restart()
         try rig.write(later, event: "lost")
-        let past = try rig.restore(isMember: isMember).restore(until: time)
+        let past = try rig.restore().restore(until: time)
         let contents = try rig.contents()
         #expect(past.point.time == time && past.accessTime == rig.now && contents.events == ["kept"])
         return (contents.rows, past.notes.joined(separator: "\n"))
@@ -97,8 +97,7 @@ import Testing
             from: identities[0].merging([key: "{}", role: "{}", tenantKey: "{}", "move/\(b)": copying]) { $1 },
             over: identities[1].merging([
                 key: nil, role: nil, tenantKey: nil, "move/\(a)": leaving, "move/\(b)": #"{"purge":true}"#,
-            ]) { $1 },
-            isMember: isMember
+            ]) { $1 }
         )
         #expect(identities[1].allSatisfy { rows[$0.key] == $0.value })
         #expect([key, role, tenantKey, "move/\(a)", "move/\(b)"].map { rows[$0] } == [nil, "{}", "{}", leaving, nil])

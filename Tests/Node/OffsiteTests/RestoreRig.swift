@@ -105,11 +105,11 @@ final class RestoreRig {
         return try #require(Set(bucket.objects.keys).subtracting(before).first)
     }
 
-    func restore(url: String = RestoreRig.url, into directory: String? = nil, isMember: Bool = false) throws
+    func restore(url: String = RestoreRig.url, into directory: String? = nil) throws
         -> OffsiteRestore
     {
         let store = configuration(directory ?? data)
-        return try OffsiteRestore(repository, url: url, store: store, isMember: isMember, reader: reader) {
+        return try OffsiteRestore(repository, url: url, store: store, reader: reader) {
             [unowned self] in said.append($0)
         }
     }

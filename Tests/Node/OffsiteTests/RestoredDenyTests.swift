@@ -17,7 +17,7 @@ import Testing
         let time = rig.now
         try rig.restart()
         try rig.write(later, event: "lost")
-        _ = try rig.restore(isMember: true).restore(until: time)
+        _ = try rig.restore().restore(until: time)
         return try rig.contents().rows
     }
 

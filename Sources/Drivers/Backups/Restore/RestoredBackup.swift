@@ -5,7 +5,7 @@ import StorePorts
 /// so it writes nothing to a bucket that has one. A row, unlike the marker of an unpromoted copy, reaches every member that may lead.
 package struct RestoredBackup: Equatable, Sendable {
     /// The state that the store was given.
-    let time: Timestamp
+    package let time: Timestamp
     let restoredAt: Timestamp
 
     /// Rows below `leader/` are not encrypted, also in version 0.2.0.

@@ -13,6 +13,8 @@ package final class NodeAdaptation {
     private let warn: (String) -> Void
     /// The rows as they were last handled. A follower calls this after every poll.
     private var seen: [String: [UInt8]] = [:]
+    /// The ``StoredIdentities/version(in:)`` that the file has got.
+    private var writtenIdentities: [[UInt8]?] = []
     private var usableKey: [UInt8]?
 
     /// `wrapped` is the form of the store key that has opened the bucket, if any. `opens` tries the node's root keys.
@@ -27,7 +29,8 @@ package final class NodeAdaptation {
 
     /// Updates the files, and returns the changes for the store.
     package func settle(_ store: StandbyStore) throws -> [ConfigurationChange] {
-        if node.cellMembers == nil { try updateIdentityFile(from: store) } else { try updateFiles(from: store) }
+        if node.cellMembers != nil { try updateKeyRing(from: store) }
+        try updateIdentityFile(from: store)
         return try [rootKey(in: store), enrollment(in: store)].compactMap { $0 }
     }
 
@@ -39,33 +42,30 @@ package final class NodeAdaptation {
         value.map { seen.updateValue($0, forKey: key) != $0 } ?? false
     }
 
-    /// A failure is an error, because a single node would start with the former keys.
+    /// Gives the identity file the latest identities of the store, whether a cell or a single node has used that last.
+    ///
+    /// A failure is an error unless a member finds them in the rows of its cell, because the node would start with former keys.
     package func updateIdentityFile(from store: StandbyStore) throws {
-        guard let file = node.identities?.file, let text = try row(IdentityMirror.row, in: store),
-            (try? TextFile.read(file)) != String(decoding: text, as: UTF8.self)
-        else { return }
-        let identities: IdentityFile = try CanonicalJSON.decode(text)
-        guard (try? IdentityFile.load(file)) != identities else { return }
-        try IdentityFile.replace(file, with: identities, keeping: file + ".before-restore")
+        let version: [[UInt8]?] = try StoredIdentities.version(in: store)
+        guard let file = node.identities?.file, version != writtenIdentities else { return }
+        let identities: StoredIdentities = try StoredIdentities(in: store)
+        do {
+            try identities.write(to: file)
+            writtenIdentities = version
+        } catch  where node.cellMembers != nil && !identities.isMirrored {
+            guard isNews("identities", Array("\(error)".utf8)) else { return }
+            warn("the cell will ignore changes of tenants and keys until it has started: \(error)")
+        }
     }
 
-    /// A restored cell takes its key ring from the file, and accepts edits only of the identities in its store.
-    private func updateFiles(from store: StandbyStore) throws {
+    /// A restored cell takes its key ring from the file.
+    private func updateKeyRing(from store: StandbyStore) throws {
         let ringKey = "cell-state/entry/" + EntryKind.ringKey
         if let path = node.cluster?.gossip?.keyRing, let text = try row(ringKey, in: store) {
             let ring = try GossipKeyRing(String(decoding: text, as: UTF8.self))
             if isNews(ringKey, text), (try? GossipKeyRing.load(path)) != ring {
                 do { try ring.save(path) } catch { warn("other cells may not accept the gossip key: \(error)") }
             }
-        }
-        guard let file = node.identities?.file, let version = try row("identity/version", in: store),
-            IdentityFile.cellVersion(ofFile: file) != String(decoding: version, as: UTF8.self)
-        else { return }
-        do {
-            _ = try IdentityFile.restore(file, from: store.stateRows(), keeping: file + ".before-restore")
-        } catch {
-            guard isNews("identities", Array("\(error)".utf8)) else { return }
-            warn("the cell will ignore changes of tenants and keys until it has started: \(error)")
         }
     }
 

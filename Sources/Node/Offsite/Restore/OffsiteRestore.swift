@@ -36,18 +36,17 @@ package final class OffsiteRestore {
     /// The time up to which the copy has identities, keys and revocations; nil if that is its recovery point.
     package var accessTime: Timestamp? { directory.marker.access?.time }
 
-    /// `isMember` is false for a single node. `say` gets progress and warnings.
+    /// `say` gets progress and warnings.
     package init(
         _ repository: Repository,
         url: String,
         store: EmbeddedStoreConfiguration,
-        isMember: Bool,
         reader: OfflineReader,
         lock: PromotionLock? = nil,
         say: @escaping (String) -> Void
     ) throws {
         (self.repository, configuration, self.say) = (repository, store, say)
-        rules = RestoreRules(isMember: isMember, reader: reader)
+        rules = RestoreRules(reader: reader)
         directory = try RestoreDirectory(store.directory, url: url, lock: lock)
     }
 
