@@ -96,6 +96,7 @@ final class CellPeerHandler: HTTPStreamHandler {
             routes.handle(request, reply)
         case StateRequest.listsPath: state?.acceptLists(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
+        case ReloadPreview.path: state?.planReload(request.body, reply)
         case SupersededProcess.path: supersession?.take(request.body, reply)
         case BucketTrial.path: state?.tryBucket(request.body, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)

@@ -16,8 +16,14 @@ extension CellStateEndpoints {
         let own = NIOLoopBound(self, eventLoop: shard)
         let endpoints: SettingsEndpoints = SettingsEndpoints(on: shard) {
             try await service.withState { try $0.settingsSnapshot() }
-        } write: { command, author in
-            let outcome: SettingsOutcome = try await service.withState { try $0.run(command, by: author) }
+        } plan: { command in
+            try await service.withState { state in
+                try command.map { try state.plan($0) } ?? state.plan(state.preview(overwrites: false))
+            }
+        } write: { command, author, isConfirmed in
+            let outcome: SettingsOutcome = try await service.withState {
+                try $0.run(command, by: author, isConfirmed: isConfirmed)
+            }
             // A hand-over waits for the response to this request.
             if !outcome.pending.isEmpty { shard.execute { own.value.restartRole() } }
             return outcome
@@ -26,6 +32,46 @@ extension CellStateEndpoints {
             return try await shard.flatSubmit { own.value.askMembers(body) }.get()
         }
         endpoints.serve(admin.routes) { [weak admin] in admin?.encryption?.keys.status.key }
+    }
+
+    /// Responds with what a reload of this member would do. The leader makes the plan.
+    func previewReload(overwrites: Bool, isLeader: Bool, _ reply: AdminReply<PlanView>) {
+        guard !isLeader else {
+            return withState({ PlanView(try $0.plan($0.preview(overwrites: overwrites))) }, then: reply.conclude)
+        }
+        withState { state in
+            Array(try CanonicalJSON.encode(state.preview(overwrites: overwrites)).utf8)
+        } then: { [self] body in
+            setup.shard.makeCompletedFuture(body).assumeIsolated()
+                .flatMap { [self] in sendToLeader($0, path: ReloadPreview.path) }
+                .whenComplete { result in
+                    switch result {
+                    case .success(let leader): reply.relay(Self.response(relaying: leader))
+                    case .failure(let error): reply.refuse((error as? AdminRefusal)?.text ?? "\(error)", status: 503)
+                    }
+                }
+        }
+    }
+
+    private static func response(relaying leader: PeerReply) -> HTTPResponse {
+        guard let object = JSONObject(untrusted: leader.body) else {
+            let status: Int = leader.status == 404 ? 404 : 503
+            return AdminRefusal("the leader responds with status \(leader.status)", status: status).response
+        }
+        return AdminResponse.json(object, status: leader.status)
+    }
+
+    /// Responds to a standby's ``ReloadPreview``. The caller has checked the member's certificate.
+    func planReload(_ body: [UInt8], _ reply: any HTTPReply) {
+        withState { state in
+            PlanView(try state.plan(CanonicalJSON.decode(body) as ReloadPreview))
+        } then: { result in
+            switch result {
+            case .success(let view): reply.send(view.response)
+            case .failure(let error):
+                reply.send((error as? AdminRefusal ?? AdminRefusal("\(error)", status: 503)).response)
+            }
+        }
     }
 
     private func askMembers(_ trial: [UInt8]) -> EventLoopFuture<[SettingsChangeView.Member]> {

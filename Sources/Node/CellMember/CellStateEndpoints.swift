@@ -29,12 +29,12 @@ final class CellStateEndpoints {
         links = try setup.makeLinks(on: setup.shard, settings)
     }
 
-    func sendToLeader(_ body: [UInt8]) -> EventLoopFuture<PeerReply> {
+    func sendToLeader(_ body: [UInt8], path: String = StateRequest.path) -> EventLoopFuture<PeerReply> {
         guard let leader = relay.active else {
             return setup.shard.makeFailedFuture(StateFailure.unavailable("the cell has no leader"))
         }
         let reply = setup.shard.makePromise(of: PeerReply.self)
-        links.exchange(body, path: StateRequest.path, with: leader, timeout: .seconds(60)) {
+        links.exchange(body, path: path, with: leader, timeout: .seconds(60)) {
             reply.completeWith($0.mapError { $0 })
         }
         return reply.futureResult
@@ -81,7 +81,7 @@ final class CellStateEndpoints {
         admin.reloads.last = lastReport
         serveSettings(admin)
         admin.tenants.keeper = self
-        admin.reloads.start = { [weak self] in self?.reload(overwrites: false, completion: $0) ?? false }
+        admin.reloads.run = { [weak self] in self?.reload(overwrites: false, isConfirmed: $0, completion: $1) ?? false }
         admin.clusterEndpoints?.changeSharedRing = { [weak self] change, completion in
             self?.withState({ try $0.changeRing(change) }, then: completion)
         }
@@ -90,34 +90,45 @@ final class CellStateEndpoints {
     /// Adds the admin routes that are about this member's files.
     func serve(_ routes: AdminDispatcher, isLeader: @escaping () -> Bool) {
         routes.serve(\.cellState, describe)
+        routes.serve(\.process) { [setup] in $1.send(try ProcessView(setup.configuration)) }
+        routes.serve(\.previewSettings, if: { $0 != nil && $0?.name == nil }) { [self] input, reply in
+            let node: String = setup.configuration.node
+            guard try input.command() == nil, input.overwriteFrom ?? node == node else {
+                return reply.refuse("overwriteFrom must name the member that responds, \(node)")
+            }
+            previewReload(overwrites: input.overwriteFrom != nil, isLeader: isLeader(), reply)
+        }
         routes.serve(\.reload, if: { $0 != nil && ($0?.overwriteFrom != nil || !isLeader()) }) { [self] input, reply in
             let (named, node) = (input.overwriteFrom, setup.configuration.node)
             guard named == nil || named?.string == node else {
                 return reply.refuse("overwriteFrom must name the member that responds, \(node)")
             }
-            if isLeader() { return reload(overwrites: true, after: nil, reply) }
+            if isLeader() { return reload(input, after: nil, reply) }
             // The leader goes first: it authorizes the caller too, and reads its own files.
-            let next = LeaderReply { [self] in reload(overwrites: named != nil, after: $0, reply) }
-            relay.pass(reply.head, from: .admin, next)
+            let next = LeaderReply { [self] in reload(input, after: $0, reply) }
+            var request: HTTPRequest = reply.head
+            if input.confirmed == true { request.body = JSONValue.object(["confirmed": .bool(true)]).bytes }
+            relay.pass(request, from: .admin, next)
         }
     }
 
-    private func reload(overwrites: Bool, after leader: HTTPResponse?, _ reply: AdminReply<ReloadView>) {
+    private func reload(_ input: ReloadInput, after leader: HTTPResponse?, _ reply: AdminReply<ReloadView>) {
         if let leader, leader.status != 200 {
             // Users and certificates can be revoked on a standby whose leader is away or has other users.
             withState({ $0.reloadOwnSettings() }, then: { _ in reply.relay(leader) })
             return
         }
         let side = SideWork(eventLoop: setup.shard)
-        let isQueued = reload(overwrites: overwrites) { report in
+        let isQueued = reload(overwrites: input.overwriteFrom != nil, isConfirmed: input.confirmed == true) { report in
+            if let text = report.unconfirmed { return reply.refuse(text, status: TrustRefusal.unconfirmedStatus) }
             reply.send(on: side) { report.adding(leader: leader).view }
         }
         if !isQueued { reply.refuse(ReloadEndpoint.busy) }
     }
 
-    private func reload(overwrites: Bool, completion: @escaping (ReloadReport) -> Void) -> Bool {
+    private func reload(overwrites: Bool, isConfirmed: Bool, completion: @escaping (ReloadReport) -> Void) -> Bool {
         let completion = NIOLoopBound(completion, eventLoop: setup.shard)
-        return service?.reload(overwrites: overwrites) { [shard = setup.shard] report in
+        return service?.reload(overwrites: overwrites, isConfirmed: isConfirmed) { [shard = setup.shard] report in
             shard.execute { completion.value(report) }
         } ?? false
     }

@@ -21,7 +21,12 @@ final class LeaderReturn {
     /// In a group, it changes with the members.
     private var preferred: String?
     /// Why the preferred member does not lead; nil if it does, or if there is none.
-    private(set) var obstacle: String?
+    private(set) var obstacle: String? {
+        didSet { if obstacle != oldValue { obstacleSince = core.router.now } }
+    }
+    private var obstacleSince: Timestamp = .zero
+    /// Covers the interval of the checks and the handover itself.
+    private static let returnMargin: Duration = .seconds(2)
 
     init(_ setup: CellSetup, _ core: NodeCore, _ control: CellNodeControl, entry: ConfigurationEntry?) {
         (self.setup, self.core, self.control) = (setup, core, control)
@@ -43,10 +48,19 @@ final class LeaderReturn {
     }
 
     var findings: [Finding] {
-        guard let obstacle, let preferred else { return [] }
+        guard let obstacle, let preferred, !isReturning else { return [] }
         let problem = "\(setup.configuration.node) leads instead of \(preferred): \(obstacle)"
         let remedy = "Run `busbar cell hand-over \(preferred)` when that member is ready."
         return [Finding(.warning, "leader", setup.configuration.cell, problem, remedy: remedy)]
+    }
+
+    /// Whether all is well, and only the usual delay has not passed yet.
+    private var isReturning: Bool {
+        let status: CellStatus = control.status
+        return !policy.record.isHeld && activity == nil
+            && status.members.contains { $0.member.name == preferred && $0.isPreferred }
+            && status.members.allSatisfy { status.objection(to: $0) == nil }
+            && core.router.now - obstacleSince < setup.member.members.returnDelay + Self.returnMargin
     }
 
     /// What a handover would interrupt.

@@ -1,7 +1,9 @@
 import AdminAPI
 import ArgumentParser
 import CellMember
+import EventModel
 import Foundation
+import NodeCluster
 import NodeSettings
 import NodeSupport
 import Replication
@@ -42,7 +44,7 @@ struct SetAddressCommand: ScopedCommand {
     @Flag(help: "Restart the systemd unit busbar@NAME when that is needed.")
     var restart: Bool = false
 
-    @Flag(help: "Do not ask before a name is removed.")
+    @Flag(help: "Do not ask before a name is removed, or about an address that this machine lacks.")
     var yes: Bool = false
 
     @Option(help: "How many seconds to wait for the change.")
@@ -69,21 +71,103 @@ struct SetAddressCommand: ScopedCommand {
     }
 
     func run() async throws {
-        try confirm()
+        try confirm(files: address == nil ? [] : [try TenantFiles.path(node.config)])
         try await change()
     }
 
     func run(in group: LocalGroup) async throws {
-        try confirm()
+        try confirm(files: group.cells.map(\.file))
         try await group.each { try await on($0).change() }
     }
 
-    private func confirm() throws {
-        guard !removeName.isEmpty else { return }
-        let lines: [String] = removeName.map {
-            "Clients that connect to \($0) will refuse the cell's certificate, and edges will no longer look for the cell there."
+    /// Plans the change for the nodes of all these files, before any of them changes.
+    private func confirm(files: [String]) throws {
+        var plan: ChangePlan = ChangePlan()
+        plan.outages = removeName.map {
+            "clients that connect to \($0) will refuse the cell's certificate, and edges will no longer look for the cell there"
         }
-        try Confirmation.ask(consequences: lines, question: "Remove these names?", yes: yes)
+        if let host = address?.canonicalHost {
+            for file in files { plan.merge(try self.plan(moving: file, to: host).make()) }
+        }
+        try Confirmation.review(plan, question: "Make this change?", yes: yes)
+    }
+
+    /// It uses the files, because a node that has moved may be stopped or have no leader.
+    private func plan(moving file: String, to host: String) throws -> AddressPlan {
+        let configured: NodeConfiguration = try Self.read(file).configuration
+        var plan: AddressPlan = AddressPlan(
+            cell: configured.cell,
+            node: configured.node,
+            host: host,
+            ipAddress: try Self.ipAddress(of: host),
+            port: configured.cluster?.peers.listener.map { UInt16(configured.cluster?.peers.advertisePort ?? $0.port) }
+        )
+        // An edge has no address, which the edit reports.
+        guard let present = configured.ownHost, configured.cluster?.uplink == nil else { return plan }
+        let earlier: PendingAddress? = try PendingAddress.read(in: configured.dataDirectory)
+        let moves: [MemberMove] = try otherMoves(of: configured, earlier: earlier?.others ?? [])
+        let neighbours: [String] =
+            try CellGroup.around(file)?.cells.filter { $0.name != configured.cell }.map(\.file) ?? []
+        for cell in try [configured] + neighbours.map({ try Self.read($0).configuration }) {
+            plan.peers += try members(of: cell, moves: moves).filter { $0.name != cell.node }.map {
+                Self.peer($0.name, of: cell.cell, at: $0.endpoint)
+            }
+        }
+        plan.isLocal = !AddressCheck.lacks(plan.ipAddress)
+        plan.isForwarded = CellFounding.ipAddress(of: present).map(AddressCheck.lacks) ?? false
+        if !plan.isLocal { plan.peers += try remotePeers(config: file, except: plan.peers.map(\.cell), of: configured) }
+        return plan
+    }
+
+    /// The members as the node last knew them, at the addresses of `moves`.
+    private func members(of configured: NodeConfiguration, moves: [MemberMove]) throws -> [CellSettings.Member] {
+        guard var settings = configured.cellMembers else { return [] }
+        if configured.remembersMembers {
+            let own: MemberMove = MemberMove(name: configured.node, host: configured.ownHost ?? "")
+            settings = try KnownMembers.applied(to: settings, in: configured.dataDirectory, moves: [own] + moves)
+        }
+        return settings.members.map { member in
+            let host: String = moves.first { $0.name == member.name }?.host ?? member.endpoint.host
+            return CellSettings.Member(
+                name: member.name,
+                endpoint: NodeEndpoint(host: host, port: member.endpoint.port)
+            )
+        }
+    }
+
+    /// The nodes of other cells on other machines, as far as the running node knows them.
+    private func remotePeers(config: String, except known: [String], of own: NodeConfiguration) throws
+        -> [AddressPlan.Peer]
+    {
+        var client: AdminClient = try client(config)
+        client.patience = 5
+        guard let view = try client.ifAvailable(\.cluster) else { return [] }
+        let gossiped: [ClusterView.Node] = view.members.filter { $0.state == "alive" }
+        return gossiped.compactMap { member in
+            guard let identity = NodeIdentity(uri: member.node), identity.cell != own.cell, identity.node != own.node,
+                !known.contains(identity.cell), let endpoint = member.peer.flatMap({ NodeEndpoint(text: $0) })
+            else { return nil }
+            return Self.peer(identity.node, of: identity.cell, at: endpoint)
+        }
+    }
+
+    private static func peer(_ node: String, of cell: String, at endpoint: NodeEndpoint) -> AddressPlan.Peer {
+        let hosts: [String] = [endpoint.host, CellFounding.ipAddress(of: endpoint.host)].compactMap {
+            $0?.canonicalHost
+        }
+        return AddressPlan.Peer(cell: cell, node: node, hosts: Set(hosts), port: endpoint.port)
+    }
+
+    private static func ipAddress(of host: String) throws -> String {
+        guard let ipAddress = CellFounding.ipAddress(of: host)?.canonicalHost else {
+            throw JoinFailure("\(host) does not resolve here, or only to a loopback address")
+        }
+        return ipAddress
+    }
+
+    private static func read(_ file: String) throws -> ConfigurationFile.Reading {
+        let environment: [String: String] = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
+        return try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
     }
 
     private func change() async throws {
@@ -121,9 +205,7 @@ struct SetAddressCommand: ScopedCommand {
 
     /// Records the change and edits the configuration, unless an earlier command has. Returns the former configuration.
     private func begin(moving file: String, to host: String) throws -> NodeConfiguration {
-        guard let ipAddress = CellFounding.ipAddress(of: host)?.canonicalHost else {
-            throw JoinFailure("\(host) does not resolve here, or only to a loopback address")
-        }
+        let ipAddress: String = try Self.ipAddress(of: host)
         let environment: [String: String] = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
         let text: String = try ConfigurationFile.text(file)
         let reading: ConfigurationFile.Reading = try ConfigurationFile.read(text, file: file, environment: environment)
@@ -146,11 +228,6 @@ struct SetAddressCommand: ScopedCommand {
         }
         try edit.check(against: reading, file: file, environment: environment)
         if edit.text != text { try requireUpgradedMembers(config: file) }
-        if AddressCheck.lacks(ipAddress) {
-            StandardStreams.say(
-                "Warning: \(ipAddress) is no address of this machine. Unless it is forwarded here, as by NAT, run the command with the right one."
-            )
-        }
         let former: [String] = Set(edit.former + (earlier?.former ?? [])).subtracting([host, ipAddress]).sorted()
         try PendingAddress(host: host, ipAddress: ipAddress, former: former, others: others).write(
             in: configured.dataDirectory

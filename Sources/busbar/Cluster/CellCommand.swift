@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
+import NodeSettings
 import NodeSupport
 import Replication
 
@@ -10,7 +11,7 @@ struct CellCommand: AsyncParsableCommand {
         abstract: "Inspect and change a cell's members and leader.",
         subcommands: [
             Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, MayRestartCommand.self,
-            GoAloneCommand.self,
+            RestartCommand.self, GoAloneCommand.self,
             RevokeTokenCommand.self, RevokeNodeCommand.self, RegistryCommand.self, GatewayCommand.self,
             SetAddressCommand.self, RetireCommand.self, ForcePurge.self,
         ]
@@ -93,7 +94,18 @@ struct CellCommand: AsyncParsableCommand {
 
         @OptionGroup var node: AdminOptions
 
-        func run() async throws { try CellCommand.change(.with { $0.remove = name }, node) }
+        func run() async throws {
+            if let view = try node.client().ifAvailable(\.members) {
+                try review(ChangePlan(removing: name, from: view))
+            }
+            try remove()
+        }
+
+        func review(_ plan: ChangePlan) throws {
+            try Confirmation.review(plan, question: "Remove \(name)?", yes: false)
+        }
+
+        func remove() throws { try CellCommand.change(.with { $0.remove = name }, node) }
     }
 
     struct HandOver: ScopedCommand {

@@ -174,7 +174,11 @@ struct RevokeNodeCommand: AsyncParsableCommand {
         do {
             print(try client.call(\.revokeNode, input).text)
         } catch let outage as AdminClient.Unconfirmed {
-            try Confirmation.ask(consequences: [outage.description], question: "Revoke \(name)?", yes: yes)
+            var plan: ChangePlan = ChangePlan()
+            plan.outages = [
+                outage.description.hasSuffix(".") ? String(outage.description.dropLast()) : outage.description
+            ]
+            try Confirmation.review(plan, question: "Revoke \(name)?", yes: yes)
             input.confirmed = true
             print(try client.call(\.revokeNode, input).text)
         }

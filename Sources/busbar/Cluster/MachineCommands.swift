@@ -62,11 +62,16 @@ extension CellCommand.Remove {
                     + "or stop it. Nothing was changed."
             )
         }
+        var plan: ChangePlan = ChangePlan()
+        for answer in answers.found {
+            if let found = member(answer.value) { plan.merge(ChangePlan(removing: found, from: answer.value)) }
+        }
+        try review(plan)
         try await group.each { cell in
             guard let found = member(try cell.client().call(\.members)) else { return print("\(name) is no member.") }
             var command: Self = on(cell)
             command.name = found
-            try await command.run()
+            try command.remove()
         }
     }
 }

@@ -69,18 +69,7 @@ struct GatewayCommand: ScopedCommand {
 
     func run() async throws {
         let client: AdminClient = try node.client()
-        let group: [String] = try (node.config.map(CellGroup.around) ?? CellGroup.local())?.names ?? []
-        if revoke, group.count > 1, group.contains(cell) {
-            throw AdminClient.Failure(description: GroupSettings.gatewaysNeeded)
-        }
-        if !revoke, !group.contains(cell) { try confirmJoiningGroup(client) }
-        if revoke, try client.call(\.registry).entries.contains(where: { $0.name == cell && $0.isGateway }) {
-            try Confirmation.ask(
-                consequences: ["Clients that call \(cell) for the accounts of other cells will be refused."],
-                question: "End the grant?",
-                yes: yes
-            )
-        }
+        try Confirmation.review(plan(client), question: revoke ? "End the grant?" : "Give the grant?", yes: yes)
         let input: GatewayInput = try .with {
             $0.cell = cell
             $0.revoke = revoke ? true : nil
@@ -101,15 +90,30 @@ struct GatewayCommand: ScopedCommand {
         )
     }
 
-    /// The issuer takes a gateway with such a name for a cell of its own group.
-    private func confirmJoiningGroup(_ client: AdminClient) throws {
-        guard cell.dropLast().hasSuffix("-"),
+    /// Throws for a revocation in a cell of the group, whose shared port could never work without the grant.
+    private func plan(_ client: AdminClient) throws -> ChangePlan {
+        // With --admin, this machine may lack the files. While the group grows, the files know more than the node.
+        let written: [String] = try (node.config.map(CellGroup.around) ?? CellGroup.local())?.names ?? []
+        let group: Set<String> = Set(written).union(try client.ifAvailable(\.cell)?.group ?? [])
+        if revoke, group.count > 1, group.contains(cell) {
+            throw AdminClient.Failure(description: GroupSettings.gatewaysNeeded)
+        }
+        var plan: ChangePlan = ChangePlan()
+        if revoke {
+            if try client.call(\.registry).entries.contains(where: { $0.name == cell && $0.isGateway }) {
+                plan.outages.append("clients that call \(cell) for the accounts of other cells will be refused")
+            }
+        } else if !group.contains(cell), cell.dropLast().hasSuffix("-"),
             let issuer = try client.call(\.registry).entries.first(where: { $0.role == .issuer }),
             GroupNames.further(than: issuer.name).contains(cell)
-        else { return }
-        let consequence: String =
-            "By its name, \(cell) will count as a cell of the group of \(issuer.name). It can then get certificates for the "
-            + "group's hosts, add accounts to any organization, and take removed accounts."
-        try Confirmation.ask(consequences: [consequence], question: "Give the grant?", yes: yes)
+        {
+            // The issuer takes a gateway with such a name for a cell of its own group.
+            plan.missing.append(
+                "`busbar cluster grow` has not founded \(cell), but by its name it will count as a cell of the group of "
+                    + "\(issuer.name). It can then get certificates for the group's hosts, add accounts to any "
+                    + "organization, and take removed accounts"
+            )
+        }
+        return plan
     }
 }

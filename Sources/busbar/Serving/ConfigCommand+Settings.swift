@@ -7,7 +7,8 @@ import NodeSupport
 extension ConfigCommand {
     private static let applying: String = """
         The change is in force when the command returns. For a setting that a node reads only when it begins to serve, the \
-        leader hands over, and a node without a standby begins anew while its clients wait. A single node also reloads its files.
+        leader hands over, and a node without a standby begins anew while its clients wait. A single node also reloads its files. \
+        If tenants would lose service or data, the command says so and asks first.
         """
 
     struct Get: ScopedCommand {
@@ -73,26 +74,17 @@ extension ConfigCommand {
         @Argument(help: "Its value in YAML or JSON, such as 100 or '[us-east-1]'. A list is replaced as a whole.")
         var value: String
 
+        @Flag(help: "Do not ask before a change that causes an outage or a loss.")
+        var yes: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run(in group: LocalGroup) async throws {
-            let value: JSONValue = try SettingText.parse(value)
-            let cells: [GroupCell] = try ConfigCommand.cells(changing: name, in: group)
-            try await group.each(nil, output: groupOutput) { try await on($0).store(value) }
-            try NetworkCommand.advise(on: name, value) { try cells.map { try $0.client() } }
+            try await ConfigCommand.change(name, to: SettingText.parse(value), in: group, yes: yes)
         }
 
         func run() async throws {
-            let value: JSONValue = try SettingText.parse(value)
-            try await store(value)
-            try NetworkCommand.advise(on: name, value) { [try node.client()] }
-        }
-
-        private func store(_ value: JSONValue) async throws {
-            var input: SetInput = try .with { $0.name = name }
-            input.value = value
-            let client: AdminClient = try node.client()
-            try await finish(try client.call(\.setSetting, input), name, client)
+            try await ConfigCommand.change(name, to: SettingText.parse(value), at: node.client(), yes: yes)
         }
     }
 
@@ -107,16 +99,16 @@ extension ConfigCommand {
         @Argument(help: "The setting, such as quotas.queues.")
         var name: String
 
+        @Flag(help: "Do not ask before a change that causes an outage or a loss.")
+        var yes: Bool = false
+
         @OptionGroup var node: AdminOptions
 
-        func cells(in group: LocalGroup) throws -> [GroupCell] {
-            try ConfigCommand.cells(changing: name, in: group)
+        func run(in group: LocalGroup) async throws {
+            try await ConfigCommand.change(name, to: nil, in: group, yes: yes)
         }
 
-        func run() async throws {
-            let client: AdminClient = try node.client()
-            try await finish(try client.call(\.unsetSetting, .with { $0.name = name }), name, client)
-        }
+        func run() async throws { try await ConfigCommand.change(name, to: nil, at: node.client(), yes: yes) }
     }
 
     struct History: ScopedCommand {
@@ -156,6 +148,26 @@ extension ConfigCommand {
         }
     }
 
+    /// Sets a setting in one cell, or unsets it for a value of nil.
+    static func change(_ name: String, to value: JSONValue?, at client: AdminClient, yes: Bool) async throws {
+        let review: SettingsReview = try SettingsReview(setting: name, to: value, at: [client])
+        try review.confirm(yes: yes)
+        try await finish(try review.store(value, as: name, at: client), name, client)
+        if let value { try NetworkCommand.advise(on: name, value) { [client] } }
+    }
+
+    /// The same in all cells of a group.
+    static func change(_ name: String, to value: JSONValue?, in group: LocalGroup, yes: Bool) async throws {
+        let clients: [AdminClient] = try cells(changing: name, in: group).map { try $0.client() }
+        let review: SettingsReview = try SettingsReview(setting: name, to: value, at: clients)
+        try review.confirm(yes: yes)
+        try await group.each { cell in
+            let client: AdminClient = try cell.client()
+            try await finish(try review.store(value, as: name, at: client), name, client)
+        }
+        if let value { try NetworkCommand.advise(on: name, value) { clients } }
+    }
+
     /// All cells of a group, if all can take a change now. Otherwise they would drift apart.
     static func cells(changing name: String, in group: LocalGroup) throws -> [GroupCell] {
         guard name != "offsite", name != "offsite.url" else {
@@ -166,7 +178,7 @@ extension ConfigCommand {
     }
 
     /// Waits until the node uses a stored change.
-    static func finish(_ view: SettingsChangeView, _ name: String, _ client: AdminClient) async throws {
+    private static func finish(_ view: SettingsChangeView, _ name: String, _ client: AdminClient) async throws {
         for warning in view.warnings { StandardStreams.say("warning: \(warning)") }
         guard !view.pending.isEmpty else {
             return print(view.changed.isEmpty ? "\(name) has this value already." : "\(name) is changed, and in force.")

@@ -1,7 +1,9 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
+import Glibc
 import NodeSupport
+import Trust
 
 extension ConfigCommand {
     struct Reload: ScopedCommand {
@@ -11,7 +13,7 @@ extension ConfigCommand {
             abstract: "Reload a running node's files, and print the result.",
             discussion: """
                 Like SIGHUP, it applies valid changes and reports invalid ones. The exit status is 1 when something \
-                was refused.
+                was refused. If tenants would lose service or data by a shared setting, it says so and asks first.
 
                 Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, \
                 revocation lists and delivery settings act on the cell; all other settings act on their node. In a cell \
@@ -27,11 +29,35 @@ extension ConfigCommand {
         @Flag(help: "Replace the cell's settings and declared accounts with those of this member's configuration file.")
         var overwrite: Bool = false
 
+        @Flag(help: "Do not ask before a change that causes an outage or a loss.")
+        var yes: Bool = false
+
         var groupOutput: GroupOutput { json ? .json : .text }
 
+        func run(in group: LocalGroup) async throws {
+            let review: SettingsReview = try review(at: group.cells.map { try $0.client() })
+            try await group.each(nil, output: groupOutput) { try reload($0.client(), after: review) }
+        }
+
         func run() async throws {
-            let client = try node.client()
+            let client: AdminClient = try node.client()
+            try reload(client, after: review(at: [client]))
+        }
+
+        private func review(at clients: [AdminClient]) throws -> SettingsReview {
+            let review: SettingsReview = try SettingsReview(reloading: clients, overwrites: overwrite)
+            guard yes || overwrite || isatty(STDIN_FILENO) == 1 else {
+                // A script's reload must still revoke keys. The cell holds back the harmful settings, and reports them as refused.
+                for line in review.plan.lines { StandardStreams.say(line) }
+                return SettingsReview()
+            }
+            try review.confirm(yes: yes)
+            return review
+        }
+
+        private func reload(_ client: AdminClient, after review: SettingsReview) throws {
             var request = try ReloadInput(json: [:])
+            request.confirmed = review.confirmation(for: client)
             if overwrite {
                 // A member of an earlier release has no such route, and would pass the request to the leader.
                 request.overwriteFrom = .string(try client.call(\.cell).node)

@@ -11,7 +11,7 @@ struct DoctorCommand: ScopedCommand {
         discussion: scope.help(
             """
             It examines every member of the node's cell, and what the cell sees of other cells and edges. It changes nothing. \
-            The exit status is 1 if there is an error, and otherwise 0.
+            If it meets a handover or a restart, it waits for that to end. The exit status is 1 if there is an error, and otherwise 0.
             """
         )
     )
@@ -34,14 +34,21 @@ struct DoctorCommand: ScopedCommand {
         throw ValidationError("--edge takes the name of an edge, as `busbar edge list` shows it")
     }
 
-    func run() async throws { try show(examine(node.client())) }
+    func run() async throws {
+        let client: AdminClient = try node.client()
+        try show(await settled(asking: { [client] }, { try examine(client) }))
+    }
 
     func run(in group: LocalGroup) async throws {
         guard edge == nil else { return try await run(on: group.first) }
         CommandScope.announce("cells \(group.names.joined(separator: ", "))")
-        let answers: GroupAnswers<Diagnosis> = group.ask { try examine($0.client()) }
-        var whole: Diagnosis = GroupDiagnosis.joined(answers.found, names: group.names)
-        whole.findings += answers.failed.map {
+        var failed: [GroupAnswers<Diagnosis>.Fault] = []
+        var whole: Diagnosis = try await settled(asking: { group.ask { try $0.client() }.found.map(\.value) }) {
+            let answers: GroupAnswers<Diagnosis> = group.ask { try examine($0.client()) }
+            failed = answers.failed
+            return GroupDiagnosis.joined(answers.found, names: group.names)
+        }
+        whole.findings += failed.map {
             let remedy: String = "Check this machine's files of the cell, or run the command on another machine."
             return Finding(.error, "node", $0.cell, "\($0.error)", remedy: remedy)
         }
@@ -58,6 +65,33 @@ struct DoctorCommand: ScopedCommand {
         whole.findings += GroupDiagnosis.gaps(members.found.map(\.value).filter { !$0.members.isEmpty })
         whole.findings.sort { $0.severity == .error && $1.severity != .error }
         try show(whole)
+    }
+
+    /// Repeats an examination while its findings may be those of a handover or a restart.
+    private func settled(asking clients: () -> [AdminClient], _ examine: () throws -> Diagnosis) async throws
+        -> Diagnosis
+    {
+        var watch: DiagnosisWatch = DiagnosisWatch()
+        let start: ContinuousClock.Instant = .now
+        while true {
+            let diagnosis: Diagnosis = try examine()
+            guard edge == nil, !diagnosis.findings.isEmpty else { return diagnosis }
+            let leaders: DiagnosisWatch.Leaders = DiagnosisWatch.Leaders(try clients().compactMap(Self.leaderView))
+            guard watch.isUnsettled(diagnosis.findings, leaders, after: .now - start) else { return diagnosis }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Nil without a leader, for which a standby would hold the request.
+    private static func leaderView(_ client: AdminClient) throws -> CellView? {
+        var quick: AdminClient = client
+        quick.patience = 2
+        do {
+            return try quick.ifAvailable(\.cell)?.active == nil ? nil : quick.ifAvailable(\.members)
+        } catch is AdminClient.Denied {
+            // The examination has reported that.
+            return nil
+        }
     }
 
     private func examine(_ client: AdminClient) throws -> Diagnosis {

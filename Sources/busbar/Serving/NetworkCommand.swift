@@ -5,6 +5,7 @@ import EventModel
 import NodeSettings
 import NodeSupport
 
+/// Granting and withdrawing is what these commands are for, so they print their plan and do not ask.
 struct NetworkCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "network",
@@ -58,26 +59,11 @@ struct NetworkCommand: ParsableCommand {
 
         /// The file may be a pipe, so it is read once for all cells.
         func run(in group: LocalGroup) async throws {
-            let value: JSONValue = try value()
-            _ = try ConfigCommand.cells(changing: NetworkRule.section, in: group)
-            try await group.each(nil, output: groupOutput) { try await on($0).store(value) }
-            try NetworkCommand.advise(on: NetworkCommand.setting(name), value) {
-                try group.cells.map { try $0.client() }
-            }
+            try await ConfigCommand.change(NetworkCommand.setting(name), to: value(), in: group, yes: true)
         }
 
         func run() async throws {
-            let value: JSONValue = try value()
-            try await store(value)
-            try NetworkCommand.advise(on: NetworkCommand.setting(name), value) { [try node.client()] }
-        }
-
-        private func store(_ value: JSONValue) async throws {
-            let setting: String = NetworkCommand.setting(name)
-            var input: SetInput = try .with { $0.name = setting }
-            input.value = value
-            let client: AdminClient = try node.client()
-            try await ConfigCommand.finish(try client.call(\.setSetting, input), setting, client)
+            try await ConfigCommand.change(NetworkCommand.setting(name), to: value(), at: node.client(), yes: true)
         }
 
         private func value() throws -> JSONValue {
@@ -121,7 +107,9 @@ struct NetworkCommand: ParsableCommand {
         func run() async throws {
             let setting: String = NetworkCommand.setting(name)
             let client: AdminClient = try node.client()
-            let view: SettingsChangeView = try client.call(\.unsetSetting, .with { $0.name = setting })
+            let review: SettingsReview = try SettingsReview(setting: setting, to: nil, at: [client])
+            try review.confirm(yes: true)
+            let view: SettingsChangeView = try review.store(nil, as: setting, at: client)
             print(view.changed.isEmpty ? "There is no \(setting); nothing is changed." : "\(setting) is removed.")
         }
     }

@@ -30,7 +30,7 @@ import Testing
     @Test func eachChangeLeavesOneRecordOfItsInput() throws {
         let questions = [
             "/console/session", "/overview", "/policy/explain", "/policy/simulate", "/archives/export", "/tail",
-            "/moves/check", "/fleet/previews", "/rotations/previews", "/guardrails/dry-run",
+            "/moves/check", "/fleet/previews", "/rotations/previews", "/guardrails/dry-run", "/config/previews",
         ]
         let drain = #"{"drain":true}"#
         let changes = [

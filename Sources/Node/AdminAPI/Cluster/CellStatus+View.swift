@@ -3,6 +3,7 @@ import EventModel
 import Replication
 import SansIO
 import StorePorts
+import TLS
 
 extension MemberProblem {
     /// What the operator does about it.
@@ -40,6 +41,7 @@ extension CellStatus {
         )
         if case .active(let term) = role { view.term = Int(term) }
         (view.obstacle, view.upgrade, view.spareMembers) = (obstacle, upgrade, spareMembers)
+        view.leadingSeconds = activeSince.map { Int(max(0, Uptime.system().milliseconds - $0) / 1_000) }
         view.logSince = logSince.map { CivilTime($0).iso8601 }
         return view
     }

@@ -22,7 +22,8 @@ package struct CellView: AdminView {
         package var role: Role
         package var lastIndex, missingEntries: Int?
         package var preferred: Bool?
-        var format, silentSeconds: Int?
+        var format: Int?
+        package var silentSeconds: Int?
         package var trouble: String?
         package var unfit: [Problem]?
         var clockAheadMilliseconds: Int?
@@ -42,6 +43,8 @@ package struct CellView: AdminView {
     package var draining, serving: Bool?
     /// The cells among which this node has divided its machine; nil outside of a group.
     package var group: [String]?
+    /// How long this member has been the leader; nil on a standby.
+    package var leadingSeconds: Int?
 }
 
 package struct CellStateView: AdminView {

@@ -118,6 +118,8 @@ package struct ReloadInput: AdminBody {
     package static let usage: String = "a reload is a POST with application/json"
     /// The name of the member whose files replace the state of the cell.
     package var overwriteFrom: JSONValue?
+    /// Whether to apply changes that cause an outage or a loss.
+    package var confirmed: Bool?
 
     package static func object(in request: HTTPRequest) -> JSONObject? {
         request.header("content-type") == "application/json" ? request.jsonBody ?? [:] : nil

@@ -26,10 +26,11 @@ package struct SettingsHistoryView: AdminView {
 }
 
 package struct SetInput: AdminBody {
-    package static let usage: String = usage(#"{"name": NAME, "value": VALUE}"#)
+    package static let usage: String = usage(#"{"name": NAME, "value": VALUE}, optionally with "confirmed""#)
     package static let isClosed: Bool = true
     package var name: String
     package var value: JSONValue?
+    package var confirmed: Bool?
 
     /// A value that is refused may be a secret, so the audit log has only those that cannot be one.
     mutating func hideSecrets() {
@@ -42,9 +43,49 @@ package struct SetInput: AdminBody {
 }
 
 package struct UnsetInput: AdminBody {
-    package static let usage: String = usage(#"{"name": NAME}"#)
+    package static let usage: String = usage(#"{"name": NAME}, optionally with "confirmed""#)
     package static let isClosed: Bool = true
     package var name: String
+    package var confirmed: Bool?
+}
+
+/// Asks what `POST /config/set`, `/config/unset` or `/config/reload` would do with the same fields.
+package struct SettingsPreviewInput: AdminBody {
+    package static let usage: String = usage(
+        #"{"name": NAME, "value": VALUE}, {"name": NAME}, {"overwriteFrom": NODE} or {}"#
+    )
+    package static let isClosed: Bool = true
+    /// Nil for a reload.
+    package var name: String?
+    package var value: JSONValue?
+    package var overwriteFrom: String?
+
+    /// Nil for a reload.
+    package func command() throws -> SettingsCommand? {
+        guard name == nil ? value == nil : overwriteFrom == nil else { throw AdminRefusal(Self.usage) }
+        return name.map { .set(name: $0, value: value) }
+    }
+}
+
+/// A ``ChangePlan`` as a response.
+package struct PlanView: AdminView {
+    var outages, losses, missing, steps: [String]
+
+    package init(_ plan: ChangePlan) {
+        outages = plan.outages
+        losses = plan.losses
+        missing = plan.missing
+        steps = plan.steps
+    }
+
+    package var plan: ChangePlan {
+        var plan: ChangePlan = ChangePlan()
+        plan.outages = outages
+        plan.losses = losses
+        plan.missing = missing
+        plan.steps = steps
+        return plan
+    }
 }
 
 package struct SettingsChangeView: AdminView {

@@ -18,6 +18,8 @@ package struct ReloadReport: Equatable, Sendable {
     package var notes: [String] = []
     /// What the node becomes after this report; nil if it remains what it is.
     package var change: CellChange?
+    /// The consequences of an overwrite that is held back until it is confirmed.
+    package var unconfirmed: String?
 
     package init(
         time: Timestamp,

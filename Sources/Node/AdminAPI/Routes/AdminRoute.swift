@@ -72,9 +72,9 @@ package struct AdminRoute<Input: AdminInput, Output: AdminOutput>: AnyAdminRoute
 
 extension AdminRoutes {
     package static let shared: AdminRoutes = AdminRoutes()
-    static let all: [any AnyAdminRoute] = Mirror(reflecting: shared).children.compactMap {
-        $0.value as? any AnyAdminRoute
-    }
+    static let all: [any AnyAdminRoute] =
+        Mirror(reflecting: shared).children.compactMap { $0.value as? any AnyAdminRoute }
+        + [shared.previewSettings, shared.process]
 
     /// HEAD counts as GET.
     package static func route(of request: HTTPRequest) -> (any AnyAdminRoute)? {

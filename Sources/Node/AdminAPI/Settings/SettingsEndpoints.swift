@@ -11,22 +11,28 @@ import SansIO
 package struct SettingsEndpoints: Sendable {
     package typealias Read = @Sendable () async throws -> SettingsSnapshot
     /// Validates a command of an author, stores it, and puts it in force or begins the restart that does.
-    package typealias Write = @Sendable (SettingsCommand, String) async throws -> SettingsOutcome
+    /// A harmful one is refused unless it is confirmed.
+    package typealias Write = @Sendable (SettingsCommand, String, _ isConfirmed: Bool) async throws -> SettingsOutcome
+    /// Tells what a command would do; for nil, what a reload would do.
+    package typealias Plan = @Sendable (SettingsCommand?) async throws -> ChangePlan
     package typealias AskMembers = @Sendable (BucketTrial) async throws -> [SettingsChangeView.Member]
 
     private let eventLoop: any EventLoop
     private let read: Read
+    private let plan: Plan
     private let write: Write
     private let askMembers: AskMembers
 
     package init(
         on eventLoop: any EventLoop,
         read: @escaping Read,
+        plan: @escaping Plan,
         write: @escaping Write,
         askMembers: @escaping AskMembers = { _ in [] }
     ) {
         self.eventLoop = eventLoop
         self.read = read
+        self.plan = plan
         self.write = write
         self.askMembers = askMembers
     }
@@ -34,8 +40,12 @@ package struct SettingsEndpoints: Sendable {
     /// For a development node, and for any other until it has started.
     static func refuse(_ routes: AdminDispatcher, on eventLoop: any EventLoop, because text: String) {
         let refusal: AdminRefusal = AdminRefusal(text, status: 404)
-        SettingsEndpoints(on: eventLoop, read: { throw refusal }, write: { _, _ in throw refusal })
-            .serve(routes) { throw refusal }
+        SettingsEndpoints(on: eventLoop, read: { throw refusal }, plan: { _ in throw refusal }) { _, _, _ in
+            throw refusal
+        } askMembers: { _ in
+            throw refusal
+        }
+        .serve(routes) { throw refusal }
     }
 
     /// Called on the shard. `storeKey` gives nil while the store is not encrypted.
@@ -44,10 +54,18 @@ package struct SettingsEndpoints: Sendable {
         routes.serve(\.settingsHistory) { _, reply in respond(reply) { try await history() } }
         routes.serve(\.setSetting) { input, reply in
             guard let value = input.value else { throw AdminRefusal(SetInput.usage) }
-            run(.set(name: input.name, value: value), reply)
+            run(.set(name: input.name, value: value), isConfirmed: input.confirmed == true, reply)
         }
-        routes.serve(\.unsetSetting) { run(.set(name: $0.name, value: nil), $1) }
-        routes.serve(\.disableOffsite) { run(.disableOffsite, $1) }
+        routes.serve(\.unsetSetting) { run(.set(name: $0.name, value: nil), isConfirmed: $0.confirmed == true, $1) }
+        routes.serve(\.previewSettings) { input, reply in
+            // A member responds about its own files before this, unless it runs an earlier release.
+            guard input.overwriteFrom == nil else {
+                throw AdminRefusal("only a member can overwrite its cell", status: 404)
+            }
+            let command: SettingsCommand? = try input.command()
+            respond(reply) { PlanView(try await plan(command)) }
+        }
+        routes.serve(\.disableOffsite) { run(.disableOffsite, isConfirmed: false, $1) }
         routes.serve(\.enableOffsite) { input, reply in
             let request: OffsiteRequest = try Self.request(input)
             guard let key = try storeKey() else {
@@ -90,9 +108,9 @@ package struct SettingsEndpoints: Sendable {
         }
     }
 
-    private func run(_ command: SettingsCommand, _ reply: AdminReply<SettingsChangeView>) {
+    private func run(_ command: SettingsCommand, isConfirmed: Bool, _ reply: AdminReply<SettingsChangeView>) {
         let author: String = Self.author(reply.user)
-        respond(reply) { SettingsChangeView(try await write(command, author)) }
+        respond(reply) { SettingsChangeView(try await write(command, author, isConfirmed)) }
     }
 
     private func settings(named name: String) async throws -> SettingsView {
@@ -144,7 +162,7 @@ package struct SettingsEndpoints: Sendable {
                 status: 409
             )
         }
-        var view: SettingsChangeView = SettingsChangeView(try await write(.enableOffsite(request), author))
+        var view: SettingsChangeView = SettingsChangeView(try await write(.enableOffsite(request), author, false))
         view.warnings += leftover.map { ["an object in access-check/ cannot be deleted: \($0)"] } ?? []
         view.members = (others + [.init(name: node, ownCredentials: own.usesOwnFile)]).sorted { $0.name < $1.name }
         return view

@@ -15,6 +15,7 @@ final class CellStateService: @unchecked Sendable {
 
     private struct Reload: Sendable {
         var occasion: MemberState.Occasion
+        var isConfirmed: Bool
         var completion: @Sendable (ReloadReport) -> Void
     }
 
@@ -57,9 +58,13 @@ final class CellStateService: @unchecked Sendable {
 
     /// Queues a reload; false if too many wait.
     @discardableResult
-    func reload(overwrites: Bool = false, completion: @escaping @Sendable (ReloadReport) -> Void = { _ in }) -> Bool {
+    func reload(
+        overwrites: Bool = false,
+        isConfirmed: Bool = false,
+        completion: @escaping @Sendable (ReloadReport) -> Void = { _ in }
+    ) -> Bool {
         let result = work.continuation.yield(
-            Reload(occasion: overwrites ? .overwrite : .reload, completion: completion)
+            Reload(occasion: overwrites ? .overwrite : .reload, isConfirmed: isConfirmed, completion: completion)
         )
         if case .enqueued = result { return true }
         return false
@@ -76,7 +81,7 @@ final class CellStateService: @unchecked Sendable {
         for await reload in work.stream {
             timer?.cancel()
             if let reload {
-                let report = await ServiceManager.own.reloading { await run(reload.occasion) }
+                let report = await ServiceManager.own.reloading { await run(reload) }
                 ReloadLog.write(report, to: log)
                 finish(report)
                 reload.completion(report)
@@ -132,13 +137,14 @@ final class CellStateService: @unchecked Sendable {
         return failure
     }
 
-    private func run(_ occasion: MemberState.Occasion) async -> ReloadReport {
+    private func run(_ reload: Reload) async -> ReloadReport {
+        let occasion: MemberState.Occasion = reload.occasion
         // The files are compared with the latest state. A failure shows again below.
         _ = await poll()
         var report = ReloadReport(time: .system)
         var plan: CellChange.Plan?
         do {
-            (report, plan) = try await withState { try $0.reload(for: occasion) }
+            (report, plan) = try await withState { try $0.reload(for: occasion, isConfirmed: reload.isConfirmed) }
             let isKnown = try await withState { $0.state != nil }
             if !isKnown { _ = try await exchangeWithAnyLeader(&report) }
             let response = try await exchangeWithAnyLeader(&report)
@@ -172,7 +178,7 @@ final class CellStateService: @unchecked Sendable {
         let writeFailures: [String]
 
         init(_ member: MemberState) {
-            member.cancelOverwrite()
+            member.endReload()
             node = member.leader?.node
             differences = member.differences
             overridden = member.overridden
@@ -224,6 +230,7 @@ final class CellStateService: @unchecked Sendable {
             response = try await withState { try $0.submitOwnFiles() }
         }
         report.applied += response.verdict.applied
+        report.unconfirmed = report.unconfirmed ?? response.verdict.unconfirmed
         if !response.verdict.stale.isEmpty || !response.verdict.invalid.isEmpty {
             report.refused += try await withState { $0.refusals(in: response.verdict) }
         }

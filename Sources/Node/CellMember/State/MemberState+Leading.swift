@@ -39,7 +39,8 @@ extension MemberState {
             throw StateFailure.unavailable("the leader cannot store changes at the moment")
         }
         if let member { leader.note(request, from: member) }
-        let merge = merge(request.submission, from: member, into: former)
+        let guarded: GuardedMerge = try guardedMerge(request.submission, from: member, into: former, by: leader)
+        let merge: StateMerge = guarded.merge
         if merge.state.revision != former.revision {
             do {
                 try leader.commit(merge.state, after: former)
@@ -63,7 +64,7 @@ extension MemberState {
             ReloadLog.writeChanges(report, to: log)
         }
         let known = member == nil ? version : request.version
-        return leader.response(to: known, merge.verdict, state: merge.state, members: memberNames)
+        return leader.response(to: known, guarded.verdict, state: merge.state, members: memberNames)
     }
 
     /// Changes the cell's gossip key ring. Returns the new ring once a quorum has it.
@@ -84,7 +85,7 @@ extension MemberState {
 
     private var memberNames: [String] { board.status.members.map(\.member.name) }
 
-    private func merge(_ submission: StateSubmission, from member: String? = nil, into state: CellState) -> StateMerge {
+    func merge(_ submission: StateSubmission, from member: String? = nil, into state: CellState) -> StateMerge {
         let submissions = [standing] + (leader?.requests(of: memberNames).map(\.submission) ?? [])
         var context = StateMerge.Context(
             members: memberIDs,

@@ -1,5 +1,6 @@
 import AdminAPI
 import Consensus
+import NodeRuntime
 import NodeSettings
 import NodeSupport
 import Replication
@@ -8,7 +9,7 @@ import StorePorts
 
 /// The leader's part in the commands about settings.
 extension MemberState {
-    private static let unavailable: AdminRefusal = AdminRefusal(
+    static let unavailable: AdminRefusal = AdminRefusal(
         "the leader cannot store changes at the moment",
         status: 503
     )
@@ -19,9 +20,11 @@ extension MemberState {
     }
 
     /// Returns once a quorum has the change, and the node uses what it can change while it runs.
-    func run(_ command: SettingsCommand, by author: String) throws -> SettingsOutcome {
+    func run(_ command: SettingsCommand, by author: String, isConfirmed: Bool) throws -> SettingsOutcome {
         guard uncommitted == nil, let leader, let former = state else { throw Self.unavailable }
         var draft: SettingsDraft = try files.editor.draft(command, on: former, by: author, at: .system)
+        let plan: ChangePlan = ChangePlan(try leader.node.harms(from: former, to: draft.state), from: .command)
+        guard isConfirmed || !plan.isHarmful else { throw plan.unconfirmed }
         SharedOffsite.requireLocation(in: &draft.state)
         if draft.state.revision != former.revision {
             do {

@@ -35,6 +35,8 @@ final class MemberState {
     let log: Logger
     private(set) var local: MemberReload
     private var due: Occasion = .start
+    /// Whether the operator has agreed to the harm that the present reload does.
+    private var isConfirmed: Bool = false
     /// What every request repeats.
     private(set) var standing: StateSubmission = StateSubmission()
     /// The files that cannot be kept up to date.
@@ -58,7 +60,10 @@ final class MemberState {
     }
 
     /// Applies the node's own settings, and reads what the next submission will have.
-    func reload(for occasion: Occasion) throws -> (report: ReloadReport, plan: CellChange.Plan?) {
+    func reload(for occasion: Occasion, isConfirmed: Bool = false) throws -> (
+        report: ReloadReport, plan: CellChange.Plan?
+    ) {
+        self.isConfirmed = isConfirmed
         var report = ReloadReport(time: .system)
         let reading = local.run(&report)
         files.configuration = local.configuration
@@ -85,8 +90,11 @@ final class MemberState {
         ReloadLog.writeChanges(report, to: log)
     }
 
-    /// An overwrite that has failed is not repeated later, when the cell may have changed.
-    func cancelOverwrite() { due = min(due, .reload) }
+    /// Neither an overwrite nor a confirmation holds later, when the cell may have changed.
+    func endReload() {
+        due = min(due, .reload)
+        isConfirmed = false
+    }
 
     /// Under a leader of version 0.1.0, operators edit all files and expect the next leader to use them. Its members propose nothing.
     func noteEarlierRelease() { due = max(due, .reload) }
@@ -111,6 +119,7 @@ final class MemberState {
         guard let state else { return StateRequest(submission: standing) }
         if fingerprint != presentFingerprint || nextCheck.map({ $0 <= .now }) == true { try refresh() }
         var submission = standing
+        submission.isConfirmed = isConfirmed ? true : nil
         let direct = due == .idle ? [] : files.edits.filter { !EntryKind.isConfigured($0.key) }
         switch due {
         case .idle: break

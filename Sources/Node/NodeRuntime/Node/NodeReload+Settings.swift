@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import Replication
 import Router
 import SansIO
 import StorePorts
@@ -60,13 +61,45 @@ extension NodeReload {
         }
     }
 
+    /// The edits of the file that need a confirmation. If the store cannot tell, all edited settings do. It blocks.
+    func refusals(in reading: ConfigurationFile.Reading) -> [ReloadRefusal] {
+        var edited: SingleNodeSettings = shared
+        edited.take(reading, at: .system)
+        do {
+            return try node.harms(from: shared.state, to: edited.state).filter { $0.needsConsent(from: .edit) }
+                .map { ReloadRefusal(file: file, entry: $0.setting, reason: $0.refusal) }
+        } catch {
+            return shared.state.settings.edits(to: edited.state.settings).map {
+                ReloadRefusal(file: file, entry: $0.name, reason: "its consequences cannot be checked: \(error)")
+            }
+        }
+    }
+
+    /// What a command would do, together with the reload that follows it; for nil, what a reload would do.
+    func preview(_ command: SettingsCommand?) async throws -> ChangePlan {
+        try await NIOThreadPool.singleton.runIfActive { [self] in
+            if let command { return try plan(command, by: "", isDraining: false).consequences }
+            var edited: SingleNodeSettings = shared
+            do {
+                let environment: [String: String] = ProcessInfo.processInfo.environment
+                let text: String = try ConfigurationFile.text(file)
+                edited.take(try ConfigurationFile.read(text, file: file, environment: environment), at: .system)
+            } catch {
+                // The reload reports the error, and changes no setting.
+                return ChangePlan()
+            }
+            return ChangePlan(try node.harms(from: shared.state, to: edited.state), from: .edit)
+        }
+    }
+
     /// Stores a command and reloads. The report asks for a restart if the setting needs one.
-    mutating func run(_ command: SettingsCommand, by author: String) async throws -> Commanded {
+    mutating func run(_ command: SettingsCommand, by author: String, isConfirmed: Bool) async throws -> Commanded {
         let isDraining: Bool = try await node.eventLoop.submit { [core = node.core] in core.value.router.isDraining }
             .get()
         let plan: Plan = try await NIOThreadPool.singleton.runIfActive { [self] in
             try self.plan(command, by: author, isDraining: isDraining)
         }
+        guard isConfirmed || !plan.consequences.isHarmful else { throw plan.consequences.unconfirmed }
         shared = try await saved(plan.settings)
         var report: ReloadReport = await run()
         if !plan.outcome.pending.isEmpty, report.change == nil { report.change = .settings(plan.outcome.pending) }
@@ -76,6 +109,7 @@ extension NodeReload {
     private struct Plan: Sendable {
         let settings: SingleNodeSettings
         let outcome: SettingsOutcome
+        let consequences: ChangePlan
     }
 
     private func plan(_ command: SettingsCommand, by author: String, isDraining: Bool) throws -> Plan {
@@ -104,6 +138,11 @@ extension NodeReload {
                 : change.obstacle(in: reading, after: node.configuration, ports: ports, environment: environment)
             if let obstacle { throw SettingsRefusal("the node must begin anew for \(name), but \(obstacle)") }
         }
-        return Plan(settings: present.accepting(draft), outcome: outcome)
+        // Only what the command itself withdraws needs a confirmation, and not what edits of the file do.
+        let own: [SettingsChange.Harm] = try node.harms(from: present.state, to: draft.state)
+        let all: [SettingsChange.Harm] = try node.harms(from: shared.state, to: draft.state)
+        var consequences: ChangePlan = ChangePlan(all.filter(own.contains), from: .command)
+        consequences.merge(ChangePlan(all.filter { !own.contains($0) }, from: .edit))
+        return Plan(settings: present.accepting(draft), outcome: outcome, consequences: consequences)
     }
 }

@@ -86,11 +86,12 @@ struct NodeReload: Sendable {
         services = node.configuration.services
     }
 
-    /// Reloads, and writes to the log what was applied, what was refused and what needs a restart.
-    mutating func run() async -> ReloadReport {
+    /// Reloads, and writes to the log what was applied, what was refused and what needs a restart. Harmful edits of the
+    /// shared settings are held back unless they are confirmed.
+    mutating func run(isConfirmed: Bool = false) async -> ReloadReport {
         let prepared = try? await NIOThreadPool.singleton.runIfActive { [self] in
             var next = self
-            let work = next.prepare()
+            let work = next.prepare(isConfirmed: isConfirmed)
             return (next, work)
         }
         guard let (next, done) = prepared else {
@@ -126,17 +127,20 @@ struct NodeReload: Sendable {
         return report
     }
 
-    private mutating func prepare() -> Work {
+    private mutating func prepare(isConfirmed: Bool) -> Work {
         var report = ReloadReport(time: .system)
         // First, because a new certificate may cover new accounts.
         var next: SingleNodeSettings = shared
-        let reading = local.run(&report) { reading in
+        var held: [ReloadRefusal] = []
+        let reading = local.run(&report) { [self] reading in
             var reading: ConfigurationFile.Reading = reading
-            next.take(reading, at: .system)
+            if !isConfirmed { held = refusals(in: reading) }
+            next.take(reading, except: held.compactMap(\.entry), at: .system)
             _ = next.apply(to: &reading.configuration)
             return reading
         }
         shared = next
+        report.refused += held
         var inForce: NodeConfiguration = shared.editor.own
         let problems: [String] = shared.apply(to: &inForce)
         if let reading, reading.isSound("offsite") {

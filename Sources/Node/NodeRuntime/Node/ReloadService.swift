@@ -9,9 +9,10 @@ import UnixSignals
 /// Runs the reloads of a single node and the commands about its settings, one after the other. SIGHUP asks for a reload too.
 package struct ReloadService: Service {
     private enum Request: Sendable {
-        case reload(@Sendable (ReloadReport) -> Void)
+        case reload(isConfirmed: Bool, @Sendable (ReloadReport) -> Void)
         case read(CheckedContinuation<SettingsSnapshot, any Error>)
-        case write(SettingsCommand, author: String, CheckedContinuation<SettingsOutcome, any Error>)
+        case plan(SettingsCommand?, CheckedContinuation<ChangePlan, any Error>)
+        case write(SettingsCommand, author: String, isConfirmed: Bool, CheckedContinuation<SettingsOutcome, any Error>)
     }
 
     let node: RunningNode
@@ -33,8 +34,9 @@ package struct ReloadService: Service {
         try await node.eventLoop.submit { connect(asked) }.get()
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
-                if EarlySignals.askForReload { asked.yield(.reload { _ in }) }
-                await shutdown.cancelling { for await _ in signals { asked.yield(.reload { _ in }) } }
+                let hangUp: Request = .reload(isConfirmed: false) { _ in }
+                if EarlySignals.askForReload { asked.yield(hangUp) }
+                await shutdown.cancelling { for await _ in signals { asked.yield(hangUp) } }
                 asked.finish()
             }
             var reload = NodeReload(node, file: file, shared: settings, log: log)
@@ -58,20 +60,24 @@ package struct ReloadService: Service {
         -> ReloadReport?
     {
         switch request {
-        case .reload(let completion):
+        case .reload(let isConfirmed, let completion):
             if let last {
                 completion(last)
                 return nil
             }
-            let report: ReloadReport = await ServiceManager.own.reloading { await reload.run() }
+            let report: ReloadReport = await ServiceManager.own.reloading { await reload.run(isConfirmed: isConfirmed) }
             completion(report)
             return report
         case .read(let continuation):
             continuation.resume(returning: reload.snapshot)
-        case .write(let command, let author, let continuation):
+        case .plan(let command, let continuation):
+            do { continuation.resume(returning: try await reload.preview(command)) } catch {
+                continuation.resume(throwing: error)
+            }
+        case .write(let command, let author, let isConfirmed, let continuation):
             do {
                 guard last == nil else { throw ReloadEndpoint.busy }
-                let done: NodeReload.Commanded = try await reload.run(command, by: author)
+                let done: NodeReload.Commanded = try await reload.run(command, by: author, isConfirmed: isConfirmed)
                 continuation.resume(returning: done.outcome)
                 return done.report
             } catch {
@@ -85,20 +91,29 @@ package struct ReloadService: Service {
     private func connect(_ asked: AsyncStream<Request>.Continuation) {
         let eventLoop: any EventLoop = node.eventLoop
         let enqueue: @Sendable (Request) -> Bool = { if case .enqueued = asked.yield($0) { true } else { false } }
-        node.core.value.admin.reloads.start = { completion in
+        node.core.value.admin.reloads.run = { isConfirmed, completion in
             let completion = NIOLoopBound(completion, eventLoop: eventLoop)
-            return enqueue(.reload { report in eventLoop.execute { completion.value(report) } })
+            return enqueue(
+                .reload(isConfirmed: isConfirmed) { report in eventLoop.execute { completion.value(report) } }
+            )
         }
         let endpoints: SettingsEndpoints = SettingsEndpoints(on: eventLoop) {
             try await withCheckedThrowingContinuation {
                 if !enqueue(.read($0)) { $0.resume(throwing: ReloadEndpoint.busy) }
             }
-        } write: { command, author in
+        } plan: { command in
             try await withCheckedThrowingContinuation {
-                if !enqueue(.write(command, author: author, $0)) { $0.resume(throwing: ReloadEndpoint.busy) }
+                if !enqueue(.plan(command, $0)) { $0.resume(throwing: ReloadEndpoint.busy) }
+            }
+        } write: { command, author, isConfirmed in
+            try await withCheckedThrowingContinuation {
+                if !enqueue(.write(command, author: author, isConfirmed: isConfirmed, $0)) {
+                    $0.resume(throwing: ReloadEndpoint.busy)
+                }
             }
         }
         let admin: AdminEndpoints = node.core.value.admin
+        admin.routes.serve(\.process) { [own = settings.editor.own] in $1.send(try ProcessView(own)) }
         endpoints.serve(admin.routes) { [weak admin] in admin?.encryption?.keys.status.key }
     }
 }

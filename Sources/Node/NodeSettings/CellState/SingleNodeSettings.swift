@@ -19,7 +19,10 @@ package struct SingleNodeSettings: Sendable {
     private let initial: [String: String]
     /// What the store has of ``keys``.
     private var stored: CellState = CellState()
+    /// The entries of the file, without the edits that are held back.
     private var inFile: [String: String]
+    /// The entries of the file as it is.
+    private var written: [String: String]
     private var isRestored: Bool
 
     /// No backup has this file, so a store with a ledger and without the file was restored.
@@ -58,6 +61,7 @@ package struct SingleNodeSettings: Sendable {
         )
         let entries: [String: String] = SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }
         inFile = entries
+        written = entries
         self.isRestored = isRestored
         state = CellState(single: stored, file: SettingKey.settings(in: entries), isRestored: isRestored, at: time)
         initial = state.entries
@@ -71,9 +75,12 @@ package struct SingleNodeSettings: Sendable {
         return state.settings != former.settings || state.ledger.bucketAccess != former.ledger.bucketAccess
     }
 
-    /// Takes the edits of the file. A section with an error counts as unchanged.
-    package mutating func take(_ reading: ConfigurationFile.Reading, at time: Timestamp) {
-        inFile = SharedSettings.entries(of: reading, former: inFile)
+    /// Takes the edits of the file. A section with an error counts as unchanged, and so do the settings in `except`.
+    package mutating func take(_ reading: ConfigurationFile.Reading, except held: [String] = [], at time: Timestamp) {
+        let former: [String: String] = inFile
+        written = SharedSettings.entries(of: reading, former: former)
+        inFile = written
+        for key in held.map(SettingKey.entry) { inFile[key] = former[key] }
         state = CellState(single: state, file: SettingKey.settings(in: inFile), isRestored: false, at: time)
         var secrets: MemberSecrets = editor.secrets
         _ = secrets.learn(reading.configuration)
@@ -97,7 +104,7 @@ package struct SingleNodeSettings: Sendable {
         var problems: [String] = offsite.problem.map { [$0] } ?? []
         node.offsite = editor.own.suspendsOffsite || Isolation.isOn ? nil : offsite.settings
         if SettingsLedger(in: stored) == nil { problems.append("it cannot read what commands have set") }
-        let edits: [Setting] = SettingKey.settings(in: inFile).edits(to: state.settings)
+        let edits: [Setting] = SettingKey.settings(in: written).edits(to: state.settings)
         guard !edits.isEmpty else { return problems }
         do {
             problems += try SharedSettings.apply(state.entries, to: &node) + editor.secrets.complete(&node)

@@ -19,6 +19,8 @@ package struct StateSubmission: Codable, Sendable {
     package var declarations: String?
     /// Nil from a member of version 0.3.0, which takes the section `offsite` from its own file.
     package var sharesOffsite: Bool? = true
+    /// Whether the operator has agreed to the harm that the edits do. Nil from a member of version 0.4.0.
+    package var isConfirmed: Bool?
 
     package init() {}
 }
@@ -31,6 +33,8 @@ package struct StateVerdict: Codable, Sendable {
     package var stale: [String] = []
     /// Why edits are invalid, by key. They stay in the files, to be submitted again.
     package var invalid: [String: String] = [:]
+    /// The consequences of an overwrite that is held back until it is confirmed.
+    package var unconfirmed: String?
 
     package init() {}
 }

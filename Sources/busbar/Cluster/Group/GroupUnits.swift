@@ -50,14 +50,11 @@ struct GroupUnits {
     /// Restarts the outdated nodes, one at a time. It leaves those that their cell cannot spare while another member is down.
     func restartOutdated() async throws {
         for cell in try outdated() {
-            let client: AdminClient = try client(cell.name)
-            let own: [SpareWatch.Member] = [
-                SpareWatch.Member(title: "Cell \(cell.name)", name: cell.node, client: client)
-            ]
+            let unit: NodeUnit = try NodeUnit(cell, isMember: true, patience: patience)
             // A cell needs all members for a moment after each handover.
-            let need: String? = try await SpareWatch.awaitSpare(own, during: .restart, within: .seconds(5))
+            let need: String? = try await unit.need(within: .seconds(5))
             // Until its first restart in a group, a node keeps the API port to itself.
-            if let need, try client.read(\.cell).group != nil {
+            if let need, try unit.client.read(\.cell).group != nil {
                 print(
                     "\(need). The node therefore keeps its former share of the memory. "
                         + "When all members run, run `busbar cluster grow --cells \(names.count) --start` here."
@@ -65,18 +62,11 @@ struct GroupUnits {
                 continue
             }
             if let need { print("\(need). It pauses during the restart, without which the new cells cannot start.") }
-            try await restart(cell)
+            try await unit.restart()
+            try await wait(for: "\(cell.unit) has not read \(cell.file)") {
+                try unit.client.ifAvailable(\.cell)?.group == names
+            }
             print("Restarted \(cell.unit), which now takes its share of \(names.count) cells.")
-        }
-    }
-
-    /// Returns when the leader counts on the node again.
-    private func restart(_ cell: CellGroup.Cell) async throws {
-        try Self.systemctl(["restart"], cell)
-        let client: AdminClient = try client(cell.name)
-        try await wait(for: "\(cell.node) is not back in cell \(cell.name)") {
-            try client.ifAvailable(\.cell)?.group == names
-                && client.ifAvailable(\.members)?.members.contains { $0.name == cell.node && $0.trouble == nil } == true
         }
     }
 
@@ -96,15 +86,7 @@ struct GroupUnits {
     }
 
     private func wait(for problem: String, until isDone: () throws -> Bool) async throws {
-        let deadline: ContinuousClock.Instant = .now + patience
-        while try !isDone() {
-            guard .now < deadline else {
-                throw JoinFailure(
-                    "\(problem) after \(patience.components.seconds) s; `busbar doctor` shows why. Then run the command again"
-                )
-            }
-            try await Task.sleep(for: .milliseconds(200))
-        }
+        try await NodeUnit.wait(for: problem, within: patience, until: isDone)
     }
 
     static func systemctl(_ verb: [String], _ cell: CellGroup.Cell) throws {

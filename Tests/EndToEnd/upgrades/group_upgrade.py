@@ -1,0 +1,141 @@
+"""Upgrades two cells on three machines, and an edge, as docs/operations/upgrades.md says. A tenant of hub-b and the edge exchange events meanwhile."""
+
+import itertools
+import json
+import os
+import re
+import sys
+import threading
+import urllib.request
+
+import cluster
+import harness
+import installed_group
+import namespaces
+import pages
+from botocore.exceptions import BotoCoreError, ClientError
+from harness import B, check, equal, part, until
+from installed_group import Host, client, eventually
+from installed_hosts import WORK
+
+EDGE = "777788889999"
+MANUAL = pages.read("docs/operations/upgrades.md")
+
+
+def install(program):
+    """Stands in for the package. Running nodes keep their program."""
+    (WORK / "bin/busbar").unlink()
+    (WORK / "bin/busbar").symlink_to(os.path.abspath(program))
+
+
+def command(start):
+    """The line of the manual that begins so."""
+    return re.search(rf"^ *(?:\$ )?(sudo {start}.*)$", MANUAL, re.MULTILINE)[1]
+
+
+class Side:
+    """A tenant that sends numbered events to the other one, and collects those that it gets."""
+
+    def __init__(self, account, other, key, place, url):
+        self.place, self.account, self.acknowledged, self.received = place, account, set(), set()
+        with place:
+            self.events, self.sqs = (client(name, key, first, url, attempts=10) for name in ("events", "sqs"))
+            self.queue = harness.make_queue(self.sqs, account, "inbox")
+            self.events.put_permission(Action="events:PutEvents", Principal=other, StatementId="other")
+            cluster.route(self.events, account, "default", "in", harness.queue_arn(account, "inbox"), json.dumps({"source": [other]}))
+            bus = f"arn:aws:events:{harness.REGION}:{other}:event-bus/default"
+            cluster.route(self.events, account, "default", "out", bus, json.dumps({"source": [account]}))
+
+    def begin(self):
+        # A thread stays in the network in which it has started.
+        with self.place:
+            self.sender, receiver = (threading.Thread(target=work, daemon=True) for work in (self._send, self._receive))
+            self.sender.start()
+            receiver.start()
+
+    def _send(self):
+        for number in itertools.count():
+            if is_over.wait(0.05):
+                return
+            try:
+                response = self.events.put_events(Entries=[{"Source": self.account, "DetailType": "n", "Detail": json.dumps({"number": number})}])
+            except (BotoCoreError, ClientError) as failure:
+                print(f"event {number} of {self.account} is not acknowledged: {failure}")
+                continue
+            if response["FailedEntryCount"] == 0:
+                self.acknowledged.add(number)
+
+    def _receive(self):
+        while True:
+            try:
+                for message in self.sqs.receive_message(QueueUrl=self.queue, MaxNumberOfMessages=10, WaitTimeSeconds=1).get("Messages", []):
+                    self.received.add(json.loads(message["Body"])["detail"]["number"])
+                    self.sqs.delete_message(QueueUrl=self.queue, ReceiptHandle=message["ReceiptHandle"])
+            except (BotoCoreError, ClientError) as failure:
+                print(f"{self.account} cannot receive: {failure}")
+
+
+def await_traffic():
+    """Waits until events that are sent from now on have arrived in both directions."""
+    for sender, receiver in ((tenant, shop), (shop, tenant)):
+        last = max(sender.acknowledged.copy(), default=0)
+        until(f"new events of {sender.account} arrive", lambda r=receiver, n=last: max(r.received.copy(), default=0) > n + 20, 120)
+
+
+def record():
+    token = first.run("busbar rotate show admin-token --config /etc/busbar/hub.yaml").strip()
+    request = urllib.request.Request("http://127.0.0.1:9090/group", headers={"Authorization": f"Bearer {token}"})
+    with first.place, urllib.request.urlopen(request, timeout=60) as response:
+        return json.load(response).get("record")
+
+
+def lead(host, name):
+    """Only an upgraded leader has the route, and could adopt the record."""
+    eventually(f"{name} leads hub", lambda: installed_group.leader(host, "hub") != name)
+
+
+part("the earlier release makes a group and an edge")
+first, second, third = hosts = installed_group.prepare(3)
+install(sys.argv[1])
+first.run(f"busbar init --address {first.place.host} --name {installed_group.NAME} --cells 2 --start", 180)
+for host in (second, third):
+    host.run(f"busbar join {first.run('busbar cell invite').strip()} --start", 180)
+eventually("every cell can lose a member", lambda: first.attempt("busbar cell status")[0])
+key = installed_group.tenants(first.run(f"busbar tenant add {B} --json --config /etc/busbar/hub-b.yaml"))[B]
+edge = Host(namespaces.Place(4))
+enrolled = edge.run(f"busbar join {first.run(f'busbar edge invite --account {EDGE} --name shop').strip()} --start")
+shop_key = dict(zip(("accessKeyId", "secretAccessKey"), re.findall(r"AWS_\w+=(\S+)", enrolled), strict=True))
+is_over = threading.Event()
+tenant = Side(B, EDGE, key, third.place, installed_group.URL)
+shop = Side(EDGE, B, shop_key, edge.place, "http://127.0.0.1:8080")
+tenant.begin()
+shop.begin()
+await_traffic()
+
+install(cluster.BUSBAR)
+for number, host in enumerate(hosts, 1):
+    part(f"machine {number} is upgraded")
+    equal(host.run(command("busbar cell restart"), 300).splitlines(), ["Restarted busbar@hub.", "Restarted busbar@hub-b."])
+    equal(host.run(command("busbar cell restart")).count("already runs"), 2)
+    await_traffic()
+    if host is not third:
+        lead(first, "hub-1")
+        equal(record(), None)
+
+part("the edge is upgraded")
+check("Restarted" in edge.run(command("busbar cell restart"), 300))
+await_traffic()
+
+part("nothing is lost, and the group has its record")
+is_over.set()
+for sender, receiver in ((tenant, shop), (shop, tenant)):
+    sender.sender.join()
+    eventually(f"all events of {sender.account} arrive", lambda s=sender, r=receiver: sorted(s.acknowledged - r.received.copy()), 180)
+    print(f"{sender.account}: {len(sender.acknowledged)} events")
+found = until("the group adopts its record", record, 120)
+equal([(cell["name"], cell["state"]) for cell in found["cells"]], [("hub", "active"), ("hub-b", "active")])
+equal([(machine["name"], machine["cells"]) for machine in found["machines"]], [(f"hub-{number}", ["hub", "hub-b"]) for number in (1, 2, 3)])
+for host in (*hosts, edge):
+    printed = host.run(command("busbar doctor"))
+    print(printed)
+    check("0 errors" in printed or "No problems found." in printed, printed)
