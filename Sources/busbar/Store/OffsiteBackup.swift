@@ -54,6 +54,7 @@ final class OffsiteBackup {
     private let source: OpenBucket
 
     var url: BucketURL { settings.url }
+    var bucket: any Bucket { source.bucket }
 
     convenience init(
         _ url: BucketURL,

@@ -45,7 +45,12 @@ struct OffsiteVerification: ParsableArguments {
         if case .bucket(let backup) = source.place { try verify(backup) }
         guard rehearse else { return }
         do {
-            try Rehearsal(source, address: nil, until: nil, scratch: scratch).run(reportingTo: config)
+            try GroupRehearsal(
+                of: GroupSelection(alone: source),
+                on: RehearsalPlaces(address: nil, scratch: scratch, config: config),
+                options: RecoveryOptions(.rehearsal),
+                console: RecoveryTerminal(yes: false)
+            ).run()
         } catch let error as StoreError {
             throw RestoreFailure(error.message)
         }

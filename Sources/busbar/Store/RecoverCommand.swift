@@ -14,14 +14,15 @@ struct RecoverCommand: AsyncParsableCommand {
             "Bring a cell, a cell group, an edge or a single node back on this machine, from a backup and a recovery kit.",
         discussion: CommandScope.node.help(
             """
-            It installs the configuration and keys that the backup carries, restores the data, gives the node a new identity, \
+            It first prints its plan: who stops being served, to which time the data goes back, and what is missing. Then it \
+            installs the configuration and keys that the backup carries, restores the data, gives the node a new identity, \
             checks that it will serve, and supersedes the original. The node then revokes the lost ones. After an \
             interruption, run the command again.
 
             The backup and the kit of a cell group bring back all its cells, one after the other.
 
             With --rehearse, it does the same in a temporary directory, up to a node that serves in isolation. That only reads the \
-            backup.
+            backup. It fails for a bucket to which the cell no longer uploads.
             """
         )
     )
@@ -55,7 +56,7 @@ struct RecoverCommand: AsyncParsableCommand {
     @Flag(help: "Change nothing, but prove that the recovery would work.")
     var rehearse: Bool = false
 
-    @Option(help: "With --rehearse: where the temporary directory is. It needs the space of the store.")
+    @Option(help: "With --rehearse or --until: where the temporary directory is. It needs the space of the store.")
     var scratch: String?
 
     @Option(help: "The configuration file to write; by default the one of the kit's node.")
@@ -113,7 +114,7 @@ struct RecoverCommand: AsyncParsableCommand {
             choices.compactMap(\.backup).allSatisfy { BucketURL.isURL($0) == isURL },
             "The backups of all cells must be URLs, or all must be directories"
         )
-        try require(scratch == nil || rehearse, "--scratch needs --rehearse")
+        try require(scratch == nil || rehearse || until != nil, "--scratch needs --rehearse or --until")
         let changesMachine: Bool =
             planned || setAside || start || withoutBucket || [config, data, issuer].contains { $0 != nil }
         try require(
@@ -122,26 +123,39 @@ struct RecoverCommand: AsyncParsableCommand {
         )
     }
 
-    private var choices: [GroupSources.Choice] { cell.compactMap { GroupSources.Choice($0) } }
+    private var choices: [CellChoice] { cell.compactMap { CellChoice($0) } }
+
+    private var options: RecoveryOptions {
+        var options: RecoveryOptions = RecoveryOptions(rehearse ? .rehearsal : planned ? .plannedSwitch : .disaster)
+        options.address = address
+        options.until = until
+        options.issuer = issuer.flatMap { NodeEndpoint(text: $0) }
+        options.setsAside = setAside
+        options.starts = start
+        options.isWithoutBucket = withoutBucket
+        return options
+    }
 
     func run() async throws {
-        do {
-            let kit: RecoveryKit = try RecoveryKit(file: kit)
-            let group: GroupSources = try GroupSources(backup, kit: kit, choosing: choices) {
-                try RecoverySource($0, kit: $1, options: bucket, keyHolders: keyHolder, isReadOnly: rehearse)
-            }
-            guard group.names.count == 1 else {
-                let recovery: GroupRecovery = GroupRecovery(self, of: group, kit: kit)
-                if rehearse { try recovery.rehearse() } else { try await recovery.run() }
-                return
-            }
-            let source: RecoverySource = group.sources[0]
-            guard !rehearse else {
-                return try Rehearsal(source, address: address, until: until, scratch: scratch).run(reportingTo: nil)
-            }
-            try await makeRun(of: source, named: nil).run()
-        } catch {
-            throw Self.explained(error)
+        do { try await RecoveryThread.run(recover) } catch { throw Self.explained(error) }
+    }
+
+    private func recover() throws {
+        let kit: RecoveryKit = try RecoveryKit(file: kit)
+        let sources: GroupSources = try GroupSources(backup, kit: kit, isChosen: !cell.isEmpty) { place, kit in
+            var source: RecoverySource =
+                try RecoverySource(place, kit: kit, options: bucket, keyHolders: keyHolder, isReadOnly: rehearse)
+            source.scratch = scratch
+            return source
+        }
+        let selection: GroupSelection<RecoverySource> = try GroupSelection(sources, choosing: choices)
+        let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes)
+        if rehearse {
+            let host: RehearsalPlaces = RehearsalPlaces(address: address, scratch: scratch, config: nil)
+            try GroupRehearsal(of: selection, on: host, options: options, console: terminal).run()
+        } else {
+            let host: RecoveryPlaces = RecoveryPlaces(command: self, kit: kit, sources: selection.backups)
+            try GroupRecovery(of: selection, on: host, options: options, console: terminal).run()
         }
     }
 
@@ -153,62 +167,5 @@ struct RecoverCommand: AsyncParsableCommand {
         }
         guard let failure = error as? StoreError else { return error }
         return RecoveryFailure(failure.message)
-    }
-
-    func request(for source: RecoverySource) -> RecoveryProgress.Request {
-        RecoveryProgress.Request(
-            source: source.name,
-            purpose: planned ? .plannedSwitch : .disaster,
-            address: address,
-            until: until
-        )
-    }
-
-    /// `name` is for the new node; nil for a random one.
-    func makeRun(of source: RecoverySource, named name: String?) throws -> RecoveryRun {
-        let layout: JoinLayout = try layout(for: source)
-        var progress: RecoveryProgress = try source.begin(request(for: source))
-        let subject: Recovery.Subject = progress.recovery.subject
-        guard issuer == nil || [.nodeAuthority, .edgeAuthority].contains(subject.issuer) else {
-            throw ValidationError("--issuer needs a node that another cell has enrolled")
-        }
-        if let name {
-            let purpose: Recovery.Purpose = progress.recovery.purpose
-            progress.recovery = Recovery(
-                purpose,
-                of: subject,
-                now: .system,
-                random: .random(in: 1 ... .max),
-                name: name
-            )
-        }
-        return RecoveryRun(self, source: source, layout: layout, progress: progress)
-    }
-
-    private func layout(for source: RecoverySource) throws -> JoinLayout {
-        let layout: JoinLayout = JoinLayout(
-            configuration: config ?? source.kit.configuration.path,
-            data: data ?? source.kit.data,
-            certificate: nil,
-            key: nil,
-            roots: nil
-        )
-        guard try address != nil || source.files.setting(["peers", "port"]) == nil else {
-            throw ValidationError("Give --address: the host name or IP address at which peers reach this machine")
-        }
-        guard !(layout.folder + "/").hasPrefix(layout.data + "/") else {
-            throw ValidationError(
-                "--config must be outside the data directory, because the root key is written beside it"
-            )
-        }
-        guard !start || layout.folder == "/etc/busbar" && layout.configuration.hasSuffix(".yaml") else {
-            throw ValidationError("--start needs a configuration that the systemd unit reads: /etc/busbar/NAME.yaml")
-        }
-        let place: String =
-            source.name.hasPrefix("file://") ? String(source.name.dropFirst("file://".count)) : source.name
-        guard !(place + "/").hasPrefix(layout.data + "/") else {
-            throw ValidationError("The backup must be outside the data directory, whose content is set aside")
-        }
-        return layout
     }
 }

@@ -8,21 +8,11 @@ import SansIO
 
 /// The data directory in which `busbar recover` works.
 struct RecoveryDirectory {
-    enum Content {
-        /// It has no store, but perhaps other files of a node.
-        case noStore
-        /// An unpromoted copy of the same bucket, which the recovery continues.
-        case copy
-        /// The store of a cell that a promoted copy has replaced.
-        case superseded
-        case store
-    }
-
     let path: String
 
     private static let formerPrefix: String = "former"
 
-    func content(for source: String) throws -> Content {
+    func content(for source: String) throws -> RecoveryContent {
         if let marker: Unpromoted = try Unpromoted(in: path) {
             return marker.url == source && marker.promotingTo == nil ? .copy : .store
         }

@@ -1,14 +1,16 @@
 import Backups
 import EmbeddedStore
+import EventModel
 import Foundation
 import NodeSettings
 import Offsite
 import RootKeys
 import SansIO
 import StorePorts
+import Transport
 
 /// A backup that a kit has opened, and the files that a new machine gets from the two. Opening it writes nothing.
-struct RecoverySource {
+struct RecoverySource: RecoveryBackup {
     enum Place {
         case directory(String)
         case bucket(OffsiteBackup)
@@ -21,6 +23,9 @@ struct RecoverySource {
     let hasEscrow: Bool
     /// The certificate of the kit's recovery credential.
     let credential: String?
+    let medium: BackupMedium
+    /// The parent of temporary directories; nil for the system's.
+    var scratch: String?
 
     /// `text` is a URL or a directory.
     init(_ text: String, kit: RecoveryKit, options: BucketOptions, keyHolders: [String] = [], isReadOnly: Bool) throws {
@@ -34,9 +39,11 @@ struct RecoverySource {
                 try Repository.escrow(in: source.bucket) { try Escrow.open($0, with: secret, tools: .system) }
             }
             let found: RecoveryKit = try kit.recoveryFiles(escrow: opened?.content, accepted: keyHolders)
-            place = .bucket(
-                try found.withFiles { try OffsiteBackup(source, config: found.configuration.path, kit: kit) }
-            )
+            let backup: OffsiteBackup = try found.withFiles {
+                try OffsiteBackup(source, config: found.configuration.path, kit: kit)
+            }
+            place = .bucket(backup)
+            medium = .bucket(backup.repository)
             files = found
         } else {
             let path: String = URL(fileURLWithPath: text).standardizedFileURL.path
@@ -49,6 +56,7 @@ struct RecoverySource {
                 _ = try found.withFiles { try RootKeyCheck.open(wrapped, with: found.configuration.path) }
             }
             place = .directory(path)
+            medium = Self.medium(of: backup.backup.manifest)
             files = found
         }
         self.kit = kit
@@ -64,11 +72,10 @@ struct RecoverySource {
         return try OpenedBackup(at: directory, kit: kit, config: nil)
     }
 
-    /// A recovery of these files that has taken no step yet.
-    func begin(_ request: RecoveryProgress.Request) throws -> RecoveryProgress {
-        let subject: Recovery.Subject = try files.subject(for: kit, credential: credential, now: .system)
-        let recovery: Recovery = Recovery(request.purpose, of: subject, now: .system, random: .random(in: 1 ... .max))
-        return RecoveryProgress(request, recovery: recovery)
+    private static func medium(of manifest: BackupManifest) -> BackupMedium {
+        let entries: [String] = [manifest.time] + manifest.files.map { "\($0.path) \($0.byteCount) \($0.checksum)" }
+        let digest: [UInt8] = Digest.sha256(Array(entries.joined(separator: "\n").utf8))
+        return .directory(time: Timestamp(rfc3339: manifest.time) ?? .zero, digest: Hexadecimal.text(digest))
     }
 
     var name: String {
@@ -78,12 +85,46 @@ struct RecoverySource {
         }
     }
 
-    /// Where the configuration and keys come from.
-    var summary: String {
-        guard !hasEscrow else {
-            return "The configuration and keys are those of \(files.node), from the backup's escrow."
+    var cell: String { kit.cell }
+    var kitTime: String { kit.written }
+
+    func subject(now: Timestamp) throws -> Recovery.Subject {
+        try files.subject(for: kit, credential: credential, now: now)
+    }
+
+    func formerCertificate() throws -> Certificate? { try files.peerCertificate() }
+
+    func membership() throws -> GroupMembership {
+        let isIssuing: Bool = try files.setting(["enrollment", "nodes", "key"]) != nil
+        return GroupMembership(record: files.group, listed: try files.groupCells(), isIssuing: isIssuing)
+    }
+
+    func retiredCells(among names: [String]) throws -> [String] { try files.retiredCells(among: names) }
+
+    func accountHistory(until time: Timestamp) throws -> AccountHistory {
+        guard case .bucket(let backup) = place else { preconditionFailure("a directory has one state") }
+        let folder: RehearsalDirectory = try RehearsalDirectory(in: scratch)
+        defer { folder.remove() }
+        var store: EmbeddedStoreConfiguration = backup.node.store
+        store.directory = folder.path + "/data"
+        FileDescriptorLimit.raise()
+        do { return try backup.accountHistory(until: time, in: store) } catch let error as StoreError {
+            throw RecoveryFailure(
+                "the plan needs a copy of the store in \(folder.path): \(error.message). --scratch chooses another place"
+            )
         }
-        return "The backup has no escrow for this kit, so the machine's files are those of \(kit.written): "
-            + "repeat later changes of admin tokens, CAs and listeners, and write a new kit."
+    }
+}
+
+extension OffsiteBackup {
+    /// It prints no progress, because the plan comes first.
+    fileprivate func accountHistory(until time: Timestamp, in store: EmbeddedStoreConfiguration) throws
+        -> AccountHistory
+    {
+        let restore: OffsiteRestore =
+            try OffsiteRestore(repository, url: "\(url)", store: store, reader: reader) { line in
+                if line.hasPrefix("warning:") { StandardStreams.say(line) }
+            }
+        return try restore.accountHistory(until: time)
     }
 }

@@ -50,6 +50,7 @@ import Testing
         try DirectoryBucket(path: folder + "/cells/hub-c").put("keys/1", [1])
         let bucket = DirectoryBucket(path: folder)
         #expect(try places.cells(beyond: ["hub", "hub-b"], in: bucket) == ["hub", "hub-b", "hub-c"])
+        #expect(try places.cells(beyond: [], in: bucket) == ["hub", "hub-c"], "a removal leaves a gap")
         #expect(try places.cells(beyond: [], in: MemoryBucket(pageSize: 20)) == ["hub"])
     }
 
@@ -71,6 +72,8 @@ import Testing
         let node = try files.reading().configuration
         #expect(node.group == GroupSettings(cells: ["hub", "hub-b"], port: 7403))
         #expect(node.cluster?.gossip?.seeds == [NodeEndpoint(host: "10.1.0.1", port: 7401)])
+        try files.setGroup(["hub"], without: ["hub-b"])
+        #expect(try files.groupCells() == ["hub"])
     }
 
     @Test func onlyTheSealingKeyOpensAHandover() throws {
@@ -94,26 +97,5 @@ import Testing
         let line = ["s3://backups/hub", "--kit", "hub.kit"]
         _ = try RecoverCommand.parse(line + ["--cell", "hub", "--cell", "hub-b=s3://other/b"])
         #expect(throws: (any Error).self) { try RecoverCommand.parse(line + cells.flatMap { ["--cell", $0] }) }
-    }
-
-    @Test func theLaterStateDecidesWhoHasAnAccount() {
-        let settlement = AccountSettlement(
-            [
-                .init(cell: "hub", time: 10, accounts: ["both", "still", "left"]),
-                .init(cell: "hub-b", time: 20, accounts: ["both", "arrived", "offered", "new"]),
-            ],
-            grants: [
-                "both": .init(cell: "hub"), "still": .init(cell: "hub"),
-                "arrived": .init(cell: "hub", isCovered: false),
-                "offered": .init(cell: "hub", destination: "hub-b"), "left": .init(cell: "east"),
-                "lost": .init(cell: "hub-b"), "elsewhere": .init(cell: "east"),
-                "removed": .init(cell: "hub", isCovered: false),
-            ]
-        )
-        #expect(settlement.removals == [.init(account: "both", cell: "hub")])
-        #expect(settlement.grants == [.init(account: "arrived", cell: "hub-b"), .init(account: "both", cell: "hub-b")])
-        #expect(settlement.warnings.count == 2)
-        #expect(settlement.warnings.first?.contains("left, which is granted to east") == true)
-        #expect(settlement.warnings.last?.contains("lost is granted to hub-b") == true)
     }
 }

@@ -13,6 +13,8 @@ package struct Acquaintances: Sendable {
     private let edges: [String]
     /// The latest certificates of those nodes, as PEM text.
     private let issued: [String]
+    /// Those of the CAs, as PEM text.
+    private let revocationLists: [String]
     private let lacksEnrollments: Bool
 
     /// It must be read before the restored node announces its own address. `own` is nil for a node without peers.
@@ -29,6 +31,7 @@ package struct Acquaintances: Sendable {
         let authority: String = own?.authority ?? ""
         cells = Set(try names(below: "enrolled-node/")).sorted().map { CellIdentity(authority: authority, cell: $0) }
         edges = try names(below: "edge/")
+        revocationLists = try store.configuration(prefix: "edge-crl/").map { String(decoding: $0.value, as: UTF8.self) }
         issued = try store.configuration(prefix: "enrolled-node/").compactMap { row in
             let record: JSONObject? = try JSONValue(parsing: row.value).object
             return record?["revoked"] == nil ? record?["peer"]?.object?["pem"]?.string : nil
@@ -41,6 +44,24 @@ package struct Acquaintances: Sendable {
             && !issued.contains {
                 certificates.isSigned(try certificates.certificates(in: $0, name: "a node's record")[0], by: authority)
             }
+    }
+
+    func retiredCells(among names: [String], using certificates: any CertificatePort) throws -> [String] {
+        guard let own else { return [] }
+        return try Self.retiredCells(among: names, of: own.authority, in: revocationLists, using: certificates)
+    }
+
+    /// The cells among these that some lists have retired. Each list follows the certificate of its CA.
+    package static func retiredCells(
+        among names: [String],
+        of authority: String,
+        in lists: [String],
+        using certificates: any CertificatePort
+    ) throws -> [String] {
+        var set: RevocationSet = RevocationSet(using: certificates)
+        for text in lists { set.insert(try EdgeRevocations(text, using: certificates)) }
+        let retired: CellRetirement.Index = set.retirements(in: authority)
+        return names.filter { retired.contains(CellIdentity(authority: authority, cell: $0)) }
     }
 
     /// The DNS names and standby hosts at which peers look for the cell.

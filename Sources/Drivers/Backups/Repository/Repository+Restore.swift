@@ -28,6 +28,19 @@ extension Repository {
         _ = try search.run { _ = try manifest($0) }
     }
 
+    /// The recovery point that a restore would reach, according to the names of the changes. It downloads no piece.
+    func recoveryTime(until: Timestamp?) throws -> Timestamp {
+        var search: ChainSearch = ChainSearch(self, until: until, stopsAtBranch: true)
+        let chain: RecoveryChain = try search.run { _ = try manifest($0) }
+        let limits: [Timestamp] = [until, search.branch?.time].compactMap { $0 }
+        return max(chain.point.time, limits.reduce(try reach(from: chain.point).point.time, min))
+    }
+
+    /// Zero if no incarnation has a checkpoint.
+    func latestCheckpointTime() throws -> Timestamp {
+        try allIncarnations().flatMap { try checkpoints(of: $0).map(\.time) }.max() ?? .zero
+    }
+
     /// Resumes after a point that an earlier chain has reached, at or after the `end` of its checkpoint.
     package func chain(after point: RecoveryPoint, until: Timestamp? = nil) -> RecoveryChain {
         RecoveryChain(self, from: point, checkpoint: nil, until: until)
@@ -57,13 +70,14 @@ private struct ChainSearch {
     private var rejected: Set<CheckpointName> = []
     /// The oldest checkpoint that is too new.
     private var earliest: Timestamp?
+    /// Where an incarnation without a usable checkpoint has left the one that stands in for it.
+    private(set) var branch: RecoveryPoint?
 
     init(_ repository: Repository, until: Timestamp?, stopsAtBranch: Bool) {
         (self.repository, self.until, self.stopsAtBranch) = (repository, until, stopsAtBranch)
     }
 
     mutating func run(_ fetch: (CheckpointName) throws -> Void) throws -> RecoveryChain {
-        var branch: RecoveryPoint?
         var descendants: [Incarnation] = []
         for owner in try repository.allIncarnations().reversed() where owner == branch?.incarnation ?? owner {
             let record = owner == Incarnation.first ? nil : try Repository.attempt { try repository.record(of: owner) }

@@ -28,12 +28,12 @@ extension RecoveryKit {
         return kit
     }
 
-    /// Makes the configuration list all cells. The machine that wrote the escrow may have been down when one was added.
-    package mutating func setGroup(_ names: [String]) throws {
+    /// Makes the configuration list all cells. The machine that wrote the escrow may have been down when one was added or removed.
+    package mutating func setGroup(_ names: [String], without removed: [String] = []) throws {
         let node: NodeConfiguration = try reading().configuration
         let known: [String] = node.group?.cells ?? []
-        let all: [String] = names + known.filter { !names.contains($0) }
-        guard all.count > 1, all != known else { return }
+        let all: [String] = names + known.filter { !names.contains($0) && !removed.contains($0) }
+        guard all.count > 1 || !known.isEmpty, all != known else { return }
         guard let port: Int = try node.group?.port ?? setting(["peers", "port"]).flatMap({ Int($0) }).map({ $0 + 2 })
         else { throw Failure("cell \(cell) has no port for peers, so it cannot belong to a group") }
         try editConfiguration { root in

@@ -4,15 +4,10 @@ import Foundation
 import SansIO
 import TLS
 
-/// The private keys of a node, as PEM text.
-package struct NodeKeys: Codable, Equatable, Sendable {
-    package let peer: String
-    package let api: String
+package typealias NodeKeys = RecoveryProgress.Keys
 
-    package init() throws {
-        peer = try SigningRequest.makeKey()
-        api = try SigningRequest.makeKey()
-    }
+extension NodeKeys {
+    package init() throws { self.init(peer: try SigningRequest.makeKey(), api: try SigningRequest.makeKey()) }
 }
 
 /// The node's name, keys and certificates among the files of a kit.
@@ -52,6 +47,16 @@ extension RecoveryKit {
 
     /// Nil unless these are the files of the issuing cell.
     package func nodeAuthority() throws -> Certificate? { try pair(in: "enrollment.nodes").map(leaf) }
+
+    /// The cells among these that the list of the issuing cell's own CA has retired.
+    package func retiredCells(among names: [String]) throws -> [String] {
+        guard let authority: Certificate = try nodeAuthority(), let domain: String = try setting(["trustDomain"]),
+            let index: Int = try index(ofFileAt: "peers.revocationLists")
+        else { return [] }
+        let lists: [String] = try Self.certificates.lists(in: text(index), name: files[index].path)
+            .filter { Self.certificates.isSigned($0, by: authority) }.map { authority.pem + $0.pem }
+        return try Acquaintances.retiredCells(among: names, of: domain, in: lists, using: Self.certificates)
+    }
 
     /// Whether a node CA renews a certificate of its listeners.
     package var hasListenerCertificate: Bool { get throws { try listenerPair() != nil } }

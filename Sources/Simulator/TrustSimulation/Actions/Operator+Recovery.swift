@@ -57,33 +57,37 @@ extension Operator {
         )
     }
 
-    /// Recovers a site on a machine that reaches nobody, from a bucket that it can only read. Returns what it knows of its peers.
-    @discardableResult
-    private func rehearse(_ plan: Plan) throws -> Acquaintances {
-        let host: Host = installation.addHost()
-        let others: [Machine] = installation.world.machines.filter { $0 !== host.machine }
-        installation.world.network.part([host.machine], others)
+    /// What a rehearsal has found.
+    private struct Rehearsed {
+        let checker: PlanChecker
+        let peers: Acquaintances
+    }
+
+    private func bench(for plan: Plan, on host: Host, isReadOnly: Bool) -> RecoveryBench {
         var place: RecoverySource.Place = plan.place
-        if case .bucket(let bucket) = place { place = .bucket(ReadOnlyBucket(bucket)) }
+        if isReadOnly, case .bucket(let bucket) = place { place = .bucket(ReadOnlyBucket(bucket)) }
+        let entry: RecoveryBench.Entry = RecoveryBench.Entry(place: place, expected: plan.contents)
+        return RecoveryBench(on: host, kit: plan.kit, entries: [plan.site.name: entry], by: self)
+    }
+
+    /// Time may have leapt since the last upload, and the bucket would then look abandoned.
+    private func awaitHeartbeat(of site: Site) {
+        guard bucket(of: site) != nil else { return }
+        installation.run(for: .seconds(30)) { now - site.latestUpload < .seconds(3_600) }
+    }
+
+    @discardableResult
+    private func rehearse(_ plan: Plan) throws -> Rehearsed {
+        awaitHeartbeat(of: plan.site)
         installation.say("$ recover --rehearse, of \(plan.site.name)")
+        let bench: RecoveryBench = bench(for: plan, on: installation.addHost(), isReadOnly: true)
         do {
-            let source: RecoverySource = try RecoverySource(place, kit: plan.kit, in: installation)
-            let run: RecoveryCommand = try RecoveryCommand(
-                .rehearsal,
-                from: source,
-                until: plan.until,
-                on: host,
-                by: self
+            let found: RecoveryPlan = try bench.rehearse(choosing: [], until: plan.until)
+            guard let cell = bench.cells[plan.site.name] else { throw JoinFailure("it has left the cell out") }
+            return Rehearsed(
+                checker: PlanChecker(rehearsed: found, installation: installation),
+                peers: try cell.acquaintances()
             )
-            try run.run()
-            let peers: Acquaintances = try run.copy.acquaintances
-            let site: Site = try run.copy.serve()
-            site.isIsolated = true
-            site.isGivenUp = true
-            if let breach = checker.contents(of: try leader(of: site), plan.contents) { throw breach }
-            host.clear()
-            installation.sites.removeAll { $0 === site }
-            return peers
         } catch {
             throw Breach(
                 .recovery,
@@ -117,17 +121,17 @@ extension Operator {
         try settle()
         let plan: Plan = plan(for: site, from: origin)
         let host: Host = spares[site.name].flatMap { generator.chance(0.5) ? $0 : nil } ?? installation.addHost()
-        let peers: Acquaintances = try rehearse(plan)
+        let rehearsed: Rehearsed = try rehearse(plan)
         installation.say("the site of \(site.name) is lost")
         for member in site.hosts { member.stop() }
         site.isGivenUp = true
         if site.name != Installation.issuingCell, mishaps.allows(.pause), generator.chance(0.25) {
             mishaps.switchOff(hub.hosts)
         }
-        try guide(peers, to: host)
+        try guide(rehearsed.peers, to: host)
         if case .directory(let backup) = origin { goBack(site, to: backup) }
         ledger[site.name] = plan.contents
-        let recovered: Site = try run(.disaster, plan, on: host)
+        let recovered: Site = try run(.disaster, plan, on: host, checker: rehearsed.checker)
         if generator.chance(0.3) {
             installation.say("the lost site of \(site.name) comes back")
             for member in site.hosts { member.start() }
@@ -142,7 +146,7 @@ extension Operator {
     func switchSites(_ site: Site) throws {
         try settle()
         guard let host = spares[site.name] else { preconditionFailure("a site with a bucket has a spare") }
-        let recovered: Site = try run(.plannedSwitch, plan(for: site, from: .bucket), on: host)
+        let recovered: Site = try run(.plannedSwitch, plan(for: site, from: .bucket), on: host, checker: nil)
         let former: Host = site.hosts[0]
         for member in site.hosts { member.clear() }
         installation.sites.removeAll { $0 === site }
@@ -150,17 +154,41 @@ extension Operator {
         switched.insert(site.name)
     }
 
-    private func run(_ purpose: Recovery.Purpose, _ plan: Plan, on host: Host) throws -> Site {
-        let site: Site = plan.site
-        var begun: RecoveryCommand?
-        let done: RecoveryCommand = try command("recover \(site.name), as \(purpose), on \(host.address)", at: site) {
-            let source: RecoverySource = try RecoverySource(plan.place, kit: plan.kit, in: installation)
-            let next: RecoveryCommand =
-                try begun ?? RecoveryCommand(purpose, from: source, until: plan.until, on: host, by: self)
-            begun = next
-            try next.run()
-            return next
+    /// Repeats the command until it succeeds, with `--set-aside` if it asks for that. Returns its last plan.
+    private func run(
+        _ given: RecoveryOptions,
+        on bench: RecoveryBench,
+        choosing choices: [CellChoice],
+        threatening site: Site,
+        checker: PlanChecker?
+    ) throws -> RecoveryPlan {
+        var options: RecoveryOptions = given
+        var last: RecoveryPlan?
+        try command("recover \(site.name), as \(options.purpose), on \(options.address ?? "")", at: site) {
+            var disagreement: Breach?
+            let outcome: Result<Void, any Error> = Result {
+                try bench.recover(choosing: choices, options: options) { plan in
+                    last = plan
+                    disagreement = checker?.agreement(with: plan)
+                }
+            }
+            if let disagreement { throw disagreement }
+            options.setsAside = (outcome.failure as? RecoveryFailure)?.description.contains("--set-aside") == true
+            try outcome.get()
         }
+        guard let last else { throw Breach(.recovery, "the recovery of \(site.name) has shown no plan") }
+        return last
+    }
+
+    private func run(_ purpose: Recovery.Purpose, _ plan: Plan, on host: Host, checker: PlanChecker?) throws -> Site {
+        let site: Site = plan.site
+        let bench: RecoveryBench = bench(for: plan, on: host, isReadOnly: false)
+        let options: RecoveryOptions = bench.options(purpose, until: plan.until)
+        let shown: RecoveryPlan = try run(options, on: bench, choosing: [], threatening: site, checker: checker)
+        guard let done: RecoveringCell = bench.cells[site.name], let recovery: Recovery = done.progress?.recovery else {
+            throw Breach(.recovery, "the recovery has left out \(site.name)")
+        }
+        if let breach = try checker?.outcome(of: done, plannedAs: shown) { throw breach }
         if purpose == .plannedSwitch {
             guard site.serving == nil else { throw Breach(.oneHost, "both sites of \(site.name) serve after a switch") }
             guard done.copy.origin == site.place else {
@@ -171,14 +199,13 @@ extension Operator {
         for member in site.hosts where member.files?.peerKey != done.copy.files.peerKey {
             try noteRevoked(member.files, incarnation: plan.incarnation)
         }
-        for warning in done.recovery.warnings { installation.say("warning: \(warning)") }
-        figures[done.recovery.isRenamed ? "recoveries with new keys" : "recoveries without the issuer", default: 0] += 1
-        let recovered: Site = try done.copy.serve()
+        figures[recovery.isRenamed ? "recoveries with new keys" : "recoveries without the issuer", default: 0] += 1
+        let recovered: Site = try done.start()
         directories[site.name] = nil
         moments[site.name] = []
         do {
             // Without the issuer, the node has the certificate for the address of the lost one.
-            if !done.recovery.isRenamed, site.role == .node {
+            if !recovery.isRenamed, site.role == .node {
                 try replaceKeyIfRevoked(of: recovered)
                 try keepAddress(of: recovered)
             }

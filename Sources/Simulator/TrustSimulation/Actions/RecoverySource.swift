@@ -1,4 +1,5 @@
 import Backups
+import EventModel
 import MemoryNode
 import MemoryPorts
 import SansIO
@@ -25,6 +26,10 @@ struct RecoverySource {
     let files: NodeFiles
     /// The certificate of the kit's recovery credential.
     let credential: String?
+    let hasEscrow: Bool
+    let medium: BackupMedium
+    /// What the node of a rehearsal must have.
+    var expected: Ledger.Contents?
     private let installation: Installation
 
     init(_ place: Place, kit: Kit, in installation: Installation) throws {
@@ -42,11 +47,23 @@ struct RecoverySource {
             }
         files = escrow.map { installation.escrows[$0.content] } ?? kit.files
         credential = escrow?.credential
+        hasEscrow = escrow != nil
+        switch place {
+        case .bucket(let bucket):
+            medium = .bucket(try Self.open(bucket, kit: kit, files: files, in: installation).repository)
+        case .directory(let image, let time): medium = .directory(time: time, digest: Hexadecimal.text(image))
+        }
     }
 
     var bucket: (any Bucket)? { if case .bucket(let bucket) = place { bucket } else { nil } }
 
     func open(_ bucket: any Bucket) throws -> OpenedRepository {
+        try Self.open(bucket, kit: kit, files: files, in: installation)
+    }
+
+    private static func open(_ bucket: any Bucket, kit: Kit, files: NodeFiles, in installation: Installation) throws
+        -> OpenedRepository
+    {
         let tools: BackupTools = installation.tools
         return try Repository.open(bucket, tools: tools, kit: kit.secret.key(for: tools.sealer)) { wrapped in
             guard let plain = tools.cipher.unwrap(wrapped, rootKeys: files.rootKeys) else {
@@ -69,5 +86,42 @@ struct RecoverySource {
         while let changes = try chain.next() { place = changes.last?.bytes ?? place }
         try chain.confirmEnd()
         return Copy(place: place, chain: chain)
+    }
+}
+
+extension RecoverySource: RecoveryBackup {
+    var name: String { "the backup of \(cell)" }
+    var cell: String { files.identity.cell }
+    var kitTime: String { CivilTime(Timestamp(milliseconds: kit.secret.recipient.written)).iso8601 }
+
+    var peerCertificate: Certificate {
+        get throws {
+            try installation.certificates.certificates(in: files.credentials.peers.chain, name: "the chain")[0]
+        }
+    }
+
+    func subject(now: Timestamp) throws -> Recovery.Subject {
+        Recovery.Subject(
+            cell: cell,
+            node: files.identity.node,
+            issuer: files.isIssuing ? .own : files.role == .edge ? .edgeAuthority : .nodeAuthority,
+            hasCredential: true,
+            isRegistered: credential != nil,
+            isCertificateExpired: try peerCertificate.notAfter <= now
+        )
+    }
+
+    func formerCertificate() throws -> Certificate? { try peerCertificate }
+
+    func membership() -> GroupMembership { GroupMembership(record: nil, listed: [], isIssuing: files.isIssuing) }
+
+    /// The files of the model have no list of the node CA, so a recovery must find retired cells in the store.
+    func retiredCells(among names: [String]) -> [String] { [] }
+
+    func accountHistory(until time: Timestamp) throws -> AccountHistory {
+        let rules: RestoreRules = RestoredCopy.rules
+        let latest: MemoryStore = .offline(installation.images[try read(until: nil, stopsAtBranch: false).place])
+        let earlier: MemoryStore = .offline(installation.images[try read(until: time).place])
+        return try rules.history(from: earlier, to: rules.latestState(of: latest))
     }
 }

@@ -27,15 +27,22 @@ final class RestoredCopy: PromotionSite {
         self.host = host
     }
 
-    func restore(from source: RecoverySource, until: Timestamp?) throws {
-        let rules: RestoreRules = RestoreRules(services: StoredTable.ofServices, reader: nil) {
+    static var rules: RestoreRules {
+        RestoreRules(services: StoredTable.ofServices, reader: nil) {
             Set(try Leadership.state(in: $0).tenants.map(\.account))
         }
+    }
+
+    @discardableResult
+    func restore(from source: RecoverySource, until: Timestamp?) throws -> RestoredTimes {
+        let rules: RestoreRules = Self.rules
+        var times: RestoredTimes
         switch source.place {
         case .directory(let place, let time):
             open(place)
             unpromoted = nil
             isOfDirectory = true
+            times = RestoredTimes(data: time, access: time)
             let row: ConfigurationChange = RestoredBackup(of: time, restoredAt: now).change
             if installation.planted != .reusedOrigin {
                 try StoreRenewal.renew(store, origin: host.machine.generator.next() | 1, with: [row])
@@ -45,8 +52,10 @@ final class RestoredCopy: PromotionSite {
             let newest: Incarnation = try opened.repository.highestIncarnation()
             let copy: RecoverySource.Copy = try source.read(until: until)
             open(copy.place)
+            times = RestoredTimes(data: copy.chain.point.time, access: copy.chain.point.time)
             if until != nil || copy.chain.isOfAncestor {
                 let latest: RecoverySource.Copy = try source.read(until: nil, stopsAtBranch: false)
+                times = RestoredTimes(data: times.data, access: latest.chain.point.time)
                 _ = try rules.carry(
                     rules.latestState(of: MemoryStore.offline(installation.images[latest.place])),
                     into: store
@@ -58,6 +67,7 @@ final class RestoredCopy: PromotionSite {
         if let key = try rules.undeclaredRows(in: store).first {
             throw Breach(.recovery, "no table declares the row \(key)")
         }
+        return times
     }
 
     private func open(_ place: [UInt8]) {

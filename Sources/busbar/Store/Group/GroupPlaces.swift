@@ -22,19 +22,22 @@ struct GroupPlaces {
     /// The further cell whose place the operator has named, instead of the group's.
     var namedCell: String? { GroupNames.further(than: first).first { root.hasSuffix(suffix(of: $0)) } }
 
-    /// The listed cells, and the later ones that have a backup here. `bucket` is the open bucket of a URL.
-    ///
-    /// A machine that was down when a cell was added does not list it, and may have written the escrow.
+    /// The places of the group in which the root is the place of a further cell.
+    func group(of cell: String) throws -> GroupPlaces {
+        precondition(namedCell == cell, "the root ends with the cell's suffix")
+        return try GroupPlaces(String(root.dropLast(suffix(of: cell).count)), first: first)
+    }
+
+    /// `bucket` is the open bucket of a URL.
+    func hasBackup(of cell: String, in bucket: (any Bucket)?) throws -> Bool {
+        try bucket.map { try !$0.list(prefix: "cells/\(cell)/keys/").isEmpty } ?? RecoveryKit.exists(place(of: cell))
+    }
+
+    /// The listed cells, and the others that have a backup here. A removal leaves a gap in the names.
     func cells(beyond listed: [String], in bucket: (any Bucket)?) throws -> [String] {
-        var found: [String] = listed.isEmpty ? [first] : listed
-        for cell in GroupNames.further(than: first) where !found.contains(cell) {
-            let exists: Bool =
-                try bucket.map { try !$0.list(prefix: "cells/\(cell)/keys/").isEmpty }
-                ?? RecoveryKit.exists(place(of: cell))
-            guard exists else { break }
-            found.append(cell)
-        }
-        return found
+        let known: [String] = listed.isEmpty ? [first] : listed
+        return try known
+            + GroupNames.further(than: first).filter { try !known.contains($0) && hasBackup(of: $0, in: bucket) }
     }
 
     /// Makes the folder of a further cell in a directory that serves as a bucket. It refuses one that is not mounted.

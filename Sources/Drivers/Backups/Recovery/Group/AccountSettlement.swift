@@ -1,7 +1,7 @@
 /// Decides which cell of a recovered group has each account, when their backups end at different times.
 ///
 /// A move is in the backups of both cells before it ends, unless one was failing, or they are directories of different times.
-struct AccountSettlement: Equatable {
+package struct AccountSettlement: Equatable {
     struct Holder: Equatable {
         let cell: String
         /// How late its state is, in milliseconds since 1970; the maximum for a cell that was not lost.
@@ -10,10 +10,18 @@ struct AccountSettlement: Equatable {
     }
 
     /// What the issuing cell says of an account.
-    struct Grant: Equatable {
+    package struct Grant: Equatable {
         let cell: String
-        var destination: String?
-        var isCovered: Bool = true
+        let organization: String?
+        let destination: String?
+        let isCovered: Bool
+
+        package init(cell: String, organization: String? = nil, destination: String? = nil, isCovered: Bool = true) {
+            self.cell = cell
+            self.organization = organization
+            self.destination = destination
+            self.isCovered = isCovered
+        }
     }
 
     struct Entry: Equatable {

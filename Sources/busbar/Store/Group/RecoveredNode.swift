@@ -1,0 +1,73 @@
+import AdminAPI
+import ArgumentParser
+import Backups
+import EventModel
+import NodeSettings
+import NodeSupport
+
+/// The admin API and the identity file of a cell on the machine of a recovery.
+struct RecoveredNode: GroupNode {
+    let cell: String
+    let configurationName: String
+
+    private var client: AdminClient {
+        get throws { try AdminOptions.parse(["--config", configurationName]).client(nil) }
+    }
+
+    func isRunning() throws -> Bool { try client.isListening }
+
+    func isIssuing() throws -> Bool { try client.ifAvailable(\.kits) != nil && client.ifAvailable(\.registry) != nil }
+
+    func hasChores() throws -> Bool { try client.ifAvailable(\.kits)?.pending.isEmpty != true }
+
+    func accounts() throws -> Set<String>? { try client.ifAvailable(\.accounts).map { Set($0.accounts) } }
+
+    func grants() throws -> [String: AccountSettlement.Grant]? {
+        try client.ifAvailable(\.grants)?.accounts.reduce(into: [:]) { grants, known in
+            grants[known.account] = AccountSettlement.Grant(
+                cell: known.cell,
+                organization: known.organization,
+                destination: known.destination,
+                isCovered: known.isCovered
+            )
+        }
+    }
+
+    func move(of account: String) throws -> String? {
+        let view: MoveView? = try client.ifAvailable(\.moveStatus, AccountID.argument(account))
+        return view?.state == .moving ? view?.text ?? "" : nil
+    }
+
+    func grant(_ account: String, organization: String?, to cell: String) throws {
+        var input: GrantInput = try .with { $0.accounts = [account] }
+        input.cell = cell
+        input.organization = organization
+        input.force = true
+        try client.call(\.grant, input)
+    }
+
+    func identities(of account: String) throws -> [UInt8]? {
+        let id: AccountID = try AccountID.argument(account)
+        let files: TenantFiles = try TenantFiles(configurationName)
+        return try files.tenants().contains { $0.account == id } ? try files.exported(id) : nil
+    }
+
+    func take(_ identities: [UInt8], of account: String) throws {
+        let id: AccountID = try AccountID.argument(account)
+        let node: TenantNodeOptions = try TenantNodeOptions.parse(["--config", configurationName])
+        let files: TenantFiles = try node.files()
+        try node.checkCanSubmit(files)
+        try files.checkArrival(of: id)
+        try files.take(identities, of: id)
+        try node.apply(files, [id], isHosted: true)
+    }
+
+    func remove(_ account: String) throws {
+        let id: AccountID = try AccountID.argument(account)
+        let node: TenantNodeOptions = try TenantNodeOptions.parse(["--config", configurationName])
+        let files: TenantFiles = try node.files()
+        try node.checkCanSubmit(files)
+        try files.remove(id)
+        try node.apply(files, [id], isHosted: false)
+    }
+}
