@@ -113,7 +113,11 @@ package final class AdminEndpoints: HTTPRequestHandler {
         PolicyEndpoints(node: node).serve(routes)
         WatchEndpoints(node: node).serve(routes)
         AccountEndpoints(node: node, locator: locator).serve(routes)
-        routes.serve(\.usage, UsageEndpoint(node: node, cell: configuration.cell, side: side).answer)
+        let usage: UsageEndpoint = UsageEndpoint(node: node, cell: configuration.cell, side: side) { [weak self] in
+            self?.fleet?.plane.group.record
+        }
+        routes.serve(\.usage, usage.answer)
+        routes.serve(\.keepUsage, usage.keep)
         IAMEndpoints(node: node).serve(routes)
         MoveEndpoint(node: node).serve(routes)
         ArchiveEndpoints(node: node).serve(routes)

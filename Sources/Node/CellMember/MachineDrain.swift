@@ -46,7 +46,7 @@ final class MachineDrain {
             isWithdrawn = isWanted
             log.notice(
                 isWanted
-                    ? "the cell has no leader, and leaves the shared ports to the others"
+                    ? "the cell has no leader or the member is revoked, so it leaves the shared ports to the others"
                     : "accepting on the shared ports again"
             )
         }

@@ -47,7 +47,8 @@ final class MemberOperations: HTTPRequestHandler {
         if setup.configuration.group != nil {
             SharedPortWatch(
                 clock: EventLoopClock(eventLoop: setup.shard),
-                hasLeader: { setup.board.status.active != nil }
+                hasLeader: { setup.board.status.active != nil },
+                isRevoked: { setup.certificates.status.renewal?.problem.map(CertificateRenewal.isRevocation) == true }
             ) {
                 [machineDrain] in machineDrain.withdraw($0, log: setup.log)
             }.start()

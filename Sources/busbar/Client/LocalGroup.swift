@@ -18,6 +18,19 @@ struct GroupCell {
         guard let url = local.url else { throw AdminClient.Failure(description: "admin.port is 0 in \(file)") }
         return try credentials.client(url, node: local)
     }
+
+    /// The group's record; nil unless the cell has one and its leader responds at once.
+    fileprivate var record: GroupRecord? {
+        do {
+            var client: AdminClient = try client()
+            client.patience = 3
+            // Only the first request is answered without a leader.
+            return try client.call(\.cell).active == nil ? nil : client.call(\.group).record
+        } catch {
+            // The command asks the same node, and then reports this.
+            return nil
+        }
+    }
 }
 
 /// What the cells of a group have answered.
@@ -60,14 +73,40 @@ struct LocalGroup {
     let names: [String]
     /// Those that this machine runs.
     let cells: [GroupCell]
+    /// Nil if no cell of this machine has sent it. The files then say which cells there are.
+    var record: GroupRecord?
+    /// The cells that get no new accounts.
+    var leaving: [String] = []
+    /// The cells that are removed, and whose files this machine still has.
+    var leftovers: [GroupCell] = []
 
     /// Nil unless this machine belongs to a group of several cells.
     static func find(_ credentials: AdminCredentials) throws -> LocalGroup? {
-        guard let group = try CellGroup.local(), group.names.count > 1 else { return nil }
-        let cells: [GroupCell] = group.cells.map {
+        guard let files = try CellGroup.local() ?? CellGroup.issuingCell() else { return nil }
+        let cells: [GroupCell] = files.cells.map {
             GroupCell(name: $0.name, node: $0.node, file: $0.file, credentials: credentials)
         }
-        return LocalGroup(names: group.names, cells: cells)
+        var record: GroupRecord?
+        for cell in cells where record == nil { record = cell.record }
+        let scope: GroupScope = GroupScope(listed: files.names, record: record)
+        let leftovers: [GroupCell] = cells.filter { scope.removed.contains($0.name) }
+        guard scope.names.count > 1 || !leftovers.isEmpty else { return nil }
+        return LocalGroup(
+            names: scope.names,
+            cells: cells.filter { scope.names.contains($0.name) },
+            record: record,
+            leaving: scope.leaving,
+            leftovers: leftovers
+        )
+    }
+
+    /// The same group without some cells.
+    func without(_ others: [String]) -> LocalGroup {
+        LocalGroup(
+            names: names.filter { !others.contains($0) },
+            cells: cells.filter { !others.contains($0.name) },
+            record: record
+        )
     }
 
     /// The issuing cell.
@@ -77,8 +116,10 @@ struct LocalGroup {
 
     func cell(named name: String) throws -> GroupCell {
         guard let cell = cells.first(where: { $0.name == name }) else {
+            let others: [String] = record?.machines.filter { $0.cells.contains(name) }.map(\.name) ?? []
             throw AdminClient.Failure(
                 description: "this machine runs no member of cell \(name); run the command on another machine"
+                    + (others.isEmpty ? "" : ", such as \(others[0])")
             )
         }
         return cell

@@ -61,6 +61,7 @@ struct DoctorCommand: ScopedCommand {
         let members: GroupAnswers<GroupDiagnosis.Members> = group.ask {
             GroupDiagnosis.Members(cell: $0.name, members: try $0.client().call(\.cell).members)
         }
+        whole.findings += GroupDiagnosis.findings(of: group)
         whole.findings += GroupDiagnosis.drift(settings.found.map(\.value))
         whole.findings += GroupDiagnosis.gaps(members.found.map(\.value).filter { !$0.members.isEmpty })
         whole.findings.sort { $0.severity == .error && $1.severity != .error }

@@ -53,6 +53,26 @@ enum GroupDiagnosis {
         }
     }
 
+    /// The removed cells of which this machine has files, and the cells that a kit of the first one does not open.
+    static func findings(of group: LocalGroup) -> [Finding] {
+        var findings: [Finding] = group.leftovers.map {
+            let problem: String = "the cell is removed, but this machine still has \($0.file)"
+            return Finding(.warning, "group", $0.name, problem, remedy: "Run `busbar cell retire \($0.name)` here.")
+        }
+        // The diagnosis of a cell that does not respond says so.
+        let kits: [GroupAnswers<[String]>.Answer] = group.ask { try $0.client().call(\.kits).kits.map(\.id) }.found
+        guard let first = kits.first, first.cell.name == group.names[0] else { return findings }
+        for other in kits.dropFirst() {
+            let missing: [String] = first.value.filter { !other.value.contains($0) }
+            guard !missing.isEmpty else { continue }
+            let problem: String = "the kit \(missing.joined(separator: ", ")) does not open the backups of this cell"
+            let remedy: String =
+                "Make a backup of the group, or repeat `busbar kit replace`, on a machine with all cells."
+            findings.append(Finding(.warning, "kit", other.cell.name, problem, remedy: remedy))
+        }
+        return findings
+    }
+
     /// The machines that are members of only some cells.
     static func gaps(_ cells: [Members]) -> [Finding] {
         let host: (CellView.Member) -> String = { NodeEndpoint(text: $0.address)?.host ?? $0.address }

@@ -53,16 +53,23 @@ extension TenantCommand {
             try show(report)
         }
 
-        private func read(from client: AdminClient, into report: inout UsageReport) throws {
-            var query: UsageQuery = UsageQuery()
-            if accounts.count == 1 { query.account = AccountID(accounts[0]) }
+        /// The first cell of a group also has the usage of `removed` cells.
+        private func read(from client: AdminClient, ofRemoved removed: String? = nil, into report: inout UsageReport)
+            throws
+        {
+            var input: UsageInput = UsageInput(UsageQuery(), isDaily: daily)
+            input.cell = removed
+            if accounts.count == 1 { input.query.account = AccountID(accounts[0]) }
+            var others: [String] = []
             repeat {
                 // The first response chooses the month, which may end while the others are read.
-                query.month = UsageMonth(month ?? report.month)
-                let page: UsageView = try client.call(\.usage, UsageInput(query, isDaily: daily))
-                report.add(page)
-                query.after = page.next.flatMap { AccountID($0) }
-            } while query.after != nil
+                input.query.month = UsageMonth(month ?? report.month)
+                let page: UsageView = try client.call(\.usage, input)
+                if removed == nil || !page.months.isEmpty { report.add(page) }
+                others = page.removedCells ?? []
+                input.query.after = page.next.flatMap { AccountID($0) }
+            } while input.query.after != nil
+            for cell in others { try read(from: client, ofRemoved: cell, into: &report) }
         }
 
         private func show(_ ofCells: UsageReport) throws {

@@ -95,12 +95,12 @@ import Testing
 
     @Test func aCancelledRootKeyOfAKitBeginsAgain() throws {
         var outcome: Result<RootKeyOutcome, RotationRefusal>?
-        scene.rotator?.safeguard = { $0(JoinFailure("no bucket")) }
+        scene.safeguard = { $0(JoinFailure("no bucket")) }
         scene.rotator?.rotateRootKey(id: "k") { outcome = $0 }
         scene.shard.advance(by: .seconds(1))
         try scene.ask { $0.cancel(id: "k", completion: $1) }
         #expect(outcome == .failure(RotationRefusal("it was cancelled")) && scene.status.rotations.isEmpty)
-        scene.rotator?.safeguard = { $0(nil) }
+        scene.safeguard = { $0(nil) }
         #expect(try scene.ask { $0.rotateRootKey(id: "k", completion: $1) } == .rotated)
         #expect(scene.wrappedBy == "m0-2" && scene.status.finished.map(\.isCancelled) == [false])
     }
@@ -123,7 +123,7 @@ import Testing
     @Test func theRootKeyWaitsForTheSafeguardAndForAFullDisk() throws {
         var outcome: Result<RootKeyOutcome, RotationRefusal>?
         var failure: JoinFailure? = JoinFailure("no bucket")
-        scene.rotator?.safeguard = { $0(failure) }
+        scene.safeguard = { $0(failure) }
         scene.rotator?.rotateRootKey(id: "k") { outcome = $0 }
         scene.shard.advance(by: .seconds(60))
         #expect(scene.status.rotations.first?.waitingFor.first?.contains("no bucket") == true)

@@ -29,20 +29,17 @@ import Testing
     private func lead(kit: KitSecret? = nil, after recovery: Recovery? = nil) throws -> KitKeeper {
         keeper?.stop()
         let away = RecoveryFailure("no route")
-        var duties = KitKeeper.Duties { [unowned self] done in
+        let duties = KitKeeper.Duties { [unowned self] done in
             done(files.map { .success(Array($0.utf8)) } ?? .failure(RecoveryFailure("a typo")))
-        }
-        duties.registerCredentials = { [unowned self] present, former, _, done in
+        } registerCredentials: { [unowned self] present, former, _, done in
             guard !isIssuerAway else { return done(.failure(away)) }
             (active, withdrawn) = (present, former)
             done(.success(present.map { self.revoked.contains($0) ? "" : "certificate of \($0)" }))
-        }
-        duties.revokeOthers = { [unowned self] time, unused, done in
+        } revokeOthers: { [unowned self] time, unused, done in
             unusedName = unused
             if !isIssuerAway { revocations.append(time) }
             done(isIssuerAway ? away : nil)
-        }
-        duties.rotateRootKey = { [unowned self] _, done in
+        } rotateRootKey: { [unowned self] _, done in
             rotations.append(keyring.shared.content.withLock { $0.escrow } ?? [])
             if !isRotationStuck { done(nil) }
         }

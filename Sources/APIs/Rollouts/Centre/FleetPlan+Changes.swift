@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import Trust
 
 /// What an operator can do to a ``FleetPlan``.
 package enum FleetChange: Sendable {
@@ -9,6 +10,8 @@ package enum FleetChange: Sendable {
     case remove(String)
     /// A nil value removes its key. An edge that is only invited is not in the roster yet.
     case edit(edge: String, labels: [String: String?], variables: [String: String?], isInvited: Bool)
+    /// Brings back labels that a restore has lost, unless the edge has later ones.
+    case restore(edge: String, EdgeLabels)
 }
 
 package struct FleetRefusal: Error, CustomStringConvertible {
@@ -79,7 +82,12 @@ extension FleetPlan {
             guard isInvited || roster.accounts[name] != nil || edges[name] != nil else {
                 throw FleetRefusal("this cell has not enrolled an edge \(name.prefix(80))", status: 404)
             }
-            try edit(name, labels: labels, variables: variables)
+            try edit(name, labels: labels, variables: variables, now: roster.now)
+        case .restore(let name, let lost):
+            guard lost.edited > edges[name]?.edited ?? -1 else { break }
+            edges[name, default: Edge()].labels = lost.labels
+            edges[name]?.variables = lost.variables
+            edges[name]?.edited = lost.edited
         }
         try select()
         var preview = try FleetPreview(from: before, to: self, roster)
@@ -132,7 +140,7 @@ extension FleetPlan {
         return name
     }
 
-    private mutating func edit(_ name: String, labels: [String: String?], variables: [String: String?])
+    private mutating func edit(_ name: String, labels: [String: String?], variables: [String: String?], now: Int64)
         throws(FleetRefusal)
     {
         guard Placeholders.isName(name) else { throw FleetRefusal("that is no name of an edge", status: 400) }
@@ -142,7 +150,10 @@ extension FleetPlan {
         guard Self.size(of: edge.labels) + Self.size(of: edge.variables) <= Self.maximumPairBytes else {
             throw FleetRefusal("the labels and variables of an edge have at most \(Self.maximumPairBytes) bytes")
         }
-        edges[name] = edge == Edge() ? nil : edge
+        guard edge != edges[name] ?? Edge() else { return }
+        // An edge without labels keeps its row, so that no other node brings the former ones back.
+        edge.edited = max(now * 1_000, edge.edited + 1)
+        edges[name] = edge
         guard edges.count <= Self.maximumEdges else { throw FleetRefusal("too many names have labels or variables") }
     }
 

@@ -99,6 +99,7 @@ extension FleetPlan.Edge {
             "labels": JSONValue(labels), "variables": JSONValue(variables),
             "serials": .array(serials.map { .integer($0) }),
         ]
+        if edited > 0 { row["edited"] = .integer(edited) }
         row["assignment"] = assignment.map {
             .object([
                 "revision": .integer($0.revision), "serial": .integer($0.serial), "time": .integer($0.time),
@@ -119,6 +120,7 @@ extension FleetPlan.Edge {
 
     fileprivate init(_ row: JSONObject, name: String) {
         self.init(labels: row.pairs("labels"), variables: row.pairs("variables"))
+        edited = row.number("edited") ?? 0
         serials = row["serials"]?.array?.compactMap { Int64($0.text) } ?? []
         if let part = row["assignment"]?.object, let revision = part.number("revision") {
             assignment = FleetPlan.Assignment(

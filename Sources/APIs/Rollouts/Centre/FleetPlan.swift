@@ -56,6 +56,8 @@ package struct FleetPlan: Sendable {
     package struct Edge: Equatable, Sendable {
         @TextKeys package var labels: [String: String] = [:]
         @TextKeys package var variables: [String: String] = [:]
+        /// See `EdgeLabels.edited`.
+        var edited: Int64 = 0
         var assignment: Assignment?
         var status: FleetStatus?
         /// The rising serials that the edge may have from this plan. Any other is from the time that a restore has lost.

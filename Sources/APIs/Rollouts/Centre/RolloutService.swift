@@ -16,6 +16,8 @@ package final class RolloutService {
     package var onOffers: ([String]) -> Void = { _ in }
     /// Called with a template whose rollout has stopped or completed.
     package var onEnd: (String, FleetPlan.Rollout) -> Void = { _, _ in }
+    /// Called when the plan is loaded, and after each change by an operator.
+    var onChange: () -> Void = {}
     /// Whether an ARN names a bus or a queue that an account of this cell lacks.
     package var lacksDestination: (String) -> Bool = { _ in false }
 
@@ -53,6 +55,7 @@ package final class RolloutService {
             } then: { [self] result in
                 do { (plan, problem) = (try result.get(), nil) } catch { problem = "\(error)" }
                 schedule()
+                onChange()
                 completion()
             }
         }
@@ -127,6 +130,7 @@ package final class RolloutService {
                 try plan.make(change, roster)
             } completion: { [self] result in
                 guard case .success = result else { return completion(result) }
+                onChange()
                 step { _ in completion(result) }
             }
         }

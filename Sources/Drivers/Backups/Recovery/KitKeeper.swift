@@ -8,22 +8,30 @@ package final class KitKeeper {
 
     /// What the keeper needs of the node and its control plane.
     package struct Duties {
+        package typealias Reading = (@escaping (Result<[UInt8], any Error>) -> Void) -> Void
+        package typealias Registration = ([String], [String], [String], @escaping (Result<[String], any Error>) -> Void)
+            -> Void
+
         /// Reads the present files.
-        package var readEscrow: (@escaping (Result<[UInt8], any Error>) -> Void) -> Void
+        let readEscrow: Reading
         /// Gives the issuer the public halves that are active, those that are withdrawn, and the present certificates, and gets a
         /// certificate for each active one. It gets none unless another cell issues the node's certificates, and knows recovery credentials.
-        package var registerCredentials:
-            ([String], [String], [String], @escaping (Result<[String], any Error>) -> Void) -> Void =
-                {
-                    $3(.success([]))
-                }
+        let registerCredentials: Registration
         /// Revokes the nodes of this cell that are no members, and were enrolled before a time or have a name.
-        package var revokeOthers: (Timestamp, String?, @escaping Completion) -> Void = { $2(nil) }
+        let revokeOthers: (Timestamp, String?, @escaping Completion) -> Void
         /// Completes when the store is wrapped with a root key that was made for an ID, or if the node holds no root key itself.
-        package var rotateRootKey: (String, @escaping Completion) -> Void = { $1(nil) }
+        let rotateRootKey: (String, @escaping Completion) -> Void
 
-        package init(readEscrow: @escaping (@escaping (Result<[UInt8], any Error>) -> Void) -> Void) {
+        package init(
+            readEscrow: @escaping Reading,
+            registerCredentials: @escaping Registration,
+            revokeOthers: @escaping (Timestamp, String?, @escaping Completion) -> Void,
+            rotateRootKey: @escaping (String, @escaping Completion) -> Void
+        ) {
             self.readEscrow = readEscrow
+            self.registerCredentials = registerCredentials
+            self.revokeOthers = revokeOthers
+            self.rotateRootKey = rotateRootKey
         }
     }
 

@@ -14,10 +14,13 @@ extension StoredTable {
         StoredTable("grant/", .staysLatest),
         StoredTable("invitation/", .staysLatest),
         StoredTable("leader/gateway/", .staysLatest),
+        StoredTable("leader/group/", .staysLatest),
         StoredTable("leader/guardrail/", .staysLatest),
         StoredTable("leader/recovery-credential/", .staysLatest),
         StoredTable("leader/succession/", .staysLatest),
         StoredTable("node-invitation/", .staysLatest),
+        // What cells have used before they left the group.
+        StoredTable("bulk-removed-usage/", .staysLatest),
         // Keys and kits. A state from before the store was encrypted has no store key.
         StoredTable("encryption/root", .staysLatestIfPresent),
         StoredTable("leader/backup-keys", .staysLatest),

@@ -16,7 +16,7 @@ package final class EdgeRetentions {
 
     init(store: any StorePort) { self.store = store }
 
-    subscript(account: AccountID) -> Duration? { known[account].map { .seconds($0 * 3_600) } }
+    package subscript(account: AccountID) -> Duration? { known[account].map { .seconds($0 * 3_600) } }
 
     /// Must complete before any delivery can expire.
     func load(completion: @escaping StoreCompletion<Void>) {

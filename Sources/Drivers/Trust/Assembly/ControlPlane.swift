@@ -62,15 +62,16 @@ package final class ControlPlane {
     package let link: IssuerLink
     package let grants: GrantReporter
     package let guardrails: GuardrailKeeper
+    package let group: GroupKeeper
+    package let backlogs: BacklogInquiry
     /// Nil without `enrollment`, and until the registry is loaded.
     package private(set) var issuer: Issuer?
     /// Called when ``issuer`` is set, before it has read its CAs.
     package var onIssuer: (Issuer) -> Void = { _ in }
-    /// The address of an edge's uplink to its registrar.
-    package var uplink: () -> PeerAddress? = { nil }
 
+    let view: any ClusterViewPort
     private let store: any StorePort
-    private let view: any ClusterViewPort
+    private let files: any CredentialFilesPort
     private var desk: EnrollmentDesk?
     private var admissions: Admissions?
     private var isStopped: Bool = false
@@ -78,7 +79,16 @@ package final class ControlPlane {
     /// How long the revocation of an edge waits for other cells, in steps of 50 ms.
     private static let spreadingChecks: Int = 160
 
-    package init(_ settings: Settings, ports: TrustPorts, store: any StorePort, network: Network) {
+    /// `files` are the node's own credentials.
+    package init(
+        _ settings: Settings,
+        ports: TrustPorts,
+        store: any StorePort,
+        files: any CredentialFilesPort,
+        network: Network,
+        node: any LeaderPort
+    ) {
+        self.files = files
         self.settings = settings
         self.ports = ports
         self.store = store
@@ -121,10 +131,17 @@ package final class ControlPlane {
             clock: ports.clock,
             network: GuardrailKeeper.Network(facts: facts, link: link, view: view)
         )
+        group = GroupKeeper(settings.guardrailRole, facts: facts, link: link, view: view, node: node)
+        backlogs = BacklogInquiry(facts: facts, link: link, view: view, node: node, registrar: settings.registrar)
         grants.guardrails = guardrails
+        guardrails.hosted = node.place(of:)
+        facts.onSuperseded = node.supersede(by:)
+        facts.onReview = { [weak guardrails, weak group] in
+            [guardrails?.review(), group?.review()].compactMap { $0 }.min()
+        }
         link.learned = { [weak self] in
             guard let self, let cell = settings.registrar?.identity else { return [] }
-            return [uplink()].compactMap { $0 } + facts.addresses(of: cell)
+            return [node.uplink].compactMap { $0 } + facts.addresses(of: cell)
         }
         for (path, handler) in facts.routes { view.route(path, to: handler) }
         view.route(EnrollmentRequest.path) { [weak self] request, reply in
@@ -148,12 +165,32 @@ package final class ControlPlane {
     /// Puts the stored facts in force. The node must not accept peers before.
     package func load(completion: @escaping ((any Error)?) -> Void) {
         var errors: [(any Error)?] = []
-        let finish: ((any Error)?) -> Void = { error in
+        let finish: ((any Error)?) -> Void = { [self] error in
             errors.append(error)
-            if errors.count == 2 { completion(errors[0] ?? errors[1]) }
+            guard errors.count == 3 else { return }
+            let failure: (any Error)? = errors.compactMap { $0 }.first
+            if failure == nil { reissueOwnCertificate() }
+            completion(failure)
         }
         guardrails.load(completion: finish)
+        group.load(completion: finish)
         facts.load(completion: finish)
+    }
+
+    /// After a restore, the store may revoke the certificate with which this member has started. It could not lead with that, and
+    /// only the leader renews it.
+    private func reissueOwnCertificate() {
+        guard settings.registrar != nil, !settings.isEdge else { return }
+        let own: OwnCredentials = OwnCredentials(
+            own: settings.own,
+            trustDomain: settings.trustDomain,
+            issuer: settings.issuer,
+            files: files,
+            ports: ports
+        )
+        do { _ = try own.reissue(now: ports.clock.wall) } catch {
+            ports.log.warning("the member cannot reissue its own certificate", ["reason": "\(error)"])
+        }
     }
 
     /// Call it when the cell declares other accounts, or other organizations for them.
@@ -171,6 +208,7 @@ package final class ControlPlane {
                 }
             }
         }
+        group.start()
         guard let authority = settings.issuer else { return completion() }
         store.rows(below: (Registry.prefixes + TokenTable.prefixes)[...]) { [self] rows in
             ports.side.run {
@@ -214,6 +252,7 @@ package final class ControlPlane {
         issuer = loaded
         link.issuer = loaded
         loaded.guardrails = guardrails
+        loaded.recorder = group
         guardrails.registryChanged()
         desk = EnrollmentDesk(loaded)
         facts.onLists = { [weak self] in
@@ -238,9 +277,12 @@ package final class ControlPlane {
         return opened
     }
 
-    /// The maintenance of the issuer, at least every 30 seconds. The last reports and the clocks of edges are by their URIs.
+    /// The maintenance, at least every 30 seconds. The last reports and the clocks of edges are by their URIs.
     package func tick(contacts: [String: EdgeContact] = [:], clocks: [String: ClockSample] = [:]) {
-        if !isStopped { issuer?.maintain(contacts: contacts, clocks: clocks) }
+        guard !isStopped else { return }
+        issuer?.maintain(contacts: contacts, clocks: clocks)
+        group.tick()
+        backlogs.refreshTotals {}
     }
 
     /// It closes no links.
@@ -252,6 +294,7 @@ package final class ControlPlane {
         admissions?.stop()
         facts.stop()
         guardrails.stop()
+        group.stop()
     }
 
     /// Responds to a request at the enrollment listener.
@@ -300,6 +343,14 @@ package final class ControlPlane {
         _ = ports.clock.schedule(after: .milliseconds(50), for: .node) { [self] in
             let next: () -> Void = { self.awaitSpreading(issuer, checks: checks - 1, completion: completion) }
             if facts.isSpreading { next() } else { issuer.refresh(.edge) { _ in next() } }
+        }
+    }
+
+    /// Revokes the nodes of this cell that are no members, and were enrolled before a time or have the name `unused`.
+    package func revokeOthers(before time: Timestamp, unused: String?, completion: @escaping ((any Error)?) -> Void) {
+        link.send(.revokeOthers(keeping: view.members.map(\.name), before: time.milliseconds, unused: unused)) {
+            result in
+            if case .failure(let refusal) = result { completion(refusal) } else { completion(nil) }
         }
     }
 

@@ -24,15 +24,21 @@ package struct GroupRecord: Codable, Equatable, Sendable {
     }
 
     package struct Machine: Codable, Equatable, Sendable {
-        /// Its node name, which is the same in all cells, and outlasts changes of its address.
+        /// The name with which it has joined. It outlasts changes of its address and of its nodes.
         package var name: String
         /// The cells in which it is enrolled, in order.
         package var cells: [String]
+        /// Its node in each of them. That has another name only after a recovery of one cell.
+        package var nodes: [String]
 
-        package init(name: String, cells: [String]) {
+        package init(name: String, cells: [String], nodes: [String]) {
+            precondition(cells.count == nodes.count, "a machine has one node in each of its cells")
             self.name = name
             self.cells = cells
+            self.nodes = nodes
         }
+
+        package func node(in cell: String) -> String? { cells.firstIndex(of: cell).map { nodes[$0] } }
     }
 
     /// The issuing cell, and then the others by name, including removed ones.
@@ -50,4 +56,9 @@ package struct GroupRecord: Codable, Equatable, Sendable {
 
     /// Nil for a cell that has never been in the group.
     package func state(of cell: String) -> Cell.State? { cells.first { $0.name == cell }?.state }
+
+    /// The machine with a name, or else the one that has a node with that name.
+    package func machine(named name: String) -> Machine? {
+        machines.first { $0.name == name } ?? machines.first { $0.nodes.contains(name) }
+    }
 }

@@ -81,23 +81,17 @@ extension GuardrailKeeper {
     private func targets(_ network: Network) -> [CellIdentity: FactTarget] {
         var targets: [CellIdentity: FactTarget] = network.facts.cellTargets
         guard role != .issuing else {
-            let enrolled: Set<CellIdentity> = enrolledCells
+            let enrolled: Set<CellIdentity> = issuer?.otherCells ?? []
             return targets.filter { enrolled.contains($0.key) }
         }
         for cell in targets.keys where cell != registrar { targets[cell]?.retry = nil }
         return targets
     }
 
-    /// The other cells that have their certificates from this one.
-    private var enrolledCells: Set<CellIdentity> {
-        let records: [Enrollee] = issuer?.registry.nodes.values.filter { $0.revoked == nil } ?? []
-        return Set(records.map { CellIdentity(of: $0.identity) }).subtracting([relay.context.cell])
-    }
-
     /// The cells that may not enforce what this one has, in order.
     var laggingCells: [GuardrailLag] {
         guard registrar == nil, let network, let spreader else { return [] }
-        let enrolled: Set<CellIdentity> = role == .issuing ? enrolledCells : []
+        let enrolled: Set<CellIdentity> = role == .issuing ? issuer?.otherCells ?? [] : []
         let reachable: Set<CellIdentity> = Set(network.facts.cellTargets.keys)
         return enrolled.union(reachable).sorted().compactMap { cell -> GuardrailLag? in
             func lag(_ problem: String, _ state: GuardrailLag.State = .behind) -> GuardrailLag {

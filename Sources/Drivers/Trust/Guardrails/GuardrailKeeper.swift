@@ -106,7 +106,6 @@ package final class GuardrailKeeper: AccountPlaces, GuardrailPort {
         }
         relay.onMessage = { [weak self] in self?.noteVersions($0.versions ?? [:]) }
         spreader?.onOutcome = { [weak self] _, _, _ in self?.network?.facts.wake() }
-        network?.facts.onReview = { [weak self] in self?.review() }
         if takesStatements { network?.view.route(GuardrailBook.kind.path, to: relay.answer) }
     }
 

@@ -183,6 +183,7 @@ extension Issuer {
             spending: { [self] in
                 // The enrollment may have waited for a moment.
                 try checkRoom(forEdge: edge.name, accounts: edge.accounts, key: request.keyID)
+                recorder?.note(retentionHours: body.retentionHours, ofEdge: edge.name, key: request.keyID)
                 view.noteRetention(hours: body.retentionHours, of: edge.accounts.compactMap { AccountID($0) })
                 return try tokens.invitations.redeem(use, from: edge.name, at: "", now: now)
             },

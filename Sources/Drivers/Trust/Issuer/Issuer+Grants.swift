@@ -33,7 +33,11 @@ extension Issuer {
             if let error { return completion(.failure(.unavailable("the grant cannot be stored: \(error)"))) }
             _ = registry.setGateway(cell, isGranted: isGranted)
             ports.log.notice(isGranted ? "a cell is a gateway" : "a cell is no gateway any more", ["cell": cell])
-            renewNow(cell, within: Self.patience) { completion(.success($0)) }
+            let finish: (TrustRefusal?) -> Void = { [self] refusal in
+                if let refusal { return completion(.failure(refusal)) }
+                renewNow(cell, within: Self.patience) { completion(.success($0)) }
+            }
+            if !isGranted, let recorder { recorder.gatewayEnded(of: cell, completion: finish) } else { finish(nil) }
         }
     }
 
@@ -57,6 +61,7 @@ extension Issuer {
                 response.isForeign = !isEnrolled(move.cell)
                 if response.isForeign { return respond(response) }
                 let account: AccountID = try Self.accounts([move.account])[0]
+                try checkIsStaying(move.cell, toGet: account)
                 try table.offer(account, organization: move.organization, from: cell, to: move.cell, now: now)
                 if move.isDryRun { return respond(response) }
                 awaited = move.cell
@@ -131,6 +136,7 @@ extension Issuer {
         let force: Bool = isOrdered && claim.force == true
         for account in accounts where table.grants[account]?.coveredCells.contains(cell) != true {
             if let text = reservation(of: account) { throw JoinFailure(text) }
+            try checkIsStaying(cell, toGet: account)
             // An operator who names the cell prepares a move from an edge, or from a cell with another CA.
             guard !force, !isOrdered || claim.cell == nil, let host = foreignHost(of: account) else { continue }
             throw JoinFailure(
@@ -151,6 +157,13 @@ extension Issuer {
         return cell
     }
 
+    /// A move that has begun may finish.
+    private func checkIsStaying(_ cell: String, toGet account: AccountID) throws(JoinFailure) {
+        guard recorder?.isLeaving(cell) == true, registry.grants.grants[account]?.coveredCells.contains(cell) != true
+        else { return }
+        throw JoinFailure("cell \(cell) is being removed from its group, and takes no further accounts")
+    }
+
     private static func accounts(_ texts: [String]) throws(JoinFailure) -> [AccountID] {
         let accounts: [AccountID] = texts.compactMap { AccountID($0) }
         guard accounts.count == texts.count, accounts.count <= MembershipLimits.accountsPerNode else {
@@ -161,6 +174,15 @@ extension Issuer {
 
     /// The other cells that run on the machines of this one.
     var group: [String] { GroupNames.further(than: own.cell).filter(registry.gateways.contains) }
+
+    /// The other cells that have their certificates from this one.
+    var otherCells: Set<CellIdentity> {
+        Set(
+            registry.nodes.values.filter { $0.revoked == nil && $0.cell != own.cell }.map {
+                CellIdentity(of: $0.identity)
+            }
+        )
+    }
 
     private func isEnrolled(_ cell: String) -> Bool { !registry.nodes(of: cell).isEmpty }
 

@@ -23,6 +23,7 @@ package final class Issuer {
     let relay: RevocationRelay
     let view: any ClusterViewPort
     weak var guardrails: (any GuardrailPort)?
+    weak var recorder: (any GroupRecorder)?
     private(set) lazy var held: HeldRenewals = HeldRenewals(self)
     private(set) var listeners: IssuerAddresses = IssuerAddresses()
     /// A digest of everything that nodes get besides their own certificates.
@@ -160,6 +161,7 @@ package final class Issuer {
         }
         let prefixes: [String] = [GrantTable.prefix, Enrollee.prefix(of: .edge)]
         if changes.contains(where: { prefixes.contains(where: $0.key.hasPrefix) }) { guardrails?.registryChanged() }
+        if changes.contains(where: { !$0.key.hasPrefix(GrantTable.prefix) }) { recorder?.registryChanged() }
     }
 
     /// Throws what ``enroll(_:spending:completion:)`` would refuse, so that the caller need not spend a token.
@@ -376,6 +378,7 @@ package final class Issuer {
         ])
         held.review()
         guardrails?.authorityLoaded()
+        recorder?.registryChanged()
     }
 
     /// Revokes the certificates whose coverage has ended, notes revocations that only a list has, forgets obsolete ones, and stores

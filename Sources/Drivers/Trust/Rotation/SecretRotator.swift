@@ -11,7 +11,7 @@ package final class SecretRotator {
 
     /// The store key of the node.
     package struct Encryption {
-        let isOn: () -> Bool
+        package let isOn: () -> Bool
         /// Wraps it with the root key that is in use now, and stores the result.
         let rewrap: Step
 
@@ -38,9 +38,9 @@ package final class SecretRotator {
     private static let longestPause: Duration = .seconds(30)
 
     /// Nil unless this cell issues certificates to its nodes, and while that is being loaded.
-    package var issuer: () -> (any RotatedIssuer)? = { nil }
+    let issuer: () -> (any RotatedIssuer)?
     /// Brings the copy of the secrets up to date from which the cell is recovered. No new secret is used before it has succeeded.
-    package var safeguard: Step = { $0(nil) }
+    let safeguard: Step
 
     let keeper: SecretKeeper
     let encryption: Encryption
@@ -60,7 +60,15 @@ package final class SecretRotator {
 
     var clock: any ClockPort { keeper.clock }
 
-    package init(keeper: SecretKeeper, store: any StorePort, encryption: Encryption) {
+    package init(
+        keeper: SecretKeeper,
+        store: any StorePort,
+        encryption: Encryption,
+        issuer: @escaping () -> (any RotatedIssuer)?,
+        safeguard: @escaping Step
+    ) {
+        self.issuer = issuer
+        self.safeguard = safeguard
         self.keeper = keeper
         self.store = store
         self.encryption = encryption

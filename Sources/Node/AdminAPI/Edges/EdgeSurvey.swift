@@ -40,7 +40,7 @@ struct EdgeSurvey: Sendable {
 
     func accounts(of uri: String) -> [String] { records[uri]?.accounts ?? connected[uri]?.map(\.description) ?? [] }
 
-    /// The events that wait in this cell for an edge.
+    /// The events that wait for an edge, in this cell and in those that it has enrolled.
     func waiting(for uri: String) -> Int {
         accounts(of: uri).compactMap { AccountID($0) }.reduce(0) { $0 + Int(clamping: waiting[$1] ?? 0) }
     }
@@ -93,7 +93,7 @@ extension FleetNode {
         survey.connected = byURI(cluster.uplinks.nodes.map { ($0.node.uri, $0.accounts) })
         survey.clocks = byURI(cluster.uplinks.clocks.map { ($0.key.uri, $0.value) })
         survey.clones = byURI(cluster.uplinks.clones.map { ($0.node.uri, $0) })
-        survey.waiting = cluster.router.eventsWaitingForOtherCells
+        survey.waiting = cluster.router.eventsWaitingForOtherCells.merging(plane.backlogs.totals, uniquingKeysWith: +)
         survey.records = byURI(issuer?.registry.edges.values.map { ($0.uri, $0) } ?? [])
         let (own, gossip) = (CellIdentity(of: cluster.identity), cluster.gossip)
         for edge in gossip?.driver.edgeViews ?? [] {

@@ -36,7 +36,7 @@ extension FleetNode {
         }
         // The operator may just have changed the roots or the CA, and waits for the edges to follow.
         guard let issuer else { return sendListing(reply) }
-        issuer.rereadEdgeCA { [self] in sendListing(reply) }
+        issuer.rereadEdgeCA { [self] in plane.backlogs.refreshTotals { self.sendListing(reply) } }
     }
 
     private func sendListing(_ reply: AdminReply<EdgeListing>) {

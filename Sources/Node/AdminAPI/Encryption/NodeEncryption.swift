@@ -49,7 +49,7 @@ package final class NodeEncryption {
     }
 
     /// Wraps the store key with the present root key, for a rotation that has given this key to the members.
-    func rewrap(completion: @escaping ((any Error)?) -> Void) {
+    package func rewrap(completion: @escaping ((any Error)?) -> Void) {
         guard !isChanging else { return completion(RootKeyFailure(Self.busy)) }
         isChanging = true
         rotate(force: true) { [self] error in

@@ -17,7 +17,7 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         /// Whether this cell issues its certificates.
         package var isEnrolled: Bool
         package var version: String?
-        /// The events that waited on the edge at its last contact, and those that wait here for it.
+        /// The events that waited on the edge at its last contact, and those that wait for it in the cells.
         package var backlog: Int?
         package var waiting: Int
         package var lastContact: Int64?

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import Metering
+import NodeSettings
 import NodeSupport
 import SansIO
 
@@ -11,10 +12,13 @@ package struct UsageInput: AdminInput, Equatable {
         .init("account", "Only this account"),
         .init("daily", "Whether each account has its days", type: .boolean),
         .init("after", "The field next of the previous page"),
+        .init("cell", "One of the removedCells, instead of this cell"),
     ]
 
     package var query: UsageQuery
     package var isDaily: Bool
+    /// A removed cell whose usage this one keeps.
+    package var cell: String?
 
     package init(_ query: UsageQuery, isDaily: Bool) {
         self.query = query
@@ -38,7 +42,12 @@ package struct UsageInput: AdminInput, Equatable {
             case "daily":
                 guard let flag = Bool(String(value)) else { throw AdminRefusal("daily must be true or false") }
                 isDaily = flag
-            default: throw AdminRefusal("the parameters are month, account, daily and after")
+            case "cell":
+                guard NodeInvitation.isName(String(value)) else {
+                    throw AdminRefusal("cell must be the name of a cell")
+                }
+                cell = String(value)
+            default: throw AdminRefusal("the parameters are month, account, daily, after and cell")
             }
             guard seen.insert(name).inserted else { throw AdminRefusal("\(name) is given more than once") }
         }
@@ -47,6 +56,7 @@ package struct UsageInput: AdminInput, Equatable {
     package var targetSuffix: String {
         let fields: [String?] = [
             query.month.map { "month=\($0)" }, query.account.map { "account=\($0)" }, query.after.map { "after=\($0)" },
+            cell.map { "cell=\($0)" },
         ]
         return "?" + (fields.compactMap { $0 } + ["daily=\(isDaily)"]).joined(separator: "&")
     }
@@ -114,6 +124,20 @@ package struct UsageView: AdminView, Equatable {
     package var unreadable: [String]
     /// The parameter `after` of the next page.
     package var next: String?
+    /// The cells that have left the group, and whose usage this one may keep.
+    package var removedCells: [String]?
+}
+
+/// Some accounts from the usage of a cell that leaves the group. They replace what an earlier request has sent of them.
+package struct RemovedUsageInput: AdminBody {
+    package static let usage: String = usage(#"{"cell": CELL, "month": MONTH, "accounts": [ACCOUNT, ...]}"#)
+    package static let isClosed: Bool = true
+    package static let maximumAccounts: Int = 8
+
+    package var cell: String
+    package var month: String
+    /// Each with its days.
+    package var accounts: [UsageView.Account]
 }
 
 extension UsageView {

@@ -12,6 +12,7 @@ extension FleetNode {
     package var findings: [Finding] {
         let node = cluster.identity.node
         var findings = facts.findings(of: node) + plane.guardrails.findings(of: node)
+        findings += plane.group.findings(of: cluster.identity.cell)
         if let renewal = reporter?.renewal, let problem = renewal.problem {
             let remedy = "Run `busbar edge list` and `busbar doctor` at \(renewal.registrar.cell)."
             findings.append(

@@ -1,8 +1,6 @@
 import NodeSettings
 import NodeSupport
-import RootKeys
 import SansIO
-import StorePorts
 
 /// `/rotations`: the admin routes and the doctor's findings of a `SecretRotator`. Belongs to the shard.
 package final class NodeRotation {
@@ -12,12 +10,8 @@ package final class NodeRotation {
     /// A rotation that lasts longer is reported.
     private static let patience: Duration = .seconds(600)
 
-    package init(keeper: SecretKeeper, encryption: NodeEncryption, store: any StorePort, clock: any ClockPort) {
-        let key: SecretRotator.Encryption = SecretRotator.Encryption(
-            isOn: { encryption.keys.status.wrapped != nil },
-            rewrap: encryption.rewrap
-        )
-        rotator = SecretRotator(keeper: keeper, store: store, encryption: key)
+    package init(_ rotator: SecretRotator, clock: any ClockPort) {
+        self.rotator = rotator
         self.clock = clock
     }
 

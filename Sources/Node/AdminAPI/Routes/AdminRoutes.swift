@@ -87,6 +87,12 @@ package struct AdminRoutes: Sendable {
     )
     package let usage: Route<UsageInput, UsageView> =
         .init("GET /usage", .viewer, audit: .never, summary: "Report each account's usage in a month")
+    package let keepUsage: Route<RemovedUsageInput, ChangeView> = .init(
+        "POST /usage/removed",
+        .operator,
+        audit: .init(hide: { $0.accounts = [] }),
+        summary: "Keep the usage of a cell that leaves the group"
+    )
     package let identities: Route<String, IdentitiesView> =
         .init("GET /iam/ACCOUNT", .viewer, audit: .never, summary: "List the IAM identities that a tenant has created")
     package let changeKey: Route<KeyInput, KeyView> =
@@ -151,6 +157,10 @@ package struct AdminRoutes: Sendable {
         audit: .never,
         summary: "List the cells and edges that the issuing cell has enrolled"
     )
+    package let group: Page<GroupView> =
+        .init("GET /group", .viewer, audit: .never, summary: "Get the cells and machines of the cell group")
+    package let setLeaving: Route<LeavingInput, GroupView> =
+        .init("POST /group/leaving", .operator, audit: .change, summary: "Begin or cancel the removal of a cell")
     package let gateway: Route<GatewayInput, GrantView> =
         .init("POST /gateways", .operator, audit: .change, summary: "Grant or revoke a cell's role as a gateway")
     package let revokeToken: Route<RevokeTokenInput, ChangeView> =

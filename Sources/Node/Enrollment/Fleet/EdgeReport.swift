@@ -21,6 +21,8 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
         var unhostedAccounts: [String]?
         /// The digest of the guardrails and organizations that the edge should have, if any concern it.
         var guardrails: String?
+        /// The digest of the edge's encrypted labels, if the cell has any.
+        var labels: String?
     }
 
     var version: String = Release.version
@@ -50,6 +52,10 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
 
     var isPlausible: Bool {
         version.utf8.count <= 64 && backlog >= 0 && keptLetters ?? 0 >= 0 && (0..<1 << 48).contains(expires)
+    }
+
+    var claims: EdgeClaims {
+        EdgeClaims(certificate: certificate, trust: trust, guardrails: guardrails, retentionHours: retentionHours)
     }
 
     /// What the cell keeps of it.

@@ -29,6 +29,7 @@ package final class EdgeReporter {
     let cluster: ClusterNode
     private let relay: RevocationRelay
     private let guardrails: GuardrailKeeper
+    private let group: GroupKeeper
     private var cellsWithClones: Set<CellIdentity> = []
     /// The number of the last report to each cell, until its response is handled.
     private var busy: [CellIdentity: Int] = [:]
@@ -47,6 +48,7 @@ package final class EdgeReporter {
     init(_ cluster: ClusterNode, _ plane: ControlPlane, renewal: CertificateRenewal?) {
         (self.cluster, self.relay, self.renewal) = (cluster, plane.relay, renewal)
         guardrails = plane.guardrails
+        group = plane.group
         selfCheck = EdgeSelfCheck(cluster)
         let hold: GuardrailHold = GuardrailHold(
             cluster.forwarder.gate,
@@ -146,6 +148,7 @@ package final class EdgeReporter {
             if let renewal, renewal.registrar.has(reply.identity) {
                 if response.wantsDiagnosis == true { selfCheck.sendDiagnosis(to: address) }
                 guardrails.heard(digest: response.guardrails)
+                if group.heard(labels: response.labels) { settled[cell] = nil }
                 if response.hasCredentials { settled[cell] = nil }
                 renewal.reported(to: address, hasCredentials: response.hasCredentials, over: cluster.links)
             }

@@ -12,17 +12,8 @@ import SansIO
 /// Connects the ``RolloutService`` with the enrolled edges.
 extension FleetNode {
     func startRollouts(_ issuer: Issuer, completion: @escaping () -> Void) {
-        // Unlike the registry, templates are encrypted: the input of a target may be confidential.
-        let service = RolloutService(store: cluster.router.context.store, side: side, clock: cluster.router.clock) {
-            [cluster] in
-            let (records, nodes) = (issuer.registry.edges, cluster.uplinks.nodes)
-            return {
-                let (enrolled, uris) = (records.filter { $0.value.revoked == nil }, Set(nodes.map(\.node.uri)))
-                return FleetRoster(
-                    accounts: enrolled.mapValues { $0.accounts.compactMap { AccountID($0) } },
-                    connected: Set(enrolled.filter { uris.contains($0.value.uri) }.keys)
-                )
-            }
+        let service = RolloutService(for: issuer, of: plane, store: cluster.router.context.store) { [cluster] in
+            cluster.uplinks.nodes.map(\.node)
         }
         service.onOffers = { [cluster] names in
             for node in names.compactMap({ issuer.registry.edges[$0].flatMap { NodeIdentity(uri: $0.uri) } }) {
@@ -41,10 +32,8 @@ extension FleetNode {
         }
     }
 
-    /// The name of a node, if this cell has enrolled it and not revoked it. Another CA may issue the same name.
-    func enrolledName(of node: NodeIdentity) -> String? {
-        issuer?.registry.edges[node.node].flatMap { $0.uri == node.uri && $0.revoked == nil ? node.node : nil }
-    }
+    /// The name of an edge, if this cell has enrolled it and not revoked it.
+    func enrolledName(of node: NodeIdentity) -> String? { plane.enrollment(of: node)?.id }
 
     /// Completes with whether the edge can be told what it shall have. If not, it asks again and holds its backlog.
     func consultRollouts(_ report: EdgeReport, of node: NodeIdentity, completion: @escaping (Bool) -> Void) {

@@ -36,6 +36,7 @@ package final class FleetNode {
     let view: NodeView
     /// Failed attempts on these links do not delay the reconnects for events.
     package let links: PeerLinks
+    private let files: CredentialFiles
     private var otherLinks: [PeerLinks]
     /// Nil unless this node is an enrolled edge.
     private var member: MemberControl?
@@ -54,7 +55,13 @@ package final class FleetNode {
     package var contacts: [String: EdgeContact] { view.contacts }
     package var members: () -> [AdvertisedMember] { view.listMembers }
 
-    package init(_ cluster: ClusterNode, store: any StorePort, proxy: ProxySettings, eventLoop: any EventLoop) throws {
+    package init(
+        _ cluster: ClusterNode,
+        node: ServingNode,
+        store: any StorePort,
+        proxy: ProxySettings,
+        eventLoop: any EventLoop
+    ) throws {
         let uplink = cluster.configuration.uplink
         let selector: ProxySelector? = uplink == nil ? nil : proxy.forConfiguredServers
         let files: CredentialFiles = CredentialFiles(peers: cluster.certificates)
@@ -65,6 +72,7 @@ package final class FleetNode {
             isForInquiries: true
         )
         self.cluster = cluster
+        self.files = files
         side = SideWork(eventLoop: eventLoop)
         links = try .forControl(files.peers, eventLoop: eventLoop, proxy: selector)
         otherLinks = [inquiries]
@@ -73,10 +81,12 @@ package final class FleetNode {
             Self.settings(of: cluster),
             ports: TrustPorts(files.peers, side: side, clock: cluster.router.clock, log: cluster.log),
             store: store,
-            network: .init(links: links, inquiries: inquiries, neighbours: cluster, view: view) { files.issuers() }
+            files: files,
+            network: .init(links: links, inquiries: inquiries, neighbours: cluster, view: view) { files.issuers() },
+            node: node
         )
         prompter = ReportPrompter(cluster.uplinks)
-        backlogs = BacklogWatch(cluster.router) { cluster.uplinks.accounts(of: $0) != nil }
+        backlogs = BacklogWatch(cluster.router, others: plane.backlogs) { cluster.uplinks.accounts(of: $0) != nil }
         backlogs.onEnd = { cluster.uplinks.requestReport(from: $0) }
         isLoading = cluster.configuration.enrollment != nil
         examinations = EdgeExaminations(clock: cluster.router.clock, prompt: cluster.uplinks.requestReport)
@@ -98,7 +108,8 @@ package final class FleetNode {
         }
         member = control
         reporter = uplink == nil ? nil : EdgeReporter(cluster, plane, renewal: control?.renewal)
-        plane.uplink = { [weak reporter] in reporter?.registrar?.address }
+        node.reporter = reporter
+        plane.group.onEdgeNews = { [weak self] in self?.prompter.prompt() }
         facts.onChange = { [weak self] in self?.prompter.prompt() }
         plane.guardrails.onEdgeNews = { [weak self] in
             self?.prompter.prompt()
@@ -131,29 +142,10 @@ package final class FleetNode {
         let loaded: EventLoopPromise<Void> = side.eventLoop.makePromise()
         plane.load { [self] error in
             if let error { return loaded.fail(error) }
-            reissueOwnCertificate()
+            for event in files.takeEvents().peers { event.write(to: cluster.log) }
             loaded.succeed(())
         }
         return loaded.futureResult
-    }
-
-    /// After a restore, the store may revoke the certificate with which this member has started. It could not lead with that, and
-    /// only the leader renews it.
-    private func reissueOwnCertificate() {
-        guard cluster.configuration.peers.registrar != nil else { return }
-        let files: CredentialFiles = CredentialFiles(peers: cluster.certificates)
-        do {
-            _ = try OwnCredentials(
-                own: cluster.identity,
-                trustDomain: plane.settings.trustDomain,
-                issuer: plane.settings.issuer,
-                files: files,
-                ports: plane.ports
-            ).reissue(now: .system)
-            for event in files.takeEvents().peers { event.write(to: cluster.log) }
-        } catch {
-            cluster.log.warning("the member cannot reissue its own certificate", metadata: ["reason": "\(error)"])
-        }
     }
 
     /// Begins the regular work. Completes when the registry, the CAs and the plan of the edges are loaded, so that a command right
@@ -215,10 +207,7 @@ package final class FleetNode {
             view.contacts[node.uri] = report.contact(at: cluster.router.clock.wall)
             view.contacts[node.uri]?.unhostedAccounts = unhosted(reported: report.unknownAccounts)
         }
-        let accounts = cluster.uplinks.accounts(of: node) ?? []
-        cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
-        issuer?.noteReport(of: node, certificate: report.certificate, trust: report.trust)
-        if let name = enrolledName(of: node) { plane.guardrails.noteReport(ofEdge: name, digest: report.guardrails) }
+        plane.take(report.claims, of: node)
         consultRollouts(report, of: node) { [self] isDecided in
             guard isDecided else { return reply.send(HTTPResponse(status: 503)) }
             watchBacklog(report, of: node)
@@ -230,15 +219,13 @@ package final class FleetNode {
 
     /// It has no side effects, because the ``ReportPrompter`` repeats it.
     private func response(to report: EdgeReport, of node: NodeIdentity) -> EdgeReport.Response {
-        // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
-        let hasCredentials =
-            issuer?.hasCredentials(for: node, certificate: report.certificate, trust: report.trust)
-            ?? (cluster.configuration.enrollment == nil)
-        var response = EdgeReport.Response(revocations: plane.relay.set.digests, hasCredentials: hasCredentials)
-        response.successions = facts.successions.digest
+        let news: EdgeNews = plane.news(for: node, after: report.claims)
+        var response = EdgeReport.Response(revocations: plane.relay.set.digests, hasCredentials: news.hasCredentials)
+        response.successions = news.successions
+        response.guardrails = news.guardrails
+        response.labels = news.labels
         if cloned.contains(node) { response.isCloned = true }
         response.fleet = enrolledName(of: node).flatMap { rollouts?.offer(to: $0) }
-        response.guardrails = enrolledName(of: node).flatMap(plane.guardrails.digest(forEdge:))
         if backlogs.hasBacklog(for: node) { response.fleet?.hasBacklog = true }
         response.unhostedAccounts = unhosted(reported: report.unknownAccounts)
         return response

@@ -5,10 +5,9 @@ import SansIO
 
 /// Reads the files of the escrow for a `KitKeeper`, and tells it when they or the record of this machine's kit change. Operators,
 /// renewals and rotations all write them, so it looks instead of relying on each. Belongs to the shard.
-final class EscrowFiles {
+final class EscrowFiles: EscrowPort {
     /// Whether the store has a copy of a single node's identity file.
-    var storesIdentities: () -> Bool = { false }
-
+    private let storesIdentities: () -> Bool
     private let file: String
     private let side: any SidePort
     private let clock: any ClockPort
@@ -18,19 +17,21 @@ final class EscrowFiles {
     private var versions: [Int] = []
     private var isStopped: Bool = false
 
-    init(of file: String, side: any SidePort, clock: any ClockPort) {
+    init(of file: String, side: any SidePort, clock: any ClockPort, storesIdentities: @escaping () -> Bool) {
+        self.storesIdentities = storesIdentities
         self.file = file
         self.side = side
         self.clock = clock
     }
 
-    func read(completion: @escaping (Result<[UInt8], any Error>) -> Void) {
+    func read(group: GroupRecord?, completion: @escaping (Result<[UInt8], any Error>) -> Void) {
         side.run { [file, isStored = storesIdentities()] in
             Result {
                 try EscrowReading(
                     configuration: file,
                     environment: ProcessInfo.processInfo.environment,
-                    storesIdentities: isStored
+                    storesIdentities: isStored,
+                    group: group
                 )
             }
         } then: { [self] result in

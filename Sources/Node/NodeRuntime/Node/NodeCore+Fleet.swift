@@ -7,6 +7,7 @@ import NodeCluster
 import NodeSettings
 import NodeSupport
 import Rollouts
+import RootKeys
 import SansIO
 import StorePorts
 import TLS
@@ -14,12 +15,22 @@ import TLS
 extension NodeCore {
     /// Puts the revocations of edges and an edge's link settings in force, before the node talks to any peer.
     func openFleet(on eventLoop: any EventLoop) throws -> EventLoopFuture<Void> {
-        fleet = try cluster.map { try FleetNode($0, store: store, proxy: configuration.proxy, eventLoop: eventLoop) }
-        guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
+        guard let cluster else { return eventLoop.makeSucceededVoidFuture() }
+        let node: ServingNode = ServingNode(
+            router,
+            storeKey: { [keys = admin.encryption?.keys] in keys?.status.key?.bytes },
+            onSuperseded: { [data = configuration.dataDirectory] in Superseded(by: $0).enter(in: data, log: cluster.log)
+            }
+        )
+        let fleet: FleetNode = try FleetNode(
+            cluster,
+            node: node,
+            store: store,
+            proxy: configuration.proxy,
+            eventLoop: eventLoop
+        )
+        self.fleet = fleet
         fleet.facts.standby = configuration.offsite?.standby
-        fleet.facts.onSuperseded = { [data = configuration.dataDirectory, log = fleet.cluster.log] in
-            Superseded(by: $0).enter(in: data, log: log)
-        }
         guard let reporter = fleet.reporter else { return fleet.loadRevocations() }
         let loaded = eventLoop.makePromise(of: Void.self)
         let brokers = SiteBrokers(parts.brokers, sources: parts.brokerSources, destinations: parts.brokerDestinations)
@@ -38,6 +49,7 @@ extension NodeCore {
         fleet.serve(admin.routes)
         fleet.serveRollouts(admin.routes)
         serveAddresses(fleet)
+        GroupEndpoints(fleet.plane).serve(admin.routes)
         admin.routes.serve(
             \.load,
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer

@@ -31,10 +31,7 @@ extension NodeCore {
                 clock: router.clock,
                 log: TrustLog(log)
             )
-        keeper.hosted = { [weak router] account in
-            guard let router, router.catalog.declared.contains(account) else { return .unknown }
-            return router.decider.organization(of: account).map(AccountPlace.member) ?? .outside
-        }
+        if fleet == nil { keeper.hosted = { [weak router] in router?.declaredPlace(of: $0) ?? .unknown } }
         keeper.onChange = { [weak keeper, weak decider = router.decider, gate = cluster?.forwarder.gate] in
             gate?.guardrailsChanged()
             if let keeper { decider?.enforce(keeper.book.guardrails, places: keeper) }

@@ -1,7 +1,5 @@
 import AdminAPI
 import Backups
-import EmbeddedStore
-import Enrollment
 import Logging
 import NIOCore
 import NodeSettings
@@ -9,8 +7,6 @@ import NodeSupport
 import Offsite
 import Router
 import SansIO
-import StorePorts
-import TLS
 
 /// The recovery kits, which are kept wherever the store serves.
 extension NodeCore {
@@ -22,19 +18,10 @@ extension NodeCore {
 
     /// Call it once the fleet serves, and before rotations start. A node without a configuration file has no kits.
     package func startKits(file: String?, log: Logger) -> EventLoopFuture<Void> {
-        guard let file else { return shard.makeSucceededVoidFuture() }
-        let files: EscrowFiles = EscrowFiles(of: file, side: side, clock: router.clock)
-        files.storesIdentities = { [weak self] in self?.identityMirror != nil }
-        let ports: KitKeeper.Ports = KitKeeper.Ports(
-            store: store,
-            keyring: backupKeys,
-            tools: .system,
-            certificates: OpenSSLCertificates(),
-            side: side,
-            clock: router.clock,
-            log: TrustLog(log)
-        )
-        let keeper: KitKeeper = KitKeeper(duties(reading: files), ports: ports)
+        guard let control else { preconditionFailure("the rotations are opened before") }
+        guard let file, let files = escrowFiles, let keeper = control.kits else {
+            return shard.makeSucceededVoidFuture()
+        }
         let started: EventLoopPromise<Void> = shard.makePromise()
         side.run { [data = configuration.dataDirectory] in
             OwnRecords(kit: KitRecord.recipient(beside: file), progress: Result { try RecoveryProgress(in: data) })
@@ -46,7 +33,7 @@ extension NodeCore {
                     metadata: ["reason": "\(error)"]
                 )
             }
-            keeper.start(kit: own.kit, recovery: recovery) { [self] error in
+            control.startKits(kit: own.kit, recovery: recovery) { [self] error in
                 if let error { return started.fail(error) }
                 admin.kits = NodeKits(keeper, cell: configuration.cell, clock: router.clock) { [weak self] in
                     self?.uploader?.hasStoredKeys
@@ -58,30 +45,10 @@ extension NodeCore {
                         then: done
                     )
                 }
-                admin.rotation?.rotator.safeguard = { [weak keeper] done in keeper?.refreshEscrow(completion: done) }
-                escrowFiles = files
                 files.watch(for: keeper)
                 started.succeed(())
             }
         }
         return started.futureResult
-    }
-
-    func stopKits() {
-        admin.kits?.keeper.stop()
-        escrowFiles?.stop()
-    }
-
-    private func duties(reading files: EscrowFiles) -> KitKeeper.Duties {
-        var duties: KitKeeper.Duties = KitKeeper.Duties(readEscrow: files.read)
-        if let rotator = admin.rotation?.rotator, configuration.encryption != nil {
-            duties.rotateRootKey = { id, done in
-                rotator.rotateRootKey(id: id) { result in
-                    if case .failure(let refusal) = result { done(refusal) } else { done(nil) }
-                }
-            }
-        }
-        if let fleet { duties.use(fleet.plane) { fleet.members().map(\.name) } }
-        return duties
     }
 }

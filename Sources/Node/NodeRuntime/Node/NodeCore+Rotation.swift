@@ -1,10 +1,12 @@
 import AdminAPI
+import Backups
 import Enrollment
 import Logging
 import NIOCore
 import NodeCluster
 import NodeSettings
 import NodeSupport
+import Offsite
 import RootKeys
 import Router
 import SansIO
@@ -14,8 +16,23 @@ extension NodeCore {
     /// Serves the routes of rotations. Unfinished ones go on with `rotator.start()`.
     package func openRotations(with keeper: SecretKeeper) {
         guard let encryption = admin.encryption else { preconditionFailure("the store is unlocked before") }
-        admin.rotation = NodeRotation(keeper: keeper, encryption: encryption, store: store, clock: router.clock)
-        admin.rotation?.rotator.issuer = { [weak self] in self?.fleet?.issuer }
+        let control: LeaderControl = LeaderControl(
+            plane: fleet?.plane,
+            secrets: keeper,
+            encryption: .init(isOn: { encryption.keys.status.wrapped != nil }, rewrap: encryption.rewrap),
+            escrow: escrowFiles,
+            ports: KitKeeper.Ports(
+                store: store,
+                keyring: backupKeys,
+                tools: .system,
+                certificates: OpenSSLCertificates(),
+                side: side,
+                clock: router.clock,
+                log: TrustLog(log)
+            )
+        )
+        self.control = control
+        admin.rotation = NodeRotation(control.rotator, clock: router.clock)
     }
 
     /// The same for a single node, which keeps its secrets alone.

@@ -52,7 +52,7 @@ package final class NodeCore {
     package let audit: NodeAudit?
     private let environment: SystemEnvironment
     private let clock: EventLoopClock
-    private let log: Logger
+    let log: Logger
     private var decider: PolicyDecider { router.decider }
     /// Runs the functions that have an HTTP URL; nil without any, and before the start.
     private var functions: FunctionURLs?
@@ -66,7 +66,13 @@ package final class NodeCore {
     /// Nil before the start.
     var offsiteControl: OffsiteControl?
     var identityMirror: IdentityMirror?
-    var escrowFiles: EscrowFiles?
+    /// Nil without a configuration file.
+    lazy var escrowFiles: EscrowFiles? = file.map { file in
+        EscrowFiles(of: file, side: side, clock: router.clock) { [weak self] in self?.identityMirror != nil }
+    }
+    /// Nil before the start.
+    var control: LeaderControl?
+    private let file: String?
     let side: SideWork
 
     /// Opens the store and creates the drivers. Blocks the event loop while the store opens; nothing else runs on the loop yet.
@@ -94,6 +100,7 @@ package final class NodeCore {
         log: Logger
     ) throws {
         (self.configuration, self.log) = (configuration, log)
+        self.file = file
         clock = EventLoopClock(eventLoop: eventLoop)
         let cellClock: any ClockPort = if let board { LeaderClock(clock, board: board) } else { clock }
         let loopClock = NIOLoopBound(clock, eventLoop: eventLoop)
@@ -306,8 +313,8 @@ package final class NodeCore {
         gateway?.stop()
         router.stop()
         parts.brokers.stop()
-        admin.rotation?.rotator.stop()
-        stopKits()
+        control?.stop()
+        escrowFiles?.stop()
         fleet?.stop()
         functions?.stop()
         let end = { [self, audit, router, history = environment.historyFiles] in

@@ -78,6 +78,26 @@ package struct CellGroup: Equatable, Sendable {
         return found.isEmpty ? nil : try CellGroup(found)
     }
 
+    /// The issuing cell, if it is the only one on this machine and its file has no section `group`. The machine may have been off
+    /// when the cell became a group. The cell's ``Cell/port`` is 0.
+    package static func issuingCell(
+        environment: [String: String] = ProcessInfo.processInfo.environment,
+        folder: String = "/etc/busbar"
+    ) -> CellGroup? {
+        do {
+            let file: String = try TenantFiles.path(nil, environment: environment, folder: folder)
+            guard TextFile.isRegular(file) else { return nil }
+            let root: Node = try ConfigurationFile.root(of: TextFile.read(file, limit: .configuration), file: file)
+            guard root["enrollment"]?["nodes"] != nil, root["cell"]?["members"] != nil,
+                let name = root["cell"]?["name"]?.string, let node = root["node"]?.string
+            else { return nil }
+            return try CellGroup([Entry(cell: Cell(name: name, node: node, file: file, port: 0), names: [name])])
+        } catch {
+            // The command reads the file again, and then reports this.
+            return nil
+        }
+    }
+
     /// The group to which a configuration file belongs; nil if it belongs to none.
     package static func around(_ file: String) throws -> CellGroup? {
         let url: URL = URL(fileURLWithPath: file).standardizedFileURL

@@ -25,7 +25,12 @@ package struct EscrowReading: Sendable {
 
     /// `environment` is the node's own. It may be unable to read the file from which systemd takes it. `storesIdentities` says that
     /// a single node keeps a copy of its identity file in the store.
-    package init(configuration given: String, environment: [String: String], storesIdentities: Bool = false) throws {
+    package init(
+        configuration given: String,
+        environment: [String: String],
+        storesIdentities: Bool = false,
+        group: GroupRecord? = nil
+    ) throws {
         let file: String = URL(fileURLWithPath: given).standardizedFileURL.path
         let reading: ConfigurationFile.Reading =
             try ConfigurationFile.sound(ConfigurationFile.text(file), file: file, environment: environment)
@@ -40,6 +45,7 @@ package struct EscrowReading: Sendable {
         }.map(\.path)
         // Without a time, the content changes only when a file does.
         var kit: RecoveryKit = try RecoveryKit(reading, file: file, now: .zero, leavingOut: Set(omitted + [variables]))
+        kit.group = group
         paths =
             [file, node.secrets.file] + kit.files.map(\.path) + [RecoveryKit.fleetSecrets(of: node)].compactMap { $0 }
         let lines: [String] = try Self.variables(of: reading, in: environment)

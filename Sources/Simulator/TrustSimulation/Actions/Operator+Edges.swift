@@ -121,6 +121,7 @@ extension Operator {
             }
         }
         ledger[hub.name].labels[edge.name] = value
+        ledger.labels[edge.name] = value
     }
 
     /// The model's log has no marks of time, so a restore includes the first upload after the requested time. A change that is made

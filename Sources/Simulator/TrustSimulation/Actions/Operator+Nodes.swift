@@ -151,28 +151,31 @@ extension Operator {
         return Enrollment(token: text, keys: keys, response: response)
     }
 
-    func addCell(_ name: String) throws {
+    /// With a `machine`, the cell joins the group on that machine of the issuing cell.
+    func addCell(_ name: String, on machine: String? = nil) throws {
         let host: Host = installation.addHost()
-        var order: NodeOrder = NodeOrder(node: "\(name)-1", seconds: Self.tokenSeconds)
+        let node: String = machine ?? "\(name)-1"
+        var order: NodeOrder = NodeOrder(node: node, seconds: Self.tokenSeconds)
         order.newCell = name
         order.names = [Self.dnsName(of: name)]
-        order.isGateway = !RouterNode.cells.contains(name) && generator.chance(0.3)
+        order.isGateway = machine != nil || !RouterNode.cells.contains(name) && generator.chance(0.3)
         let enrolled: Enrollment = try enroll(order, at: hub, on: host)
         let seeds: [String] = enrolled.response.seeds.compactMap { NodeEndpoint(text: $0)?.host }
         var files: NodeFiles = newFiles(
-            .of(name, "\(name)-1"),
+            .of(name, node),
             role: .node,
             enrolled.response.credentials,
             seeds: seeds
         )
-        files.take(enrolled.response.credentials, for: enrolled.keys, as: "\(name)-1")
+        files.take(enrolled.response.credentials, for: enrolled.keys, as: node)
         try found(files, on: host)
         ledger.gateways[name] = order.isGateway
     }
 
-    func addMember(to site: Site) throws {
+    func addMember(to site: Site) throws { try addMember(to: site, named: "\(site.name)-\(1 + nextNumber())") }
+
+    func addMember(to site: Site, named name: String) throws {
         let host: Host = installation.addHost()
-        let name: String = "\(site.name)-\(1 + nextNumber())"
         var order: NodeOrder = NodeOrder(node: name, seconds: Self.tokenSeconds)
         order.sharedHosts = ledger.names[site.name] ?? []
         let enrolled: Enrollment = try enroll(order, at: site, on: host)
@@ -323,8 +326,9 @@ extension Operator {
         for host in site.hosts { try noteRevoked(host.files) }
     }
 
-    func setGateway(_ site: Site) throws {
-        let isGranted: Bool = ledger.gateways[site.name] != true
+    func setGateway(_ site: Site) throws { try setGateway(site, isGranted: ledger.gateways[site.name] != true) }
+
+    func setGateway(_ site: Site, isGranted: Bool) throws {
         try command("cell gateway \(site.name)\(isGranted ? "" : " --revoke")", at: hub) {
             _ = try ask(hub) {
                 try $0.plane.requireIssuer().setGateway(site.name, isGranted: isGranted, completion: $1)

@@ -12,6 +12,7 @@ struct Breach: Error {
         case effect = "commands take effect"
         case completion = "commands complete"
         case recovery = "recovery works"
+        case group = "one installation"
     }
 
     let rule: Rule
@@ -36,7 +37,7 @@ final class Ledger {
     struct Contents {
         var tenants: [Tenant] = []
         var settings: [String: String] = [:]
-        /// In the issuing cell: the value of each edge's label.
+        /// In the issuing cell: the value of each edge's label. Its peers bring later ones back; see ``Ledger/labels``.
         var labels: [String: String] = [:]
         var kits: [Kit] = []
     }
@@ -58,6 +59,10 @@ final class Ledger {
     private var cells: [String: Contents] = [:]
     /// Whether a cell is a gateway. It is unknown after the issuing cell has gone back to a directory backup.
     var gateways: [String: Bool] = [:]
+    /// The latest value of each edge's label.
+    var labels: [String: String] = [:]
+    /// The cells that have left the group.
+    var removedCells: [String] = []
     /// The DNS names of each cell.
     var names: [String: [String]] = [:]
     /// The secrets that each cell has replaced.

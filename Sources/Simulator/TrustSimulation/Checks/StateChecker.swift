@@ -122,7 +122,9 @@ struct StateChecker {
             let values: [String] = [leader.settings[setting], expected.settings[setting]].map { $0 ?? "unset" }
             return Breach(.effect, "\(setting) of \(name) is \(values[0]) instead of \(values[1])")
         }
-        for edge in expected.labels.keys.sorted() where leader.labels(ofEdge: edge)["site"] != expected.labels[edge] {
+        // A rehearsal has no peers, which bring later labels back.
+        for (edge, value) in expected.labels.sorted(by: { $0.key < $1.key })
+        where ![value, ledger.labels[edge]].contains(leader.labels(ofEdge: edge)["site"]) {
             return Breach(.effect, "\(edge) has the labels \(leader.labels(ofEdge: edge))")
         }
         return nil
@@ -171,6 +173,7 @@ struct StateChecker {
         for leader in leaders {
             if let breach = guardrails(of: leader) ?? organizations(knownTo: leader) { return breach }
         }
-        return exclusiveCoverage(among: sites)
+        for leader in leaders { if let breach = record(of: leader) ?? retentions(in: leader) { return breach } }
+        return labels(among: leaders) ?? exclusiveCoverage(among: sites)
     }
 }

@@ -15,6 +15,8 @@ package enum PlantedFault: CaseIterable, Sendable {
     case overlookedGrants
     /// A store that is restored from a directory keeps its origin.
     case reusedOrigin
+    /// A command takes the cells of its group from the files of its machine alone.
+    case unreadRecord
 }
 
 /// The machines, cells, edges and buckets of a world.
@@ -63,6 +65,15 @@ final class Installation: @unchecked Sendable {
 
     /// The sites that the operator counts on.
     var present: [Site] { sites.filter { !$0.isGivenUp } }
+
+    /// The cells of the group, the issuing one first; that one alone without a group. Hosts with the same name are one machine.
+    var group: [Site] { ([Self.issuingCell] + GroupNames.further(than: Self.issuingCell)).compactMap(site) }
+
+    /// The hosts that are on the same machine as one, including itself.
+    func machine(of host: Host) -> [Host] {
+        let hosts: [Host] = group.flatMap(\.hosts)
+        return hosts.contains { $0 === host } ? hosts.filter { $0.name == host.name } : [host]
+    }
 
     func site(_ name: String) -> Site? { sites.first { $0.name == name && !$0.isGivenUp } }
 

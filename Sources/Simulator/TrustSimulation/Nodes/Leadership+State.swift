@@ -92,15 +92,33 @@ extension Leadership {
     }
 
     func filesChanged() {
-        if isServing, !kits.table.kits.isEmpty, escrow?.files != process.files.contents { kits.refreshEscrow() }
+        if isServing, !kits.table.kits.isEmpty, escrow?.files != escrowFiles(group: plane.group.record) {
+            kits.refreshEscrow()
+        }
     }
 
-    func makeRotator() -> SecretRotator {
-        let encryption: SecretRotator.Encryption = .init(isOn: { true }, rewrap: { [unowned self] in rewrap($0) })
-        let rotator: SecretRotator = SecretRotator(keeper: process.secrets, store: store, encryption: encryption)
-        rotator.issuer = { [weak self] in self?.plane.issuer }
-        rotator.safeguard = { [weak self] done in self?.kits.refreshEscrow(completion: done) }
-        return rotator
+    func escrowFiles(group: GroupRecord?) -> NodeFiles {
+        var files: NodeFiles = process.files.contents
+        files.group = group
+        return files
+    }
+
+    func makeControl() -> LeaderControl {
+        LeaderControl(
+            plane: plane,
+            secrets: process.secrets,
+            encryption: .init(isOn: { true }, rewrap: { [unowned self] in rewrap($0) }),
+            escrow: ModelEscrow(self),
+            ports: KitKeeper.Ports(
+                store: store,
+                keyring: keyring,
+                tools: installation.tools,
+                certificates: installation.certificates,
+                side: clock,
+                clock: clock,
+                log: ports.log
+            )
+        )
     }
 
     private func rewrap(_ done: @escaping ((any Error)?) -> Void) {
@@ -112,31 +130,6 @@ extension Leadership {
             if case .success = result { storeKey.wrapped = wrapped }
             done(result.failure)
         }
-    }
-
-    func makeKitKeeper() -> KitKeeper {
-        var duties: KitKeeper.Duties = KitKeeper.Duties { [weak self] done in
-            guard let self else { return }
-            let files: NodeFiles = process.files.contents
-            let place: [UInt8] =
-                escrow.flatMap { $0.files == files ? $0.place : nil } ?? installation.escrows.put(files)
-            escrow = Deposit(files: files, place: place)
-            clock.after(.microseconds(100)) { done(.success(place)) }
-        }
-        duties.use(plane) { [site] in site.hosts.map(\.name) }
-        duties.rotateRootKey = { [weak self] id, done in self?.rotator.rotateRootKey(id: id) { done($0.failure) } }
-        return KitKeeper(
-            duties,
-            ports: KitKeeper.Ports(
-                store: store,
-                keyring: keyring,
-                tools: installation.tools,
-                certificates: installation.certificates,
-                side: clock,
-                clock: clock,
-                log: ports.log
-            )
-        )
     }
 }
 

@@ -31,8 +31,7 @@ final class Leadership: @unchecked Sendable {
     let cluster: ModelCluster
     let plane: ControlPlane
     let keyring: BackupKeyring
-    private(set) lazy var rotator: SecretRotator = makeRotator()
-    private(set) lazy var kits: KitKeeper = makeKitKeeper()
+    private(set) lazy var control: LeaderControl = makeControl()
     private(set) var admissions: Admissions?
     private(set) var rollouts: RolloutService?
     private(set) var traffic: RouterNode?
@@ -56,6 +55,12 @@ final class Leadership: @unchecked Sendable {
     private var replies: [Exchange] = []
 
     var installation: Installation { site.installation }
+    var rotator: SecretRotator { control.rotator }
+
+    var kits: KitKeeper {
+        guard let kits = control.kits else { preconditionFailure("a simulated node has files") }
+        return kits
+    }
 
     init(_ process: MemberProcess, of site: Site) {
         let network: HostNetwork = site.installation.network
@@ -71,30 +76,29 @@ final class Leadership: @unchecked Sendable {
         settings.issuer = process.issuer
         settings.registrar = process.registrar
         settings.isEdge = site.role == .edge
+        let node: ModelLeader = ModelLeader()
         plane = ControlPlane(
             settings,
             ports: ports,
             store: store,
+            files: process.files,
             network: ControlPlane.Network(
                 links: links,
                 inquiries: CertifiedLinks(network, clock: clock, trust: process.trust, kind: .inquiry),
                 neighbours: cluster,
                 view: cluster,
                 issuers: { [files = process.files] in files.issuers() }
-            )
+            ),
+            node: node
         )
+        node.leader = self
     }
 
     func start() {
         store.replicate = { [weak self] in self?.replicate($0, completion: $1) }
-        plane.facts.onSuperseded = { [site] _ in site.supersede() }
         plane.facts.onChange = { [installation] in installation.changes += 1 }
         plane.guardrails.onEdgeNews = { [installation] in installation.changes += 1 }
-        plane.guardrails.hosted = { [weak self] account in
-            guard let self, accounts.contains(account) else { return .unknown }
-            return tenants.first { $0.account == account }?.place ?? .outside
-        }
-        plane.uplink = { [weak self] in self?.uplink }
+        plane.group.onEdgeNews = { [installation] in installation.changes += 1 }
         if let chain = process.files.listenerChain, !chain.isEmpty {
             plane.facts.listenerHosts = { [files = process.files] in files.listenerChain?.first?.hosts }
         }
@@ -119,14 +123,6 @@ final class Leadership: @unchecked Sendable {
     }
 
     private func startPlane(_ done: @escaping ((any Error)?) -> Void) {
-        let own: OwnCredentials = OwnCredentials(
-            own: process.identity,
-            trustDomain: Installation.trustDomain,
-            issuer: process.issuer,
-            files: process.files,
-            ports: ports
-        )
-        do { _ = try own.reissue(now: clock.wall) } catch { ports.log.warning("it cannot reissue: \(error)") }
         acceptsPeers = true
         plane.start { [self] in
             // A node that cannot read its registry asks for a restart.
@@ -137,7 +133,7 @@ final class Leadership: @unchecked Sendable {
     private func loadKeys(_ done: @escaping ((any Error)?) -> Void) { keyring.load { done($0.failure) } }
 
     private func startKits(_ done: @escaping ((any Error)?) -> Void) {
-        kits.start(kit: process.files.contents.kit, recovery: process.files.contents.recovery) { [self] error in
+        control.startKits(kit: process.files.contents.kit, recovery: process.files.contents.recovery) { [self] error in
             if error == nil { rotator.start() }
             done(error)
         }
@@ -153,13 +149,8 @@ final class Leadership: @unchecked Sendable {
         }
         if installation.hasRouters, !site.isIsolated { traffic = RouterNode(for: self) }
         let startRouter: () -> Void = { [self] in traffic?.parts.start { done($0.failure) } ?? done(nil) }
-        guard process.issuer != nil else { return startRouter() }
-        rollouts = RolloutService(store: store, side: clock, clock: clock) { [weak self] in
-            let edges: [String: [AccountID]] =
-                self?.plane.issuer?.registry.edges.filter { $0.value.revoked == nil }
-                .mapValues { $0.accounts.compactMap { AccountID($0) } } ?? [:]
-            return { FleetRoster(accounts: edges, connected: []) }
-        }
+        guard let issuer = plane.issuer else { return startRouter() }
+        rollouts = RolloutService(for: issuer, of: plane, store: store) { [] }
         rollouts?.start(completion: startRouter)
     }
 
@@ -194,8 +185,7 @@ final class Leadership: @unchecked Sendable {
         store.crash()
         for reply in exchange(&replies, with: []) where reply.isOpen { reply.breakDown() }
         plane.stop()
-        rotator.stop()
-        kits.stop()
+        control.stop()
         rollouts?.stop()
         traffic?.parts.router.stop()
         cluster.end()
@@ -248,28 +238,28 @@ final class Leadership: @unchecked Sendable {
     func labels(ofEdge name: String) -> [String: String] { rollouts?.plan?.edges[name]?.labels ?? [:] }
 
     /// Where an edge is connected to its registrar.
-    private var uplink: PeerAddress? {
+    var uplink: PeerAddress? {
         guard site.role == .edge, let other = cluster.link(to: Installation.issuingCell)?.process else { return nil }
         return PeerAddress(endpoint: other.host.machine.endpoint, uri: other.identity.uri)
     }
 
     /// A model of an edge's report and of the response, after which the drivers fetch what is new.
     func report(to registrar: Leadership) {
-        guard let address = uplink, let issuer = registrar.plane.issuer else { return }
-        let certificate: String = process.trust.ownChain[0].fingerprint
-        let trust: String = Signer.trust(in: process.trust)
-        issuer.noteReport(of: process.identity, certificate: certificate, trust: trust)
-        let hasNews: Bool = issuer.hasCredentials(for: process.identity, certificate: certificate, trust: trust)
+        guard let address = uplink, registrar.plane.issuer != nil else { return }
+        let claims: EdgeClaims = EdgeClaims(
+            certificate: process.trust.ownChain[0].fingerprint,
+            trust: Signer.trust(in: process.trust),
+            guardrails: plane.guardrails.excerptDigest,
+            retentionHours: process.files.contents.retentionHours
+        )
+        registrar.plane.take(claims, of: process.identity)
+        let news: EdgeNews = registrar.plane.news(for: process.identity, after: claims)
         // The renewal outlasts a leadership, so its request must too. The uplink of a real edge lasts as long as its process.
         let lasting: CertifiedLinks = CertifiedLinks(installation.network, clock: process.clock, trust: process.trust)
-        process.control.renewal.reported(to: address, hasCredentials: hasNews, over: lasting)
-        registrar.plane.guardrails.noteReport(ofEdge: site.name, digest: plane.guardrails.excerptDigest)
-        plane.guardrails.heard(digest: registrar.plane.guardrails.digest(forEdge: site.name))
-        _ = plane.facts.heard(
-            registrar.plane.facts.successions.digest,
-            from: registrar.site.identity,
-            at: address.endpoint
-        )
+        process.control.renewal.reported(to: address, hasCredentials: news.hasCredentials, over: lasting)
+        plane.guardrails.heard(digest: news.guardrails)
+        _ = plane.group.heard(labels: news.labels)
+        _ = plane.facts.heard(news.successions, from: registrar.site.identity, at: address.endpoint)
         guard plane.relay.digest != registrar.plane.relay.digest, !isSynchronizing else { return }
         isSynchronizing = true
         plane.relay.synchronize(with: address, over: links) { [self] _ in isSynchronizing = false }

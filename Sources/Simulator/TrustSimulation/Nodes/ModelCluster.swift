@@ -191,7 +191,12 @@ final class ModelCluster: NeighbourPort, ClusterViewPort, RouteDirectory {
 
     func keyRing() -> String { "ring" }
 
-    func noteRetention(hours: Int?, of accounts: [AccountID]) {}
+    func noteRetention(hours: Int?, of accounts: [AccountID]) {
+        for account in accounts where site.retentions[account] != hours {
+            site.retentions[account] = hours
+            installation.changes += 1
+        }
+    }
 
     func audit(_ entry: TrustAudit, completion: @escaping () -> Void) { completion() }
 

@@ -21,6 +21,12 @@ struct NodeFiles: Equatable {
     var settings: [Setting] = []
     /// Those in the configuration of an edge.
     var accounts: [AccountID] = []
+    /// The `uplink.retentionHours` of an edge.
+    var retentionHours: Int?
+    /// The cells that the configuration lists as its group.
+    var listedCells: [String] = []
+    /// In an escrow, the record of the group.
+    var group: GroupRecord?
     /// The kit of which this machine has a record, and the recovery that has made its store.
     var kit: KitRecipient?
     var recovery: Recovery?

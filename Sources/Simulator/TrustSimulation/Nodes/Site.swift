@@ -30,6 +30,10 @@ final class Site: MembershipPort, @unchecked Sendable {
     var latestUpload: Timestamp = .zero
     /// Whether the operator has revoked it, or has put another site in its place.
     var isGivenUp: Bool = false
+    /// How many hours its router would keep events for the account of an edge.
+    var retentions: [AccountID: Int] = [:]
+    /// The numbers of the events that wait there for the accounts of edges.
+    var backlogs: [AccountID: UInt64] = [:]
     /// Whether it is a rehearsal, which has no bucket.
     var isIsolated: Bool = false
     private(set) var isSuperseded: Bool = false

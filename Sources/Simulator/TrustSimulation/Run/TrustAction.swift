@@ -12,6 +12,7 @@ package enum TrustAction: String, CaseIterable, Sendable {
     case writeKit, replaceKit, enableBackup, backUpToDirectory
     case restartCell, restoreDirectory, rehearse, recover, recoverUntil, recoverFromDirectory, switchSites, switchBack
     case putGuardrail, removeGuardrail
+    case growGroup, joinGroup, shrinkGroup, commandGroup, recoverGroup, changeRetention, holdEvents
 }
 
 extension Operator {
@@ -20,9 +21,10 @@ extension Operator {
     /// The action on a site that the seed picks; nil if no site suits it.
     func prepare(_ action: TrustAction) -> Work? {
         let others: [Site] = cells.filter { $0 !== hub }
+        let separate: [Site] = others.filter { site in !furtherCells.contains { $0 === site } }
         switch action {
-        case .addCell: return on(cells.count < 3 ? ["west\(nextNumber())"] : [], addCell)
-        case .addMember: return on(cells.filter { $0.seats.count < 3 }, addMember)
+        case .addCell: return on(separate.count < 2 ? ["west\(nextNumber())"] : []) { [self] in try addCell($0) }
+        case .addMember: return on(cells.filter { $0.seats.count < 3 }, addMember(to:))
         case .removeMember: return on(cells.filter { $0.seats.count > 1 }, removeMember)
         case .joinAgain:
             return on(cells.filter { $0 !== hub || $0.seats.count > 1 }) { [self] in
@@ -32,8 +34,8 @@ extension Operator {
         case .changeAddress: return on(cells, changeAddress)
         case .restartCell: return on(cells, restart)
         case .addName: return on(cells, addName)
-        case .retireCell: return on(others.filter { !RouterNode.cells.contains($0.name) }, retire)
-        case .setGateway: return on(others, setGateway)
+        case .retireCell: return on(separate.filter { !RouterNode.cells.contains($0.name) }, retire)
+        case .setGateway: return on(separate, setGateway(_:))
         case .addEdge: return edges.count < 2 ? addEdge : nil
         case .labelEdge: return on(edges, label)
         case .revokeEdge: return on(edges, revoke)
@@ -56,6 +58,23 @@ extension Operator {
         case .rotateRootAuthority: return { [self] in try rotate(.rootAuthority, in: hub) }
         case .putGuardrail: return on(tenants(of: installation.present), putGuardrail(for:))
         case .removeGuardrail: return on(ledger.guardrails?.guardrails.map(\.name) ?? [], removeGuardrail)
+        default: return prepareGroup(action)
+        }
+    }
+
+    private func prepareGroup(_ action: TrustAction) -> Work? {
+        switch action {
+        case .growGroup: return on([nextGroupCell].compactMap { $0 }, growGroup)
+        case .joinGroup: return on(gaps, close)
+        case .shrinkGroup: return on(furtherCells, shrinkGroup)
+        case .commandGroup: return on(installation.group.flatMap(\.hosts), commandGroup)
+        case .recoverGroup: return prepareGroupRecovery()
+        case .changeRetention: return on(edges, changeRetention)
+        case .holdEvents:
+            guard let edge = generator.pick(edges) else { return nil }
+            return on(cells.filter { $0 !== hub && !ledger[$0.name].tenants.isEmpty }) { [self] in
+                try holdEvents(in: $0, for: edge)
+            }
         default: return prepareRecovery(action)
         }
     }

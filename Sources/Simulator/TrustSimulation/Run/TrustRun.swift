@@ -113,7 +113,7 @@ package final class TrustRun {
     private func beginOutage() throws {
         guard let absent = generator.pick(installation.present) else { return }
         if absent.seats.count == 3, generator.chance(0.5) {
-            return user.mishaps.switchOff([absent.hosts[generator.below(3)]])
+            return user.mishaps.switchOff(installation.machine(of: absent.hosts[generator.below(3)]))
         }
         user.mishaps.switchOff(absent.hosts)
         let rest: [Site] = installation.present.filter { $0 !== absent }
@@ -144,13 +144,20 @@ package final class TrustRun {
 
 extension TrustAction {
     /// These draw no number when a run begins, so that a seed with a script of the other actions keeps its meaning.
-    fileprivate var hasFixedWeight: Bool { self == .putGuardrail || self == .removeGuardrail }
+    fileprivate var hasFixedWeight: Bool {
+        switch self {
+        case .putGuardrail, .removeGuardrail, .changeRetention, .holdEvents: true
+        case .growGroup, .joinGroup, .shrinkGroup, .commandGroup, .recoverGroup: true
+        default: false
+        }
+    }
 
     /// Actions that need others before them would be rare otherwise.
     fileprivate var weight: Int {
         switch self {
         case .enrollEdgeAgain, .restoreDirectory, .recoverFromDirectory, .switchBack: 5
-        case .putGuardrail: 6
+        case .putGuardrail, .growGroup, .joinGroup, .recoverGroup: 6
+        case .shrinkGroup, .commandGroup, .changeRetention, .holdEvents: 3
         case .removeGuardrail, .addCell, .addMember, .enableBackup, .recover, .recoverUntil, .switchSites: 3
         case .backUpToDirectory, .removeMember, .moveTenant, .rehearse, .changeSetting, .labelEdge: 2
         default: 1

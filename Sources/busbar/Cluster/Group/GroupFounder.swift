@@ -24,20 +24,31 @@ struct GroupFounder {
     func grow(to count: Int) async throws -> [String] {
         let registry: [RegistryEntry] = try issuer.read(\.registry).entries
         try Self.abandonCells(ofOthersIn: registry, on: machine, node: first.node)
+        let record: GroupRecord? = try issuer.ifAvailable(\.group)?.record
+        if let leftover = record?.cells.first(where: { $0.state == .removed && machine.has($0.name) }) {
+            throw JoinFailure(
+                "this machine still has the removed cell \(leftover.name); run `busbar cell retire \(leftover.name)`"
+            )
+        }
         var names: [String] = try present(in: registry)
         guard count >= names.count else {
             throw JoinFailure(
-                "the installation has \(names.count) cells already; docs/operations/load-balancing.md says how to remove one"
+                "the installation has \(names.count) cells already; `busbar cell retire` removes one"
             )
         }
         var free: [String] = GroupNames.further(than: machine.name).filter { name in
-            !names.contains(name) && !machine.has(name) && !registry.contains { $0.name == name }
+            !names.contains(name) && !machine.has(name) && record?.state(of: name) == nil
+                && !registry.contains { $0.name == name }
         }
         guard free.count >= count - names.count else {
             throw JoinFailure("too few names up to \(machine.name)-z are unused")
         }
         try template.requireMemory(for: count)
         try template.requireRoom(for: (first.group == nil ? [machine.name] : []) + free.prefix(count - names.count))
+        for name in names where record?.state(of: name) == .leaving {
+            try issuer.call(\.setLeaving, .with { $0.cell = name })
+            print("Cell \(name) stays in the group, and takes accounts again.")
+        }
         if count > names.count { try await makeGateway(registry) }
         _ = try machine.list(names)
         for name in names where machine.isFounding(name) && !machine.has(name) {

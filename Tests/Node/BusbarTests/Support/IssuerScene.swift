@@ -1,3 +1,4 @@
+import AccessPolicy
 import Cluster
 import EventModel
 import Foundation
@@ -32,7 +33,7 @@ final class IssuerScene: PeerLinkPort {
     }
 
     /// A leader that has heard of no other cell, as after a restart while they are down.
-    private final class View: ClusterViewPort, NeighbourPort {
+    private final class View: ClusterViewPort, NeighbourPort, LeaderPort {
         private unowned let scene: IssuerScene
         var neighbours = Neighbours()
         var onNeighbours: () -> Void = {}
@@ -59,6 +60,16 @@ final class IssuerScene: PeerLinkPort {
         func follow(homes: [CellIdentity: PeerNode], cellsOfSeeds: [NodeEndpoint: CellIdentity]) {}
         func meet(_ node: PeerNode) {}
         func certificatesReloaded() {}
+        func place(of account: AccountID) -> AccountPlace { .unknown }
+        var uplink: PeerAddress? { nil }
+        var labelCipher: LabelCipher? { nil }
+        func retentionHours(of account: AccountID) -> Int? { nil }
+        var waitingEvents: [AccountID: UInt64] { [:] }
+        func hasBacklog(for accounts: [AccountID], acceptedUntil time: Timestamp, completion: @escaping (Bool) -> Void)
+        {
+            completion(false)
+        }
+        func supersede(by succession: CellSuccession) {}
     }
 
     private final class Reply: HTTPReply {
@@ -276,7 +287,9 @@ final class IssuerScene: PeerLinkPort {
             own,
             ports: ports(try self["hub-1"].files.peers),
             store: store,
-            network: .init(links: self, inquiries: self, neighbours: view, view: view) { IssuerAddresses() }
+            files: try self["hub-1"].files,
+            network: .init(links: self, inquiries: self, neighbours: view, view: view) { IssuerAddresses() },
+            node: view
         )
         plane = next
         next.onIssuer = { [unowned self] _ in if !grants.isEmpty { applyGrants() } }

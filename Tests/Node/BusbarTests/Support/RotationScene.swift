@@ -167,15 +167,26 @@ final class RotationScene {
         links[index] = nil
     }
 
+    /// What the present leader does before it uses a new secret.
+    var safeguard: SecretRotator.Step = { $0(nil) }
+
     func lead(_ index: Int) {
         rotator?.stop()
+        safeguard = { $0(nil) }
         leader = index
         let encryption = SecretRotator.Encryption(isOn: { true }) { [unowned self] done in
             wrappedBy = disks[index].rootKey
             done(nil)
         }
-        rotator = keepers[index].map { SecretRotator(keeper: $0, store: store, encryption: encryption) }
-        rotator?.issuer = { [unowned self] in issuer }
+        rotator = keepers[index].map { keeper in
+            SecretRotator(
+                keeper: keeper,
+                store: store,
+                encryption: encryption,
+                issuer: { [unowned self] in issuer },
+                safeguard: { [unowned self] in safeguard($0) }
+            )
+        }
         rotator?.start()
     }
 
