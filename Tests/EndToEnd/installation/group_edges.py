@@ -81,7 +81,7 @@ def backlog():
 
 
 def labels():
-    host.run("busbar backup /var/lib/busbar/backup")
+    host.run("install -d -o busbar /var/lib/backups && busbar backup /var/lib/backups/early")
     open_shop()
     host.run("busbar edge set shop till=secret-4711")
     roll_out(has_route=True)
@@ -91,7 +91,7 @@ def labels():
 
     part("the cell is recovered from a backup that is older than the edge")
     host.kill()
-    host.run(f"busbar recover /var/lib/busbar/backup --kit hub.kit --address {host.place.host} --set-aside --start --yes", 240)
+    host.run(f"busbar recover /var/lib/backups/early --kit hub.kit --address {host.place.host} --set-aside --start --yes", 240)
     eventually(
         "the edge has its labels back",
         lambda: [entry["labels"] for entry in json.loads(host.run("busbar cell registry --json"))["entries"] if entry["name"] == "shop"] != [{"kind": "shop"}],

@@ -18,8 +18,8 @@ def usage(host):
 def add_tenant(host, account, cell, events):
     """A tenant whose queue has some events."""
     tenant = installed_group.tenants(host.run(f"busbar tenant add {account} --json --config /etc/busbar/{cell}.yaml"))[account]
-    url = installed_group.own_url(host, cell)
-    harness.make_queue(client("sqs", tenant, host, url), account, "inbox")
+    url = installed_group.own_url(host, cell) if "hub-b" in host.units else installed_group.URL
+    harness.make_queue(client("sqs", tenant, host, url), account, "inbox", harness.rule_arn(account, "in"))
     cluster.route(client("events", tenant, host, url), account, "default", "in", harness.queue_arn(account, "inbox"))
     harness.put(client("events", tenant, host, url), *(harness.entry(number) for number in range(events)))
     return tenant

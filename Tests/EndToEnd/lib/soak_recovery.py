@@ -196,6 +196,8 @@ class Recoveries(Changes):
             self.revoke("edge")
         if kind in ("directory", "until"):
             self.note(site, "after the backup")
+            # Labels do not go back: the other cell and the edge keep them.
+            self.label("shop")
             world.await_upload(site)
         return source, began
 

@@ -83,8 +83,12 @@ package struct GroupBook: StatementBook, Sendable {
     }
 
     mutating func insert(_ statement: RegistryStatement) throws(JoinFailure) {
+        if self[statement.key].map({ $0.version < statement.version }) ?? true { try replace(statement) }
+    }
+
+    /// Adds a statement that is trusted, whatever its version.
+    mutating func replace(_ statement: RegistryStatement) throws(JoinFailure) {
         guard statement.isWellFormed, statement.key.hasPrefix(Kind.prefix) else { throw Self.malformed }
-        if let former = self[statement.key], former.version >= statement.version { return }
         switch Kind(of: statement.key) {
         case .cell?: cells[Kind.cell.name(in: statement.key)] = try Self.body(of: statement)
         case .machine?: machines[Kind.machine.name(in: statement.key)] = try Self.body(of: statement)

@@ -37,9 +37,11 @@ extension GroupKeeper {
 
     /// Only this cell can have encrypted the statement, so it needs no signature, and outlasts every CA.
     private func take(_ offer: RegistryStatement?, of edge: String, completion: @escaping ((any Error)?) -> Void) {
-        guard let offer, offer.key == GroupBook.Kind.labels.key(edge), node.labelCipher?.open(offer) != nil,
-            let key = issuer?.usableSigner(.node)?.key
-        else { return completion(nil) }
+        guard let offer, offer.key == GroupBook.Kind.labels.key(edge) else { return completion(nil) }
+        guard let cipher = node.labelCipher, let key = issuer?.usableSigner(.node)?.key else {
+            return completion(JoinFailure("it lacks its store key or its node CA"))
+        }
+        guard cipher.open(offer) != nil else { return completion(nil) }
         let draft: RegistryStatement = RegistryStatement(
             key: offer.key,
             changed: offer.version.changed,
@@ -65,7 +67,8 @@ extension GroupKeeper {
             guard isRunning, case .success(let response) = result, let statement = response.statement,
                 statement.key == GroupBook.Kind.labels.key(name)
             else { return isComparingLabels = false }
-            relay.update({ try $0.insert(statement) }, completion: { [self] _ in isComparingLabels = false })
+            // The cell has seen the edge's statement, so its own is the one that counts.
+            relay.update({ try $0.replace(statement) }, completion: { [self] _ in isComparingLabels = false })
         }
         // A cell without a statement may run an earlier release, which no repetition helps.
         return digest != nil

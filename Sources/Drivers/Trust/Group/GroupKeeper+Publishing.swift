@@ -15,6 +15,8 @@ struct GroupPublication {
     /// Whether something has changed during the present round.
     var isOutdated: Bool = false
     var problem: String?
+    /// Why the labels of an edge have not returned.
+    var labelProblem: String?
     var waiters: [() -> Void] = []
 }
 
@@ -24,7 +26,7 @@ extension GroupKeeper: GroupRecorder {
     private static let batchSize: Int = 256
 
     /// Why the statements lack something that the registry has; nil if they do not, or wait only for an upgrade.
-    package var publishingProblem: String? { publication.problem }
+    package var publishingProblem: String? { publication.problem ?? publication.labelProblem }
 
     func isLeaving(_ cell: String) -> Bool { book.cells[cell]?.state == .leaving }
 
@@ -58,7 +60,13 @@ extension GroupKeeper: GroupRecorder {
                 sign(outcome.drafts, after: basis, with: key) { [self] error in
                     if let error { return endRound(error) }
                     let lost: [String] = outcome.lostLabels.keys.sorted()
-                    restore(lost.prefix(Self.batchSize), from: outcome.lostLabels, failure: nil, completion: endRound)
+                    let failure: JoinFailure? = outcome.unreadable.min().map {
+                        JoinFailure("the labels of \($0) cannot be decrypted; set them again")
+                    }
+                    restore(lost.prefix(Self.batchSize), from: outcome.lostLabels, failure: failure) { [self] in
+                        publication.labelProblem = $0.map { "\($0)" }
+                        endRound(nil)
+                    }
                 }
             }
         }

@@ -17,6 +17,8 @@ struct GroupSurvey: Sendable {
         var drafts: [RegistryStatement] = []
         /// The labels that the book has in a later version than the cell.
         var lostLabels: [String: EdgeLabels] = [:]
+        /// The enrolled edges whose labels were encrypted by another store.
+        var unreadable: [String] = []
     }
 
     /// The name of the issuing cell.
@@ -156,10 +158,11 @@ struct GroupSurvey: Sendable {
         for statement in book.buckets.flatMap(\.values) where GroupBook.Kind(of: statement.key) == .labels {
             let name: String = GroupBook.Kind.labels.name(in: statement.key)
             guard statement.version.changed > present[name]?.edited ?? -1 else { continue }
-            guard let labels = cipher.open(statement) else {
-                throw JoinFailure("the labels of \(name) cannot be decrypted; set them again")
+            if let labels = cipher.open(statement) {
+                outcome.lostLabels[name] = labels
+            } else if let record = registry.edges[name], record.revoked == nil {
+                outcome.unreadable.append(name)
             }
-            outcome.lostLabels[name] = labels
         }
     }
 }

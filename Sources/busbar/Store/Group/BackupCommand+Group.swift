@@ -39,7 +39,8 @@ extension BackupCommand.Make {
 
     /// A nightly job from before the group had several cells would go on with one of them.
     func warnOfOtherCells() throws {
-        guard node.config == nil, node.admin == nil, let group: CellGroup = try CellGroup.local(), group.names.count > 1
+        guard node.config == nil, node.admin == nil, let group: LocalGroup = try NodeFile().group(),
+            group.names.count > 1
         else { return }
         StandardStreams.say(
             "warning: BUSBAR_ADMIN selects one cell. Without it, the backup has \(group.names.joined(separator: ", "))"
@@ -94,7 +95,7 @@ extension BackupCommand.Verify {
 
     /// Only the kit opens the backup's own list of cells. Without it, this machine's group stands in.
     private func requireLocalCells(among found: [String], at places: GroupPlaces) throws {
-        guard let group: CellGroup = try CellGroup.local(), group.names[0] == places.first else {
+        guard let group: LocalGroup = try NodeFile().group(), group.names[0] == places.first else {
             if found.count > 1 { StandardStreams.say("Note: only --kit shows whether the group has further cells.") }
             return
         }
