@@ -3,6 +3,7 @@
 import pytest
 
 
+@pytest.mark.long
 def test_a_recovery_goes_by_the_content_of_its_backup(workspace):
     workspace.script("recovery_plan.py")
 

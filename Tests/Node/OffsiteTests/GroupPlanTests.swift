@@ -1,3 +1,5 @@
+import NodeSettings
+import Offsite
 import SansIO
 import Testing
 
@@ -31,7 +33,7 @@ import Testing
         var recorded: [String: GroupRecord.Cell.State]?
         var retired: [String] = []
         let name = "backup"
-        let medium = BackupMedium.directory(time: .zero, digest: "")
+        var medium = BackupMedium.directory(time: .zero, digest: "")
         let hasEscrow = true
         let kitTime = ""
         let credential: String? = nil
@@ -46,6 +48,61 @@ import Testing
         func formerCertificate() -> Certificate? { nil }
         func subject(now: Timestamp) throws -> Recovery.Subject { throw RecoveryFailure("it has no files") }
         func accountHistory(until time: Timestamp) throws -> AccountHistory { throw RecoveryFailure("it has no store") }
+    }
+
+    let subject = Recovery.Subject(
+        cell: "hub",
+        node: "hub-1",
+        issuer: .own,
+        hasCredential: true,
+        isRegistered: true,
+        isCertificateExpired: false
+    )
+    let time = Timestamp(milliseconds: 1_800_000_000_000)
+
+    private func bucket(key: UInt8) throws -> BackupMedium {
+        .bucket(try Repository(bucket: MemoryBucket(), storeKey: Array(repeating: key, count: 32), tools: .system))
+    }
+
+    @Test func onlyABucketThatEndsLongBeforeTheWantedTimeIsAbandoned() throws {
+        func missing(_ medium: BackupMedium, after hours: Int, until: String? = nil) -> [String] {
+            var options = RecoveryOptions(.rehearsal)
+            options.until = until
+            let survey = BackupSurvey(of: medium, restoredTo: time.milliseconds)
+            let cell = RecoveryPlan.Cell(Listing(cell: "hub", medium: medium), subject: subject, survey: survey)
+            let fates = AccountFates([:], canGrant: true)
+            let plan = RecoveryPlan([cell], accounts: fates, of: GroupRoster(first: "hub"), options: options)
+            return plan.changes(at: time + .seconds(hours * 3_600)).missing
+        }
+        let medium = try bucket(key: 1)
+        #expect(missing(medium, after: 23) == [])
+        #expect(missing(medium, after: 480).first?.contains("nothing for 20 days") == true)
+        #expect(missing(medium, after: 480, until: "2027-01-15T08:00:01Z") == [])
+        #expect(missing(medium, after: 480, until: "2027-01-25T08:00:00Z").first?.contains("for 10 days") == true)
+        #expect(missing(.directory(time: time, digest: "a"), after: 480) == [])
+    }
+
+    @Test func theProgressKnowsItsBackupByTheContent() throws {
+        var progress = RecoveryProgress(
+            .init(source: "backup", purpose: .disaster, address: nil, until: nil),
+            recovery: Recovery(.disaster, of: subject, now: time, random: 7)
+        )
+        let directory = BackupMedium.directory(time: time, digest: "a")
+        progress.backupTime = time.milliseconds
+        #expect(try progress.isOf(directory), "the progress of version 0.4.0 has only the time")
+        #expect(try !progress.isOf(.directory(time: time + .seconds(1), digest: "b")))
+        progress.survey = BackupSurvey(of: directory, restoredTo: time.milliseconds)
+        #expect(try progress.isOf(directory) && !progress.isOf(.directory(time: time, digest: "b")))
+
+        let medium = try bucket(key: 1)
+        progress.survey = BackupSurvey(of: medium, restoredTo: time.milliseconds)
+        #expect(try progress.isOf(medium) && !progress.isOf(bucket(key: 2)))
+        while progress.recovery.next != nil { try progress.recovery.finish(.done) }
+        #expect(try !progress.isOf(medium), "the bucket lacks the promotion")
+        let branch = RecoveryPoint(incarnation: .first, stream: 1, index: 1, time: time)
+        let record = IncarnationRecord(incarnation: .init(epoch: 1, id: 7), branch: branch, time: time, succession: [])
+        try medium.repository?.put(record)
+        #expect(try progress.isOf(medium))
     }
 
     @Test func aRemovalInAnyEscrowWins() throws {

@@ -27,8 +27,10 @@ extension Operator {
         let incarnation: Incarnation
     }
 
-    func bucket(of site: Site) -> MemoryBucket? {
-        ledger[site.name].settings[SettingKey.offsiteURL].flatMap { installation.buckets[$0] }
+    func bucket(of site: Site) -> MemoryBucket? { bucket(ofCell: site.name) }
+
+    func bucket(ofCell cell: String) -> MemoryBucket? {
+        ledger[cell].settings[SettingKey.offsiteURL].flatMap { installation.buckets[$0] }
     }
 
     private func plan(for site: Site, from origin: Origin) -> Plan {
@@ -37,9 +39,7 @@ extension Operator {
         var until: Timestamp?
         switch origin {
         case .bucket: break
-        case .moment(let moment):
-            until = moment.time
-            contents.labels = moment.labels
+        case .moment(let moment): until = moment.time
         case .directory(let backup):
             place = .directory(backup.place, backup.time)
             contents = backup.contents
@@ -58,42 +58,53 @@ extension Operator {
     }
 
     /// What a rehearsal has found.
-    private struct Rehearsed {
+    struct Rehearsed {
         let checker: PlanChecker
-        let peers: Acquaintances
+        /// By cell.
+        let peers: [String: Acquaintances]
     }
 
-    private func bench(for plan: Plan, on host: Host, isReadOnly: Bool) -> RecoveryBench {
-        var place: RecoverySource.Place = plan.place
-        if isReadOnly, case .bucket(let bucket) = place { place = .bucket(ReadOnlyBucket(bucket)) }
-        let entry: RecoveryBench.Entry = RecoveryBench.Entry(place: place, expected: plan.contents)
-        return RecoveryBench(on: host, kit: plan.kit, entries: [plan.site.name: entry], by: self)
+    /// A further cell that is recovered with the kit of its group also reads the bucket of the first one.
+    private func entries(for plan: Plan) -> [String: RecoveryBench.Entry] {
+        let first: String = plan.kit.files.identity.cell
+        var entries: [String: RecoveryBench.Entry] = [:]
+        entries[first] = bucket(ofCell: first).map { RecoveryBench.Entry(place: .bucket($0), expected: nil) }
+        entries[plan.site.name] = RecoveryBench.Entry(place: plan.place, expected: plan.contents)
+        return entries
     }
 
-    /// Time may have leapt since the last upload, and the bucket would then look abandoned.
-    private func awaitHeartbeat(of site: Site) {
-        guard bucket(of: site) != nil else { return }
-        installation.run(for: .seconds(30)) { now - site.latestUpload < .seconds(3_600) }
+    /// The rehearsal must pass for exactly these sites.
+    func rehearse(
+        _ sites: [Site],
+        from entries: [String: RecoveryBench.Entry],
+        kit: Kit,
+        choosing choices: [CellChoice],
+        until: Timestamp?
+    ) throws -> Rehearsed {
+        // Time may have leapt since the last upload, and the bucket would then look abandoned.
+        installation.run(for: .seconds(30)) {
+            sites.allSatisfy { bucket(of: $0) == nil || now - $0.latestUpload < .seconds(3_600) }
+        }
+        let names: [String] = sites.map(\.name)
+        installation.say("$ recover --rehearse, of \(names)")
+        let bench: RecoveryBench =
+            RecoveryBench(on: installation.addHost(), kit: kit, entries: entries.mapValues(\.readOnly), by: self)
+        do {
+            let found: RecoveryPlan = try bench.rehearse(choosing: choices, until: until)
+            guard bench.passed == names else { throw JoinFailure("it has passed for \(bench.passed)") }
+            return Rehearsed(
+                checker: PlanChecker(rehearsed: found, installation: installation),
+                peers: try bench.cells.mapValues { try $0.acquaintances() }
+            )
+        } catch {
+            throw Breach(.recovery, "the rehearsal of \(names) fails: \((error as? Breach)?.text ?? "\(error)")")
+        }
     }
 
     @discardableResult
     private func rehearse(_ plan: Plan) throws -> Rehearsed {
-        awaitHeartbeat(of: plan.site)
-        installation.say("$ recover --rehearse, of \(plan.site.name)")
-        let bench: RecoveryBench = bench(for: plan, on: installation.addHost(), isReadOnly: true)
-        do {
-            let found: RecoveryPlan = try bench.rehearse(choosing: [], until: plan.until)
-            guard let cell = bench.cells[plan.site.name] else { throw JoinFailure("it has left the cell out") }
-            return Rehearsed(
-                checker: PlanChecker(rehearsed: found, installation: installation),
-                peers: try cell.acquaintances()
-            )
-        } catch {
-            throw Breach(
-                .recovery,
-                "the rehearsal of \(plan.site.name) fails: \((error as? Breach)?.text ?? "\(error)")"
-            )
-        }
+        let choice: CellChoice = CellChoice(cell: plan.site.name)
+        return try rehearse([plan.site], from: entries(for: plan), kit: plan.kit, choosing: [choice], until: plan.until)
     }
 
     func rehearse(_ site: Site) throws {
@@ -105,8 +116,10 @@ extension Operator {
     }
 
     /// Does what the rehearsal advises for the peers that would not find the cell, and nothing more.
-    private func guide(_ peers: Acquaintances, to host: Host) throws {
-        let lost: [LostPeer] = peers.lostPeers(at: host.address)
+    func guide(_ rehearsed: Rehearsed, for cell: String, to host: Host) throws {
+        let companions: [String] = rehearsed.checker.rehearsed.cells.map(\.subject.cell)
+        let all: [LostPeer] = rehearsed.peers[cell]?.lostPeers(at: host.address) ?? []
+        let lost: [LostPeer] = all.filter { !companions.contains($0.name) }
         for peer in lost {
             guard let name = peer.names.first else {
                 throw Breach(.recovery, "nothing helps \(peer.name): \(peer.reason)")
@@ -128,7 +141,7 @@ extension Operator {
         if site.name != Installation.issuingCell, mishaps.allows(.pause), generator.chance(0.25) {
             mishaps.switchOff(hub.hosts)
         }
-        try guide(rehearsed.peers, to: host)
+        try guide(rehearsed, for: site.name, to: host)
         if case .directory(let backup) = origin { goBack(site, to: backup) }
         ledger[site.name] = plan.contents
         let recovered: Site = try run(.disaster, plan, on: host, checker: rehearsed.checker)
@@ -155,11 +168,11 @@ extension Operator {
     }
 
     /// Repeats the command until it succeeds, with `--set-aside` if it asks for that. Returns its last plan.
-    private func run(
+    func run(
         _ given: RecoveryOptions,
         on bench: RecoveryBench,
         choosing choices: [CellChoice],
-        threatening site: Site,
+        at site: Site,
         checker: PlanChecker?
     ) throws -> RecoveryPlan {
         var options: RecoveryOptions = given
@@ -182,12 +195,12 @@ extension Operator {
 
     private func run(_ purpose: Recovery.Purpose, _ plan: Plan, on host: Host, checker: PlanChecker?) throws -> Site {
         let site: Site = plan.site
-        let bench: RecoveryBench = bench(for: plan, on: host, isReadOnly: false)
+        let bench: RecoveryBench = RecoveryBench(on: host, kit: plan.kit, entries: entries(for: plan), by: self)
+        bench.hosts[site.name] = host
         let options: RecoveryOptions = bench.options(purpose, until: plan.until)
-        let shown: RecoveryPlan = try run(options, on: bench, choosing: [], threatening: site, checker: checker)
-        guard let done: RecoveringCell = bench.cells[site.name], let recovery: Recovery = done.progress?.recovery else {
-            throw Breach(.recovery, "the recovery has left out \(site.name)")
-        }
+        let choice: CellChoice = CellChoice(cell: site.name)
+        let shown: RecoveryPlan = try run(options, on: bench, choosing: [choice], at: site, checker: checker)
+        let done: RecoveringCell = try bench.recovered(site.name)
         if let breach = try checker?.outcome(of: done, plannedAs: shown) { throw breach }
         if purpose == .plannedSwitch {
             guard site.serving == nil else { throw Breach(.oneHost, "both sites of \(site.name) serve after a switch") }
@@ -195,26 +208,35 @@ extension Operator {
                 throw Breach(.recovery, "the switch of \(site.name) loses changes")
             }
         }
+        try noteReplacement(of: site, as: plan.incarnation, by: done)
+        let recovered: Site = try done.start()
+        try bringIntoService([done])
+        return recovered
+    }
+
+    func noteReplacement(of site: Site, as incarnation: Incarnation, by done: RecoveringCell) throws {
         site.isGivenUp = true
         for member in site.hosts where member.files?.peerKey != done.copy.files.peerKey {
-            try noteRevoked(member.files, incarnation: plan.incarnation)
+            try noteRevoked(member.files, incarnation: incarnation)
         }
-        figures[recovery.isRenamed ? "recoveries with new keys" : "recoveries without the issuer", default: 0] += 1
-        let recovered: Site = try done.start()
+        figures[done.isRenamed ? "recoveries with new keys" : "recoveries without the issuer", default: 0] += 1
         directories[site.name] = nil
         moments[site.name] = []
+    }
+
+    /// Does what is left to the operator once the nodes have started.
+    func bringIntoService(_ cells: [RecoveringCell]) throws {
         do {
             // Without the issuer, the node has the certificate for the address of the lost one.
-            if !recovery.isRenamed, site.role == .node {
-                try replaceKeyIfRevoked(of: recovered)
-                try keepAddress(of: recovered)
+            for site in cells.filter({ !$0.isRenamed }).compactMap(\.site) where site.role == .node {
+                try replaceKeyIfRevoked(of: site)
+                try keepAddress(of: site)
             }
             try settle()
         } catch let breach as Breach {
-            throw Breach(.recovery, "after the recovery of \(site.name): \(breach.text)")
+            throw Breach(.recovery, "after the recovery of \(cells.map(\.source.cell)): \(breach.text)")
         }
-        pointNames(at: recovered)
-        return recovered
+        for site in cells.compactMap(\.site) { pointNames(at: site) }
     }
 
     /// Without the issuer, a recovery keeps the key in the backup, and cannot know that it was revoked since. The node must stay

@@ -26,6 +26,7 @@ final class RecoveringCell: RecoveryStepPort {
     private var request: SwitchRequest?
 
     var host: Host { copy.host }
+    var isRenamed: Bool { progress?.recovery.isRenamed == true }
     private var now: Timestamp { host.machine.now }
     private var promotion: CellPromotion { CellPromotion(site: copy) }
 
@@ -41,12 +42,13 @@ final class RecoveringCell: RecoveryStepPort {
 
     func install(_ setup: RecoverySetup) {
         copy.files = source.files
+        copy.files.group = nil
         copy.files.kit = source.kit.secret.recipient
         if let seed: NodeEndpoint = setup.seed { copy.files.seeds.insert(seed.host, at: 0) }
         listCells(of: setup)
     }
 
-    func listCells(of setup: RecoverySetup) {}
+    func listCells(of setup: RecoverySetup) { if !setup.cells.isEmpty { copy.files.listedCells = setup.cells } }
 
     func restore(until time: Timestamp?) throws -> RestoredTimes {
         let times: RestoredTimes = try copy.restore(from: source, until: time)
@@ -107,7 +109,7 @@ extension RecoveringCell: RecoveryMachine {
 
     func displacedFiles(by setup: RecoverySetup) -> [String] { [] }
 
-    func hasAddress(_ ipAddress: String) -> Bool { ipAddress == host.address }
+    func hasAddress(_ ipAddress: String) -> Bool { user.installation.network.machine(at: ipAddress) != nil }
 
     func stopNode() { host.stop() }
 
@@ -130,7 +132,10 @@ extension RecoveringCell: RecoveryMachine {
 
     func registrar() -> Registrar { copy.files.registrar }
 
-    func enroll(_ order: RecoveryOrder, keys: RecoveryProgress.Keys, at listeners: [NodeEndpoint]) throws {
+    /// The cells of a simulated machine have addresses of their own.
+    func enroll(_ given: RecoveryOrder, keys: RecoveryProgress.Keys, at listeners: [NodeEndpoint]) throws {
+        var order: RecoveryOrder = given
+        order.hosts = given.hosts.map { _ in host.address }
         let files: NodeFiles = copy.files
         let issued: NodeCredentialSet = try user.join(on: host, roots: files.credentials.peers.roots) {
             $0.recover(
@@ -214,11 +219,15 @@ extension RecoveringCell: RecoveryMachine {
     func start() throws -> Site {
         let started: Site = try site ?? copy.serve()
         site = started
-        host.start()
         return started
     }
 
-    func startNode(named name: String) throws { _ = try user.leader(of: start()) }
+    func startNode(named name: String) throws {
+        let isNew: Bool = site == nil
+        let started: Site = try start()
+        _ = try user.leader(of: started)
+        if isNew { user.mishaps.threaten(started) }
+    }
 }
 
 extension RecoveringCell: RehearsalMachine {

@@ -9,12 +9,21 @@ final class RecoveryBench {
     struct Entry {
         let place: RecoverySource.Place
         let expected: Ledger.Contents?
+
+        var readOnly: Entry {
+            guard case .bucket(let bucket) = place else { return self }
+            return Entry(place: .bucket(ReadOnlyBucket(bucket)), expected: expected)
+        }
     }
 
     /// The cell of the kit.
     let first: String
     /// By name.
     private(set) var cells: [String: RecoveringCell] = [:]
+    /// By cell. The network has one process for each address, so each cell of the machine has a host of its own.
+    var hosts: [String: Host]
+    /// The cells whose rehearsals have passed.
+    private(set) var passed: [String] = []
 
     private unowned let user: Operator
     private let host: Host
@@ -28,12 +37,26 @@ final class RecoveryBench {
     init(on host: Host, kit: Kit, entries: [String: Entry], by user: Operator) {
         first = kit.files.identity.cell
         self.host = host
+        hosts = [first: host]
         self.kit = kit
         self.entries = entries
         self.user = user
     }
 
     private var installation: Installation { user.installation }
+
+    func host(of cell: String) -> Host {
+        let own: Host = hosts[cell] ?? installation.addHost()
+        hosts[cell] = own
+        return own
+    }
+
+    func recovered(_ cell: String) throws -> RecoveringCell {
+        guard let done: RecoveringCell = cells[cell], let progress = done.progress, progress.recovery.next == nil else {
+            throw Breach(.recovery, "the recovery has left out \(cell)")
+        }
+        return done
+    }
 
     /// The machine reaches nobody, and only reads the buckets.
     func rehearse(choosing choices: [CellChoice], until: Timestamp?) throws -> RecoveryPlan {
@@ -79,15 +102,23 @@ extension RecoveryBench: BackupFinder {
 
 extension RecoveryBench: RecoveryHost {
     func machine(for source: RecoverySource) -> any RecoveryMachine {
-        let cell: RecoveringCell = cells[source.cell] ?? RecoveringCell(source, on: host, by: user)
+        let cell: RecoveringCell = cells[source.cell] ?? RecoveringCell(source, on: host(of: source.cell), by: user)
         cell.source = source
         cells[source.cell] = cell
         return cell
     }
 
-    func listenersOfFirstCell() -> CellListeners? { nil }
+    func listenersOfFirstCell() -> CellListeners? {
+        guard let own: RecoveringCell = cells[first], own.progress != nil else { return nil }
+        return CellListeners(
+            enrollment: NodeEndpoint(host: own.host.address, port: HostNetwork.enrollmentPort),
+            peers: own.host.machine.endpoint
+        )
+    }
 
-    func nodes() -> [any GroupNode] { [] }
+    func nodes() -> [any GroupNode] {
+        cells.sorted { $0.key < $1.key }.map { RecoveredNode(place: $0.value, user: user) }
+    }
 }
 
 extension RecoveryBench: RehearsalHost {
@@ -100,7 +131,7 @@ extension RecoveryBench: RehearsalHost {
     /// The machine is no member.
     func presentBackup(of source: RecoverySource) -> PresentBackup? { nil }
 
-    func recordRehearsal(of source: RecoverySource) { say("run `busbar kit rehearsed` in \(source.cell)") }
+    func recordRehearsal(of source: RecoverySource) { passed.append(source.cell) }
 }
 
 extension RecoveryBench: RecoveryConsole {

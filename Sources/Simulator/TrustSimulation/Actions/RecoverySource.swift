@@ -113,7 +113,9 @@ extension RecoverySource: RecoveryBackup {
 
     func formerCertificate() throws -> Certificate? { try peerCertificate }
 
-    func membership() -> GroupMembership { GroupMembership(record: nil, listed: [], isIssuing: files.isIssuing) }
+    func membership() -> GroupMembership {
+        GroupMembership(record: files.group, listed: files.listedCells, isIssuing: files.isIssuing)
+    }
 
     /// The files of the model have no list of the node CA, so a recovery must find retired cells in the store.
     func retiredCells(among names: [String]) -> [String] { [] }

@@ -49,6 +49,7 @@ final class RecoveryCourse {
     func readStore() throws {
         let known: Acquaintances = try steps.acquaintances()
         acquaintances = known
+        guard [.own, .nodeAuthority].contains(recovery.subject.issuer) else { return }
         let retired: [String] = try known.retiredCells(among: setup.cells + [backup.cell], using: steps.certificates)
         guard !retired.contains(backup.cell) else { throw GroupRoster.refusal(of: backup.cell) }
         guard !retired.isEmpty else { return }

@@ -88,7 +88,7 @@ package final class GroupRecovery<Host: RecoveryHost> {
         let wanted: [CellRecovery] = runs.filter { !setup.removed.contains($0.backup.cell) }
         for run in wanted where try !isFinished(run) { local.merge(try run.localPlan()) }
         for run in wanted {
-            let survey: BackupSurvey = try run.survey()
+            let survey: BackupSurvey = try selection.survey(of: run.backup.cell, run.survey)
             surveys[run.backup.cell] = survey
             guard try !isFinished(run) else { continue }
             cells.append(RecoveryPlan.Cell(run.backup, subject: run.recovery.subject, survey: survey))

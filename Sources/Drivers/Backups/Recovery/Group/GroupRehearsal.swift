@@ -29,7 +29,9 @@ package final class GroupRehearsal<Host: RehearsalHost> {
     @discardableResult
     package func run() throws -> RecoveryPlan {
         let cells: [RecoveryPlan.Cell] = try selection.backups.map { backup in
-            let survey: BackupSurvey = try BackupSurvey(of: backup, until: options.goal)
+            let survey: BackupSurvey = try selection.survey(of: backup.cell) {
+                try BackupSurvey(of: backup, until: options.goal)
+            }
             return RecoveryPlan.Cell(backup, subject: try backup.subject(now: console.now), survey: survey)
         }
         let surveys: [String: BackupSurvey] = Dictionary(uniqueKeysWithValues: cells.map { ($0.name, $0.survey) })

@@ -97,6 +97,14 @@ package struct GroupSelection<Backup: RecoveryBackup> {
         return setup
     }
 
+    /// Says which of several cells cannot go back, such as one that was added after that time.
+    func survey(of cell: String, _ make: () throws -> BackupSurvey) throws -> BackupSurvey {
+        do { return try make() } catch let failure as RepositoryFailure where backups.count > 1 {
+            let others: String = chosen.filter { $0 != cell }.map { "--cell \($0)" }.joined(separator: " ")
+            throw RecoveryFailure("cell \(cell): \(failure). Nothing was changed. To go on without it, add \(others)")
+        }
+    }
+
     /// `surveys` are by cell.
     func fates(of surveys: [String: BackupSurvey]) -> AccountFates {
         AccountFates(surveys.compactMapValues(\.accounts), canGrant: chosen.contains(first))
