@@ -63,6 +63,8 @@ extension AccountCommand {
                 if line != told { report(line) }
                 told = line
                 for text in view.advice ?? [] where advised.insert(text).inserted { report(text) }
+                // A pipe or a log file must show what the command waits for, too.
+                _ = StandardStreams.flush()
                 try await Task.sleep(for: .milliseconds(500))
                 view = try client.call(\.moveStatus, id)
             }

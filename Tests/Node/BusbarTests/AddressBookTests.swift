@@ -130,6 +130,91 @@ private final class SceneAuthority: CellAuthorityPort {
         #expect(edge.homes[hub]?.endpoint.host == "events.example.com")
     }
 
+    private let name = "events.example.com"
+
+    /// A hub with a name and a recovery address, which was never promoted.
+    @discardableResult private func startNamedHub(_ node: String, at host: String, in scene: FactScene) throws
+        -> FactScene.Site
+    {
+        let site = try scene.start(node, at: host)
+        // No member advertises the name.
+        if host == name { site.members = [FactScene.node(node, at: "10.0.0.2")] }
+        site.keeper.standby = ["recovery"]
+        site.keeper.listenerHosts = { [name] in [name] }
+        scene.run(1)
+        return site
+    }
+
+    @Test(arguments: [false, true]) func aReplacedMachineIsFoundAtTheNameOfItsCell(isStandby: Bool) throws {
+        let scene = try cluster()
+        try startNamedHub("hub-1", at: "hub", in: scene)
+        _ = try startEdge(in: scene, isConnected: true)
+        try scene["hub"].neighbours.peers = [FactScene.peer("east-1", at: "east")]
+        scene.run(10)
+        #expect(try scene["east"].rows.others["\(hub)"]?.standby.contains("\(name):7401") == true)
+        for host in ["hub", "shop", "east"] { scene.stop(host) }
+        let host = isStandby ? "10.0.0.2" : name
+        try scene.restore("hub", at: host)
+        try startNamedHub("hub-2", at: host, in: scene)
+        if isStandby { scene.standbys[name] = [FactScene.node("hub-3", at: "c"), FactScene.node("hub-2", at: host)] }
+        let (edge, east) = (try startEdge(in: scene, isConnected: false), try scene.start("east-1", at: "east"))
+        east.neighbours.peers = []
+        scene.run(12)
+        #expect(edge.homes[hub] == FactScene.node("hub-2", at: host) && east.met.contains(host))
+    }
+
+    @Test func neitherATrialRestoreNorANameReplacesASeedThatWorks() throws {
+        let scene = try FactScene()
+        try startNamedHub("hub-1", at: "hub", in: scene)
+        _ = try startEdge(in: scene, isConnected: true)
+        for host in [name, "recovery"] {
+            try scene.restore("hub", at: host)
+            try startNamedHub("hub-1", at: host, in: scene)
+        }
+        let edge = try startEdge(in: scene, isConnected: false)
+        scene.run(20)
+        #expect(edge.homes.isEmpty)
+        for host in ["hub", name] { scene.stop(host) }
+        scene.dialled = []
+        scene.run(20)
+        #expect(edge.homes.isEmpty && scene.dialled.contains("recovery"))
+    }
+
+    @Test func anEdgeReturnsToItsSeedWhenALearnedAddressFails() throws {
+        let scene = try FactScene()
+        try startNamedHub("hub-1", at: "hub", in: scene)
+        _ = try startEdge(in: scene, isConnected: true)
+        scene.stop("hub")
+        try startNamedHub("hub-2", at: name, in: scene)
+        let edge = try startEdge(in: scene, isConnected: false)
+        scene.run(12)
+        #expect(edge.homes[hub]?.endpoint.host == name)
+        scene.stop(name)
+        try startNamedHub("hub-3", at: "hub", in: scene)
+        scene.run(12)
+        #expect(edge.homes[hub] == FactScene.node("hub-3", at: "hub"))
+    }
+
+    @Test(arguments: [false, true]) func theSeedsOfTheFileStandInForThoseOfATemplate(hasWorked: Bool) throws {
+        let scene = try FactScene()
+        try scene.start("hub-1", at: "hub")
+        func startEdge() throws -> FactScene.Site {
+            let edge = try self.startEdge(in: scene, isConnected: false)
+            edge.neighbours.replacedSeeds = [FactScene.at(name)]
+            return edge
+        }
+        if hasWorked {
+            try startEdge().neighbours.uplinks = [.init(node: FactScene.node("hub-1", at: "hub"), isWorking: true)]
+            scene.run(1)
+        }
+        scene.stop("hub")
+        try scene.start("hub-2", at: name)
+        let edge = try startEdge()
+        scene.run(12)
+        // Seeds that have never worked must fail their trial.
+        #expect(edge.homes[hub]?.endpoint.host == (hasWorked ? name : nil))
+    }
+
     @Test func aStandbyLeadsToTheLeader() throws {
         let scene = try cluster()
         try scene["hub"].keeper.listenerHosts = { ["events.example.com"] }

@@ -75,6 +75,43 @@ import Testing
         }
     }
 
+    /// Forgets everything. The member must not have renewed, or its files would have the lists.
+    private func restore(_ scene: IssuerScene) throws {
+        try scene.lead(restored: true)
+        let revocations = try #require(scene.issuer).policy(.edge).revocations
+        #expect(revocations.cutoff(of: "spiffe://edges.example.com/cell/shop/node/shop") == nil)
+    }
+
+    /// Each round lets the next certificate begin a second later, although the clock stands still.
+    @Test(arguments: [1, 2, 6]) func aRevocationCoversAnEdgeThatEnrolledAgainInTheSameSecond(rounds: Int) throws {
+        let scene = try IssuerScene()
+        scene.stop("hub-1")
+        var edge = try scene.joinEdge(scene.inviteEdge("shop", [account]))
+        for _ in 1...rounds {
+            try scene.revokeEdge("shop")
+            edge = try scene.joinEdge(scene.inviteEdge("shop", [account]))
+        }
+        try restore(scene)
+        #expect(try scene.refusal(of: edge.leaf, isEdge: true) == nil)
+        _ = try scene.result { scene.plane?.revokeEdge("shop", force: true, completion: $0) }
+        #expect(try scene.refusal(of: edge.leaf, isEdge: true) == .certificateRevoked && scene.renew(edge) == 422)
+        let next = try scene.joinEdge(scene.inviteEdge("shop", [account]))
+        #expect(try scene.refusal(of: next.leaf, isEdge: true) == nil)
+    }
+
+    @Test(arguments: [1, 6]) func aRevocationCoversANodeThatJoinedAgainInTheSameSecond(rounds: Int) throws {
+        let scene = try IssuerScene()
+        scene.stop("hub-1")
+        for _ in 0...rounds {
+            try scene.add("east", "east-1") { try scene.enroll("east", "east-1", peer: $0, api: $1, hosts: ["east"]) }
+        }
+        let leaf = try scene["east-1"].peer
+        try restore(scene)
+        #expect(try scene.refusal(of: leaf) == nil)
+        try scene.revoke("east", "east-1")
+        #expect(try scene.refusal(of: leaf) == .certificateRevoked)
+    }
+
     @Test func onlyTheLatestRecoveryExemptsItsNodes() throws {
         let (first, second) = ("spiffe://d/cell/hub/node/hub-a", "spiffe://d/cell/hub/node/hub-b")
         let (early, late) = (Timestamp(milliseconds: 1_000), Timestamp(milliseconds: 9_000))

@@ -1,6 +1,7 @@
 import EventModel
 import Foundation
 import MemoryPorts
+import Replication
 import RootKeys
 import SansIO
 import StorePorts
@@ -128,6 +129,26 @@ import Testing
         restore.settle = NodeAdaptation(node, wrapped: rig.wrapped, opens: { _ in true }, warn: { _ in }).settle
         _ = try restore.restoreLatest()
         #expect(try IdentityFile.load(rig.data + "/identities.json").accounts.map(\.id) == [a])
+    }
+
+    /// After `cell go-alone`, or after a single node has become a cell, the store has the identities of both times.
+    @Test(arguments: [false, true], [false, true])
+    func theLatestIdentitiesCountWhicheverKitRestoresThem(isOfCell: Bool, isKitOfCell: Bool) throws {
+        try rig.write([
+            "identity/account/\(a)": account(a), "identity/version": "V1", IdentityMirror.row: file(b),
+            "cell-state/entry/cell/members": isOfCell ? "1 2 3" : nil,
+        ])
+        let path = rig.folder + "/identities.json"
+        try DurableFile.write(file(c), to: path)
+        var node = NodeConfiguration()
+        node.identities = .init(file: path)
+        if isKitOfCell { node.cellMembers = CellSettings(members: []) }
+        let restore = try rig.restore()
+        restore.settle = NodeAdaptation(node, wrapped: rig.wrapped, opens: { _ in true }, warn: { _ in }).settle
+        _ = try restore.restoreLatest()
+        #expect(try IdentityFile.load(path).accounts.map(\.id) == [isOfCell ? a : b])
+        // Otherwise a member would replace the file by the rows.
+        #expect(IdentityFile.cellVersion(ofFile: path) == "V1")
     }
 
     @Test func aKitFromBeforeARotationAndForAnotherHostFitsTheCopy() throws {

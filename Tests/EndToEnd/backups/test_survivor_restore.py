@@ -1,0 +1,9 @@
+"""Restores of a node that has been a member of a cell."""
+
+import pytest
+from workspace import members
+
+
+@pytest.mark.long
+def test_a_key_that_a_survivor_has_deleted_stays_deleted(workspace):
+    workspace.script("survivor_restore.py", nodes=members("*"))
