@@ -7,10 +7,10 @@ package enum InputFile {
     package struct Limit: Equatable, Sendable {
         /// Policies, patterns, events, certificates and secrets.
         package static let document: Limit = Limit(bytes: 8 << 20)
-        /// The configuration, whose parser needs much more memory than the text.
-        package static let configuration: Limit = Limit(bytes: 64 << 20)
+        /// The configuration. Release 0.4.0 reads as much.
+        package static let configuration: Limit = Limit(bytes: 1 << 30)
         /// What Busbar writes itself, and grows with the accounts: identity files, kits, reports and state.
-        package static let data: Limit = Limit(bytes: 256 << 20)
+        package static let data: Limit = Limit(bytes: 1 << 30)
 
         package let bytes: Int
 
@@ -89,6 +89,8 @@ package enum InputFile {
             guard count >= 0 else { throw systemFailure }
             if count == 0 { return bytes }
             guard bytes.count + count <= limit.bytes else { throw excess }
+            // Doubling the buffer of an endless stream would need more memory than the limit.
+            if bytes.count + count > max(bytes.capacity, 64 << 20) { bytes.reserveCapacity(limit.bytes) }
             bytes += chunk[..<count]
         }
     }

@@ -15,11 +15,11 @@ package struct YAMLBounds {
             self.depth = depth
         }
 
-        /// For a text that may have any size. Only aliases exceed its bytes. Each value takes some hundred bytes of memory.
+        /// For a text that may have any size. Only aliases exceed its bytes and values.
         init(for text: String) {
             self.init(
                 bytes: max(256 << 20, 2 * text.utf8.count),
-                values: 2_000_000,
+                values: max(2_000_000, 2 * text.utf8.count),
                 depth: 128
             )
         }

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Trust

@@ -126,6 +126,11 @@ struct YAMLMistakeTests {
         #expect(throws: SettingsRefusal.self) { try SettingText.parse(text) }
     }
 
+    @Test func onlyAliasesExceedTheLimitOfValues() {
+        let text = String(repeating: "1,", count: 2_500_000)
+        #expect(YAMLBounds.Limits(for: text).values > 2_500_000)
+    }
+
     @Test func aChainOfAliasesCannotOverflowTheStack() throws {
         let text = "- &a0 x\n" + (1...200).map { "- &a\($0) [*a\($0 - 1)]\n" }.joined()
         let error = try #require(throws: YAMLText.Failure.self) { try YAMLText.compose(text) }
