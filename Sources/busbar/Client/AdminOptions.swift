@@ -29,9 +29,9 @@ struct AdminOptions: ParsableArguments, NodeOptions {
         return client
     }
 
-    func group() throws -> LocalGroup? {
+    func group(awaitsLeader: Bool) throws -> LocalGroup? {
         guard admin == nil, config == nil, ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] == nil,
-            let group = try LocalGroup.find(credentials)
+            let group = try LocalGroup.find(credentials, awaitsLeader: awaitsLeader)
         else { return nil }
         // A command that is meant for a running development node must not reach the group.
         guard try AdminClient(Self.development).isListening else { return group }

@@ -19,15 +19,15 @@ struct GroupCell {
         return try credentials.client(url, node: local)
     }
 
-    /// The group's record; nil unless the cell has one and its leader responds at once.
-    fileprivate var record: GroupRecord? {
+    /// What the cell's leader knows of the group; nil without a leader. `awaitsLeader` lets the node wait for an election.
+    fileprivate func groupView(awaitsLeader: Bool) -> GroupView? {
         do {
             var client: AdminClient = try client()
-            client.patience = 3
+            if !awaitsLeader { client.patience = 3 }
             // Only the first request is answered without a leader.
-            return try client.call(\.cell).active == nil ? nil : client.call(\.group).record
+            return try awaitsLeader || client.call(\.cell).active != nil ? client.call(\.group) : nil
         } catch {
-            // The command asks the same node, and then reports this.
+            // The command asks the same node, and then reports this. A leader of release 0.4.0 has no record.
             return nil
         }
     }
@@ -81,13 +81,20 @@ struct LocalGroup {
     var leftovers: [GroupCell] = []
 
     /// Nil unless this machine belongs to a group of several cells.
-    static func find(_ credentials: AdminCredentials) throws -> LocalGroup? {
+    static func find(_ credentials: AdminCredentials, awaitsLeader: Bool = false) throws -> LocalGroup? {
         guard let files = try CellGroup.local() ?? CellGroup.issuingCell() else { return nil }
         let cells: [GroupCell] = files.cells.map {
             GroupCell(name: $0.name, node: $0.node, file: $0.file, credentials: credentials)
         }
         var record: GroupRecord?
-        for cell in cells where record == nil { record = cell.record }
+        var hasLeader: Bool = false
+        for waits in [false, true] where !waits || awaitsLeader && !hasLeader {
+            for cell in cells where record == nil {
+                let view: GroupView? = cell.groupView(awaitsLeader: waits)
+                hasLeader = hasLeader || view != nil
+                record = view?.record
+            }
+        }
         let scope: GroupScope = GroupScope(listed: files.names, record: record)
         let leftovers: [GroupCell] = cells.filter { scope.removed.contains($0.name) }
         guard scope.names.count > 1 || !leftovers.isEmpty else { return nil }

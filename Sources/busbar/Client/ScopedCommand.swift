@@ -5,6 +5,8 @@ protocol ScopedCommand: AsyncParsableCommand {
     associatedtype Selection: NodeOptions
 
     static var scope: CommandScope { get }
+    /// True if the result would be wrong without a cell that only the group's record has. The command then waits for an election.
+    static var needsAllCells: Bool { get }
     var node: Selection { get set }
     /// False if the command's options make it ask no node of this machine.
     var needsNode: Bool { get }
@@ -16,6 +18,7 @@ protocol ScopedCommand: AsyncParsableCommand {
 }
 
 extension ScopedCommand {
+    static var needsAllCells: Bool { false }
     var needsNode: Bool { true }
     var groupOutput: GroupOutput { .text }
 
@@ -51,7 +54,7 @@ extension ScopedCommand {
 
     /// Runs the command on what its scope and its options select.
     mutating func runInScope() async throws {
-        guard needsNode, let group = try node.group() else { return try await run() }
+        guard needsNode, let group = try node.group(awaitsLeader: Self.needsAllCells) else { return try await run() }
         try await run(in: group)
     }
 }
@@ -60,12 +63,18 @@ extension ScopedCommand {
 protocol NodeOptions {
     var config: String? { get set }
     /// The cell group of this machine; nil if there is none, or the options select a node.
-    func group() throws -> LocalGroup?
+    func group(awaitsLeader: Bool) throws -> LocalGroup?
+}
+
+extension NodeOptions {
+    func group() throws -> LocalGroup? { try group(awaitsLeader: false) }
 }
 
 /// The selection of a command that has only `--config`.
 struct NodeFile: NodeOptions {
     var config: String?
 
-    func group() throws -> LocalGroup? { config == nil ? try LocalGroup.find(AdminCredentials.parse([])) : nil }
+    func group(awaitsLeader: Bool) throws -> LocalGroup? {
+        config == nil ? try LocalGroup.find(AdminCredentials.parse([]), awaitsLeader: awaitsLeader) : nil
+    }
 }

@@ -5,6 +5,7 @@ import Trust
 
 struct RetireCommand: ScopedCommand {
     static let scope: CommandScope = .firstCell
+    static let needsAllCells: Bool = true
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "retire",
         abstract: "Remove another cell from the installation for good.",

@@ -32,6 +32,7 @@ struct RotateCommand: AsyncParsableCommand {
 
     struct AdminToken: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "admin-token",
             abstract: "Replace all tokens of an admin user with a new one.",
@@ -93,6 +94,7 @@ struct RotateCommand: AsyncParsableCommand {
 
     struct RootKey: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "root-key",
             abstract: "Replace the root key, without rewriting payloads.",

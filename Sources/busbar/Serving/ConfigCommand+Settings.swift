@@ -62,6 +62,7 @@ extension ConfigCommand {
 
     struct Assign: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "set",
             abstract: "Change a shared setting, without editing a file.",
@@ -90,6 +91,7 @@ extension ConfigCommand {
 
     struct Unset: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "unset",
             abstract: "Return a shared setting to its default, even if a file has it.",

@@ -15,6 +15,7 @@ struct NetworkCommand: ParsableCommand {
 
     struct Put: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "put",
             abstract: "Create an entry of the setting networks, or replace it as a whole.",
@@ -87,6 +88,7 @@ struct NetworkCommand: ParsableCommand {
 
     struct Remove: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "remove",
             abstract: "Withdraw what an entry grants, and lift its limit.",

@@ -7,6 +7,7 @@ import NodeSupport
 extension BackupCommand {
     struct Enable: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "enable",
             abstract: "Turn on the offsite backup, or change it, and wait until it is current.",
@@ -139,6 +140,7 @@ extension BackupCommand {
 
     struct Disable: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "disable",
             abstract: "Turn off the offsite backup.",

@@ -22,6 +22,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Make: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration = CommandConfiguration(
             commandName: "make",
             abstract: "Copy the data of a running node to a new directory, or show its offsite backup.",

@@ -91,6 +91,7 @@ extension KitCommand {
 
     struct Replace: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Write a new kit, and lock all earlier ones out of later backups.",
             discussion: scope.help(

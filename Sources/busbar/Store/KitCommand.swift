@@ -58,6 +58,7 @@ struct KitCommand: ParsableCommand {
 
     struct Write: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Write a further kit for the node on this machine, and its cell.",
             discussion: scope.help(

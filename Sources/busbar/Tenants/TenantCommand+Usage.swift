@@ -8,6 +8,7 @@ import NodeSupport
 extension TenantCommand {
     struct Usage: ScopedCommand {
         static let scope: CommandScope = .group
+        static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "usage",
             abstract: "Report each account's events, deliveries, messages, bytes and stored byte-hours in a month.",

@@ -21,7 +21,9 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
 
     @OptionGroup var credentials: AdminCredentials
 
-    func group() throws -> LocalGroup? { config == nil && admin == nil ? try LocalGroup.find(credentials) : nil }
+    func group(awaitsLeader: Bool) throws -> LocalGroup? {
+        config == nil && admin == nil ? try LocalGroup.find(credentials, awaitsLeader: awaitsLeader) : nil
+    }
 
     /// A client of a node whose files the command does not have; nil if it has them.
     func remoteClient(

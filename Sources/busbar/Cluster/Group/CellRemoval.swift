@@ -1,4 +1,5 @@
 import AdminAPI
+import Backups
 import EventModel
 import Foundation
 import Metering
