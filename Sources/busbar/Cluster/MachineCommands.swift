@@ -26,6 +26,16 @@ struct CellMachines: Equatable {
 }
 
 extension CellMachines {
+    /// The same, for a cell of a group. Its record knows the machines; without one, they are matched by their hosts.
+    func node(onMachine name: String, of cell: String, record: GroupRecord?, among cells: [CellMachines]) -> String? {
+        guard let record, let machine = record.machine(named: name) else { return node(onMachine: name, among: cells) }
+        if let recorded = machine.node(in: cell) { return nodes.contains { $0.name == recorded } ? recorded : nil }
+        // The record lacks a node that is revoked, or has only just joined.
+        return node(onMachine: name, among: cells).flatMap { found in
+            record.machines.contains { $0.node(in: cell) == found } ? nil : found
+        }
+    }
+
     init(_ view: CellView) {
         self.init(nodes: view.members.map { Node(name: $0.name, host: NodeEndpoint(text: $0.address)?.host ?? "") })
     }
@@ -50,12 +60,14 @@ extension CellCommand.Remove {
     func run(in group: LocalGroup) async throws {
         let answers: GroupAnswers<CellView> = group.ask { try $0.client().call(\.members) }
         let all: [CellMachines] = answers.found.map { CellMachines($0.value) }
-        let member: (CellView) -> String? = { CellMachines($0).node(onMachine: name, among: all) }
-        if answers.found.allSatisfy({ member($0.value) == nil }) {
+        let member: (GroupCell, CellView) -> String? = {
+            CellMachines($1).node(onMachine: name, of: $0.name, record: group.record, among: all)
+        }
+        if answers.found.allSatisfy({ member($0.cell, $0.value) == nil }) {
             try answers.requireAll()
             throw AdminClient.Failure(description: "no cell of this group has a member \(name)")
         }
-        let led: [String] = answers.found.filter { member($0.value) == $0.value.active }.map(\.cell.name)
+        let led: [String] = answers.found.filter { member($0.cell, $0.value) == $0.value.active }.map(\.cell.name)
         guard led.isEmpty else {
             throw AdminClient.Failure(
                 description: "\(name) leads \(led.joined(separator: ", ")). Run `busbar drain --machine` there first, "
@@ -64,11 +76,14 @@ extension CellCommand.Remove {
         }
         var plan: ChangePlan = ChangePlan()
         for answer in answers.found {
-            if let found = member(answer.value) { plan.merge(ChangePlan(removing: found, from: answer.value)) }
+            guard let found = member(answer.cell, answer.value) else { continue }
+            plan.merge(ChangePlan(removing: found, from: answer.value))
         }
         try review(plan)
         try await group.each { cell in
-            guard let found = member(try cell.client().call(\.members)) else { return print("\(name) is no member.") }
+            guard let found = member(cell, try cell.client().call(\.members)) else {
+                return print("\(name) is no member.")
+            }
             var command: Self = on(cell)
             command.name = found
             try command.remove()
@@ -105,7 +120,9 @@ extension RevokeNodeCommand: ScopedCommand {
                 }
             )
         }
-        let found: [String?] = all.map { $0.node(onMachine: name, among: all) }
+        let found: [String?] = zip(group.names, all).map {
+            $1.node(onMachine: name, of: $0, record: group.record, among: all)
+        }
         // Each cell may have tokens for a node that has never enrolled.
         let isKnown: Bool = found.contains { $0 != nil } && !force
         try await group.each { cell in

@@ -133,6 +133,24 @@ import Testing
     }
 }
 
+@Suite struct RecordedMachineTests {
+    /// After a recovery of hub-b alone, its node hub-1 is on the machine hub-2, whose address has changed since.
+    @Test func theRecordPrevailsOverEqualNames() {
+        let record = GroupRecord(
+            cells: [],
+            machines: [
+                .init(name: "hub-1", cells: ["hub"], nodes: ["hub-1"]),
+                .init(name: "hub-2", cells: ["hub", "hub-b"], nodes: ["hub-2", "hub-1"]),
+            ]
+        )
+        let cell = CellMachines(nodes: [.init(name: "hub-1", host: "10.0.0.9"), .init(name: "hub-3", host: "10.0.0.3")])
+        let found = ["hub-1", "hub-2", "hub-3"].map {
+            cell.node(onMachine: $0, of: "hub-b", record: record, among: [cell])
+        }
+        #expect(found == [nil, "hub-1", "hub-3"])
+    }
+}
+
 @Suite struct DiagnosisWatchTests {
     private let leaderless = [Finding(.error, "leader", "hub-1", "it knows no leader", remedy: "")]
     private let edge = [Finding(.warning, "edge", "shop", "the edge is not connected", remedy: "")]

@@ -174,7 +174,7 @@ struct GroupFounder {
 
     /// Returns when the value is in force.
     private func set(_ setting: String, to value: JSONValue?, in cell: String) async throws {
-        let arguments: [String] = ["--config", machine.file(of: cell), "--", setting]
+        let arguments: [String] = ["--config", machine.file(of: cell), "--yes", "--", setting]
         guard let value else { return try await ConfigCommand.Unset.parse(arguments).run() }
         try await ConfigCommand.Assign.parse(arguments + [SettingText.show(value)]).run()
     }
