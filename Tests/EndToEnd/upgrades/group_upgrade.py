@@ -40,7 +40,10 @@ class Side:
         self.place, self.account, self.acknowledged, self.received = place, account, set(), set()
         with place:
             self.events, self.sqs = (client(name, key, first, url, attempts=10) for name in ("events", "sqs"))
-            self.queue = harness.make_queue(self.sqs, account, "inbox")
+            own = {"StringEquals": {"aws:SourceAccount": account}}
+            grant = {"Effect": "Allow", "Principal": {"Service": "events.amazonaws.com"}, "Action": "sqs:SendMessage", "Condition": own}
+            policy = {"Version": "2012-10-17", "Statement": [grant | {"Resource": harness.queue_arn(account, "inbox")}]}
+            self.queue = self.sqs.create_queue(QueueName="inbox", Attributes={"Policy": json.dumps(policy)})["QueueUrl"]
             self.events.put_permission(Action="events:PutEvents", Principal=other, StatementId="other")
             cluster.route(self.events, account, "default", "in", harness.queue_arn(account, "inbox"), json.dumps({"source": [other]}))
             bus = f"arn:aws:events:{harness.REGION}:{other}:event-bus/default"
@@ -91,7 +94,8 @@ def record():
 
 def lead(host, name):
     """Only an upgraded leader has the route, and could adopt the record."""
-    eventually(f"{name} leads hub", lambda: installed_group.leader(host, "hub") != name)
+    hand_over = f"busbar cell hand-over {name} --config /etc/busbar/hub.yaml"
+    eventually(f"{name} leads hub", lambda: installed_group.leader(host, "hub") != name and host.attempt(hand_over))
 
 
 part("the earlier release makes a group and an edge")
@@ -137,5 +141,4 @@ equal([(cell["name"], cell["state"]) for cell in found["cells"]], [("hub", "acti
 equal([(machine["name"], machine["cells"]) for machine in found["machines"]], [(f"hub-{number}", ["hub", "hub-b"]) for number in (1, 2, 3)])
 for host in (*hosts, edge):
     printed = host.run(command("busbar doctor"))
-    print(printed)
-    check("0 errors" in printed or "No problems found." in printed, printed)
+    check("No problems found." in printed, printed)
