@@ -64,7 +64,7 @@ package final class BacklogInquiry {
     /// The other cells that have tenants, and so may have events for an edge.
     private var cells: [CellIdentity] {
         guard let issuer = link.issuer else { return [] }
-        return issuer.otherCells.filter { !issuer.registry.grants.scope(of: $0.cell).accounts.isEmpty }.sorted()
+        return issuer.otherCells.filter { issuer.registry.grants.coversAnyAccount(in: $0.cell) }.sorted()
     }
 
     package var hasCells: Bool { !cells.isEmpty }

@@ -17,6 +17,8 @@ struct GroupPublication {
     var problem: String?
     /// Why the labels of an edge have not returned.
     var labelProblem: String?
+    /// Those that the present round completes, and those that need the next one.
+    var served: [() -> Void] = []
     var waiters: [() -> Void] = []
 }
 
@@ -41,15 +43,17 @@ extension GroupKeeper: GroupRecorder {
         publish()
     }
 
-    /// Signs what has changed. Completes when that is durable or has failed, and at once outside of the issuing cell.
+    /// Signs what has changed. Completes when the first batch of that is durable or has failed, and at once outside of the issuing cell.
     package func publish(completion: (() -> Void)? = nil) {
         guard role == .issuing, isRunning, let issuer, let key = issuer.usableSigner(.node)?.key else {
+            for waiter in exchange(&publication.waiters, with: []) { waiter() }
             return completion?() ?? ()
         }
         if let completion { publication.waiters.append(completion) }
         guard !publication.isBusy else { return publication.isOutdated = true }
         publication.isBusy = true
         publication.isOutdated = false
+        publication.served = exchange(&publication.waiters, with: [])
         let basis: GroupBook = book
         side.run { [survey = survey(issuer, authority: key.certificate.pem)] in
             Result { try survey.compare(with: basis) }
@@ -143,10 +147,10 @@ extension GroupKeeper: GroupRecorder {
         let awaitsUpgrade: Bool = (error as? StoreError)?.message == StoreError.upgradeRequired
         publication.isBusy = false
         publication.problem = awaitsUpgrade ? nil : error.map { "\($0)" }
+        let served: [() -> Void] = exchange(&publication.served, with: [])
         // After a failure, the next tick tries again.
-        if publication.isOutdated, error == nil { publish() }
-        guard !publication.isBusy else { return }
-        for waiter in exchange(&publication.waiters, with: []) { waiter() }
+        if publication.isOutdated && error == nil || !publication.waiters.isEmpty { publish() }
+        for waiter in served { waiter() }
     }
 
     /// Begins or ends the removal of a further cell. Completes when that is durable.

@@ -58,6 +58,8 @@ package struct GrantTable: Sendable {
     /// The cells that have or had a grant.
     var grantees: Set<String> { Set(accounts.keys).union(permits.keys) }
 
+    func coversAnyAccount(in cell: String) -> Bool { accounts[cell]?.contains { grants[$0]?.released == nil } == true }
+
     /// What the certificates of a cell cover.
     package func scope(of cell: String) -> AccountScope {
         let covered = accounts[cell, default: []].filter { grants[$0]?.released == nil }

@@ -16,7 +16,6 @@ final class Operator {
     /// A time to which a cell's bucket can go back.
     struct Moment {
         let time: Timestamp
-        let labels: [String: String]
     }
 
     struct RevokedEdge {
@@ -217,7 +216,7 @@ final class Operator {
         installation.run(for: .milliseconds(500))
         // A restore goes by the dates of the uploads, so the present state has no time until they have passed.
         for site in installation.present where site.serving?.upload?.isCurrent == true && site.latestUpload <= now {
-            moments[site.name, default: []].append(Moment(time: now, labels: ledger[site.name].labels))
+            moments[site.name, default: []].append(Moment(time: now))
         }
         settlings += 1
     }
