@@ -114,7 +114,6 @@ extension Operator {
     func label(_ edge: Site) throws {
         let value: String = "v\(nextNumber())"
         let change: FleetChange = .edit(edge: edge.name, labels: ["site": value], variables: [:], isInvited: false)
-        try forgetOpenMoments(of: hub)
         try command("edge label \(edge.name) site=\(value)", at: hub) {
             _ = try ask(hub) { (leader: Leadership, done: @escaping (Result<FleetPreview, any Error>) -> Void) in
                 leader.rollouts?.make(change, completion: done)
@@ -122,14 +121,5 @@ extension Operator {
         }
         ledger[hub.name].labels[edge.name] = value
         ledger.labels[edge.name] = value
-    }
-
-    /// The model's log has no marks of time, so a restore includes the first upload after the requested time. A change that is made
-    /// before that upload may or may not be restored.
-    private func forgetOpenMoments(of site: Site) throws {
-        guard let bucket = bucket(of: site), let kit = ledger[site.name].kits.first else { return }
-        let source: RecoverySource = try RecoverySource(.bucket(bucket), kit: kit, in: installation)
-        let uploaded: Timestamp = try source.read(until: nil).chain.point.time
-        moments[site.name]?.removeAll { $0.time.seconds >= uploaded.seconds }
     }
 }
