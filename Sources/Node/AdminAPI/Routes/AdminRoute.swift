@@ -72,9 +72,13 @@ package struct AdminRoute<Input: AdminInput, Output: AdminOutput>: AnyAdminRoute
 
 extension AdminRoutes {
     package static let shared: AdminRoutes = AdminRoutes()
-    static let all: [any AnyAdminRoute] =
-        Mirror(reflecting: shared).children.compactMap { $0.value as? any AnyAdminRoute }
-        + [shared.previewSettings, shared.process]
+    static let all: [any AnyAdminRoute] = declarations.compactMap { $0.value as? any AnyAdminRoute }
+
+    /// The routes with the names of their properties. Reflection does not find those of an extension.
+    static var declarations: [Mirror.Child] {
+        let further: [Mirror.Child] = [("previewSettings", shared.previewSettings), ("process", shared.process)]
+        return Array(Mirror(reflecting: shared).children) + further
+    }
 
     /// HEAD counts as GET.
     package static func route(of request: HTTPRequest) -> (any AnyAdminRoute)? {
