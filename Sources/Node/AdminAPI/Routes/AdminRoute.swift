@@ -72,12 +72,8 @@ package struct AdminRoute<Input: AdminInput, Output: AdminOutput>: AnyAdminRoute
 
 extension AdminRoutes {
     package static let shared: AdminRoutes = AdminRoutes()
-    static let all: [any AnyAdminRoute] = declarations.compactMap { $0.value as? any AnyAdminRoute }
-
-    /// The routes with the names of their properties. Reflection does not find those of an extension.
-    static var declarations: [Mirror.Child] {
-        let further: [Mirror.Child] = [("previewSettings", shared.previewSettings), ("process", shared.process)]
-        return Array(Mirror(reflecting: shared).children) + further
+    static let all: [any AnyAdminRoute] = Mirror(reflecting: shared).children.compactMap {
+        $0.value as? any AnyAdminRoute
     }
 
     /// HEAD counts as GET.

@@ -41,6 +41,15 @@ package struct AdminRoutes: Sendable {
         .init("POST /config/set", .operator, audit: .init(hide: { $0.hideSecrets() }), summary: "Set a shared setting")
     package let unsetSetting: Route<UnsetInput, SettingsChangeView> =
         .init("POST /config/unset", .operator, audit: .change, summary: "Return a shared setting to its default")
+    /// A route of its own, so that an earlier release responds with status 404, and changes nothing.
+    package let previewSettings: Route<SettingsPreviewInput, PlanView> = .init(
+        "POST /config/previews",
+        .operator,
+        audit: .never,
+        summary: "List the consequences of a change of settings"
+    )
+    package let process: Page<ProcessView> =
+        .init("GET /process", .operator, audit: .never, summary: "Identify the program and configuration of this node")
 
     package let map: Route<BusMapFilter, MapView> =
         .init("GET /map", .viewer, audit: .never, summary: "Get the routes between buses, accounts and cells")

@@ -14,7 +14,7 @@ package struct OpenAPIDocument {
     private static func generate() throws -> JSONObject {
         let document: OpenAPIDocument = OpenAPIDocument()
         var paths: JSONObject = [:]
-        for case (let name?, let route as any AnyAdminRoute) in AdminRoutes.declarations {
+        for case (let name?, let route as any AnyAdminRoute) in Mirror(reflecting: AdminRoutes.shared).children {
             let path: String = route.stem + variables(of: route).map { "{\($0)}" }.joined(separator: "/")
             var item: JSONObject = paths[path]?.object ?? [:]
             item[route.method.lowercased()] = .object(try document.operation(route, named: name))
