@@ -33,7 +33,13 @@ extension Repository {
         var search: ChainSearch = ChainSearch(self, until: until, stopsAtBranch: true)
         let chain: RecoveryChain = try search.run { _ = try manifest($0) }
         let limits: [Timestamp] = [until, search.branch?.time].compactMap { $0 }
-        return max(chain.point.time, limits.reduce(try reach(from: chain.point).point.time, min))
+        // As in a restore, changes after the checkpoint correct the time of a clock that was ahead.
+        var point: RecoveryPoint = chain.point
+        for name in try changes(beyond: point).map(\.name) where name.part == 0 && name.after <= point.index {
+            point.advance(to: name.time, isAfterChanges: name.last > max(point.index, chain.checkpoint?.end ?? 0))
+            point.index = name.last
+        }
+        return min(point.time, max(chain.point.time, limits.min() ?? point.time))
     }
 
     /// Zero if no incarnation has a checkpoint.
