@@ -108,13 +108,38 @@ struct CellRemoval {
         input.leaving = true
         _ = try issuer.callUntilDecided(\.setLeaving, input)
         var open: [Move] = moves
-        while !isForced {
+        repeat {
             for move in open { try await perform(move, at: client) }
-            // A tenant may have been added before the cell was marked.
-            open = try await planMoves(of: client.callUntilDecided(\.accounts, NoInput()).accounts, at: client)
-            if open.isEmpty { break }
+            if !isForced { try await awaitArrivals() }
+            try keepUsage(from: client)
+            // A tenant may have been added, or have begun to move there, before the cell was marked.
+            let left: [String] = isForced ? [] : try client.callUntilDecided(\.accounts, NoInput()).accounts
+            open = try await planMoves(of: left, at: client)
+        } while !open.isEmpty
+    }
+
+    /// The source of a move deletes the account once this cell has committed it.
+    private func awaitArrivals() async throws {
+        var told: [AccountID] = []
+        while true {
+            let grants: [GrantListing.Account] = try issuer.callUntilDecided(\.grants, NoInput()).accounts
+            let arriving: [AccountID] = try grants.filter { $0.destination == name }.compactMap { grant in
+                guard let account = AccountID(grant.account) else { return nil }
+                // The grant outlasts a move that was undone by up to an hour. Only a source in the group can be asked.
+                let source: AdminClient? = try group.cells.first { $0.name == grant.cell }?.client()
+                let state: MoveView.State? = try source?.ifAvailable(\.moveStatus, account)?.state
+                return state ?? .moving == .moving ? account : nil
+            }
+            guard !arriving.isEmpty else { return }
+            if arriving != told {
+                StandardStreams.say(
+                    "Waiting for the move of \(ChangePlan.naming(arriving)) to \(name). If a cell outside of the group has undone it, "
+                        + "that takes up to an hour."
+                )
+            }
+            told = arriving
+            try await Task.sleep(for: .milliseconds(500))
         }
-        try keepUsage(from: client)
     }
 
     private func plan(for accounts: [String], _ moves: [Move]) -> ChangePlan {
