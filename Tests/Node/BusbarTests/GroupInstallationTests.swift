@@ -187,11 +187,12 @@ import Testing
         #expect(reading.problems.contains { $0.path.isWithin("group") })
     }
 
-    @Test func aMemberLeavesTheSharedPortsOnlyWhenNoElectionSucceeds() {
+    @Test func aMemberLeavesTheSharedPortsOnlyWithoutALeaderOrWhenRevoked() {
         let shard = VirtualShard()
         var hasLeader = false
         var isWithdrawn = false
-        SharedPortWatch(clock: shard, hasLeader: { hasLeader }, withdraw: { isWithdrawn = $0 }).start()
+        var isRevoked = false
+        SharedPortWatch(clock: shard, hasLeader: { hasLeader }, isRevoked: { isRevoked }) { isWithdrawn = $0 }.start()
         for (leader, seconds, expected) in [
             (false, 4, false), (true, 1, false), (false, 4, false), (false, 3, true), (true, 1, false),
         ] {
@@ -199,6 +200,9 @@ import Testing
             shard.advance(by: .seconds(seconds))
             #expect(isWithdrawn == expected)
         }
+        isRevoked = true
+        shard.advance(by: .seconds(1))
+        #expect(isWithdrawn)
     }
 
     @Test func theTokenOfAGroupIsShortAndDetectsEveryCopyingError() throws {

@@ -14,6 +14,8 @@ import Trust
         .inviteEdgeForForeignAccount, .rotateAdminToken, .rotateRootKey, .rotateNodeAuthority, .rotateEdgeAuthority,
         .rotateRootAuthority, .writeKit, .backUpToDirectory, .recoverFromDirectory, .enableBackup, .recoverUntil,
         .replaceKit, .rehearse, .recover, .switchSites, .switchBack, .addEdge, .putGuardrail, .removeGuardrail,
+        .changeRetention, .holdEvents, .growGroup, .addMember, .addMember, .joinGroup, .commandGroup, .recoverGroup,
+        .shrinkGroup,
     ]
 
     private func options(_ seed: UInt64, days: Int = 730) -> SimulationOptions {
@@ -143,6 +145,12 @@ import Trust
             checker: "traffic returns",
             text: "of the ordered events"
         ),
+        Sample(
+            fault: .unreadRecord,
+            actions: [.addMember, .growGroup, .commandGroup],
+            checker: "one installation",
+            text: "acts on"
+        ),
     ]
 
     /// The default run draws only the actions that matter, and `--long` draws from all.
@@ -172,7 +180,7 @@ import Trust
         }
         let outcomes = [
             "kits locked out", "ordered events", "recoveries with a repointed name", "recoveries without the issuer",
-            "refusals of revoked certificates", "repeated commands",
+            "refusals of revoked certificates", "repeated commands", "commands on outdated machines",
         ]
         #expect((TrustAction.allCases.map(\.rawValue) + outcomes).filter { figures[$0, default: 0] < 5 } == [])
         #expect(TrustRun.faults.filter { faults[$0, default: 0] < 50 } == [])
