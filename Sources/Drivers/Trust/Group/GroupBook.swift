@@ -41,7 +41,7 @@ package struct GroupBook: StatementBook, Sendable {
             var isRevoked: Bool
         }
 
-        /// At most one for each cell.
+        /// At most one for each cell is not revoked.
         var nodes: [Node] = []
     }
 

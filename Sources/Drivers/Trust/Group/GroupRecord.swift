@@ -24,7 +24,7 @@ package struct GroupRecord: Codable, Equatable, Sendable {
     }
 
     package struct Machine: Codable, Equatable, Sendable {
-        /// The name with which it has joined. It outlasts changes of its address and of its nodes.
+        /// The name with which it has joined, until a recovery has renamed all its nodes. It outlasts changes of its address.
         package var name: String
         /// The cells in which it is enrolled, in order.
         package var cells: [String]

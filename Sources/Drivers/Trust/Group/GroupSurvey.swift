@@ -44,7 +44,8 @@ struct GroupSurvey: Sendable {
             outcome.drafts.append(draft(cell.statementBody, about: GroupBook.Kind.cell.key(name), in: book))
         }
         let serving: [String] = cells.filter { $0.value.state != .removed }.keys.sorted()
-        for (name, machine) in machines(of: serving, in: book) where machine != book.machines[name] {
+        let machines: MachineSurvey = MachineSurvey(cells: serving, registry: registry, known: book.machines)
+        for (name, machine) in machines.statements() where machine != book.machines[name] {
             outcome.drafts.append(draft(machine.statementBody, about: GroupBook.Kind.machine.key(name), in: book))
         }
         // Only other cells need the settings of the edges.
@@ -88,48 +89,6 @@ struct GroupSurvey: Sendable {
         return cells
     }
 
-    private func machines(of cells: [String], in book: GroupBook) -> [String: GroupBook.Machine] {
-        var machines: [String: GroupBook.Machine] = book.machines
-        for (name, machine) in machines {
-            for (index, node) in machine.nodes.enumerated() {
-                guard let record = registry.nodes["\(node.cell)/\(node.name)"], record.peer.key == node.key else {
-                    continue
-                }
-                if record.revoked != nil { machines[name]?.nodes[index].isRevoked = true }
-            }
-        }
-        // The first cell has the first name, and so names the machines.
-        for record in cells.flatMap(nodes(of:)) {
-            let name: String = machine(of: record, among: machines)
-            var nodes: [GroupBook.Machine.Node] = machines[name]?.nodes ?? []
-            guard !nodes.contains(where: { $0.cell == record.cell && $0.key == record.peer.key }) else { continue }
-            nodes.removeAll { $0.cell == record.cell }
-            nodes.append(.init(cell: record.cell, name: record.node, key: record.peer.key, isRevoked: false))
-            machines[name] = GroupBook.Machine(nodes: nodes.sorted { $0.cell < $1.cell })
-        }
-        return machines
-    }
-
-    /// The name of the machine that has a node already, or else has its name or its address in another cell.
-    private func machine(of record: Enrollee, among machines: [String: GroupBook.Machine]) -> String {
-        func find(_ matches: (GroupBook.Machine.Node) -> Bool, among names: [String]) -> String? {
-            names.first { machines[$0]?.nodes.contains(where: matches) == true }
-        }
-        let all: [String] = machines.keys.sorted()
-        if let known = find({ $0.cell == record.cell && $0.name == record.node }, among: all) { return known }
-        let free: [String] = all.filter { name in
-            machines[name]?.nodes.contains { $0.cell == record.cell && !$0.isRevoked } != true
-        }
-        if free.contains(record.node) { return record.node }
-        let found: String? =
-            find({ !$0.isRevoked && $0.name == record.node }, among: free)
-            ?? find(
-                { !$0.isRevoked && registry.nodes["\($0.cell)/\($0.name)"]?.sharesAddress(with: record) == true },
-                among: free
-            )
-        return found ?? (machines[record.node] == nil ? record.node : "\(record.node).\(record.cell)")
-    }
-
     private func draft(about record: Enrollee, in book: GroupBook) -> RegistryStatement? {
         let key: String = GroupBook.Kind.edge.key(record.id)
         let known: GroupBook.Edge? = book.edges[record.id].flatMap { $0.key == record.peer.key ? $0 : nil }
@@ -164,11 +123,5 @@ struct GroupSurvey: Sendable {
                 outcome.unreadable.append(name)
             }
         }
-    }
-}
-
-extension Enrollee {
-    fileprivate func sharesAddress(with other: Enrollee) -> Bool {
-        hosts.first != nil && hosts.first?.canonicalHost == other.hosts.first?.canonicalHost
     }
 }
