@@ -57,7 +57,8 @@ import Testing
             "/kits": #"{"cell":"b","publicKey":"","credential":"","written":1,"replace":true}"#,
             "/guardrails/put": #"{"name":"g","attachments":["o-a"],"policy":"{}"}"#,
             "/guardrails/remove": #"{"name":"g"}"#, "/guardrails/places": #"{"account":"1","place":"none"}"#,
-            "/kits/rehearsals": #"{"cell":"b"}"#,
+            "/kits/rehearsals": #"{"cell":"b"}"#, "/group/leaving": #"{"cell":"b","leaving":true}"#,
+            "/usage/removed": #"{"cell":"b","month":"2026-12","accounts":[]}"#,
             "/cell/addresses": #"{"member":"a","host":"h"}"#, "/cell/retirements": #"{"cell":"b","confirm":true}"#,
         ]
         for route in AdminRoutes.all where route.method != "GET" && !questions.contains(route.stem) {

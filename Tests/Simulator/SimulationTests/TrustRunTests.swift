@@ -14,9 +14,10 @@ import Trust
         .inviteEdgeForForeignAccount, .rotateAdminToken, .rotateRootKey, .rotateNodeAuthority, .rotateEdgeAuthority,
         .rotateRootAuthority, .writeKit, .backUpToDirectory, .recoverFromDirectory, .enableBackup, .recoverUntil,
         .replaceKit, .rehearse, .recover, .switchSites, .switchBack, .addEdge, .putGuardrail, .removeGuardrail,
-        .changeRetention, .holdEvents, .growGroup, .addMember, .addMember, .joinGroup, .commandGroup, .recoverGroup,
-        .shrinkGroup,
+        .changeRetention, .holdEvents, .growGroup, .commandGroup, .recoverGroup, .shrinkGroup,
     ]
+    /// A machine can only join a further cell that it lacks, and the tour leaves no such machine.
+    private static let lateJoin: [TrustAction] = [.growGroup, .addMember, .addMember, .joinGroup, .commandGroup]
 
     private func options(_ seed: UInt64, days: Int = 730) -> SimulationOptions {
         SimulationOptions(seed: seed, nodes: 0, duration: .seconds(days * 86_400), faults: TrustRun.faults)
@@ -33,7 +34,10 @@ import Trust
     @Test func everyActionSucceedsAmidFaults() {
         let report = TrustRun(options(14)).run(script: Self.tour)
         #expect(report.violations == [])
-        #expect(TrustAction.allCases.filter { report.figures[$0.rawValue] == nil } == [])
+        let joined = TrustRun(options(1)).run(script: Self.lateJoin)
+        #expect(joined.violations == [])
+        let done = Set(report.figures.keys).union(joined.figures.keys)
+        #expect(TrustAction.allCases.filter { !done.contains($0.rawValue) } == [])
         #expect(report.faults.count >= 5)
         #expect(report.figures["refusals of revoked certificates", default: 0] > 0)
     }
