@@ -20,7 +20,7 @@ struct GroupCell {
     }
 
     /// What the cell's leader knows of the group; nil without a leader. `awaitsLeader` lets the node wait for an election.
-    fileprivate func groupView(awaitsLeader: Bool) -> GroupView? {
+    func groupView(awaitsLeader: Bool) -> GroupView? {
         do {
             var client: AdminClient = try client()
             if !awaitsLeader { client.patience = 3 }

@@ -149,6 +149,7 @@ struct RecoverCommand: AsyncParsableCommand {
             return source
         }
         let selection: GroupSelection<RecoverySource> = try GroupSelection(sources, choosing: choices)
+        try LaterRemovals(among: selection.roster.names, kit: kit).report(isRehearsal: rehearse)
         let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes)
         if rehearse {
             let host: RehearsalPlaces = RehearsalPlaces(address: address, scratch: scratch, config: nil)

@@ -1,4 +1,5 @@
 import EventModel
+import Membership
 import SansIO
 import StorePorts
 
@@ -210,6 +211,11 @@ extension Issuer {
         let order: RecoveryOrder = body.order
         let policy: IssuancePolicy = try policy(order.role)
         let identity: NodeIdentity = try policy.signer.identity(cell: order.cell, node: order.node)
+        // A retirement revokes the credentials too, and no later kit would help.
+        let cell: CellIdentity = CellIdentity(authority: trustDomain, cell: order.cell)
+        if order.role == .node, relay.set.retirements(in: trustDomain).contains(cell) {
+            throw JoinFailure("cell \(order.cell) was retired, and cannot be recovered")
+        }
         let credential: IssuedCertificate = try authenticate(body, policy)
         var application: Application = Application(
             role: order.role,

@@ -18,7 +18,7 @@ package struct RecoveryKit: Codable, Equatable, Sendable {
         package var path: String
         package var content: Data
         /// Whether everybody may read it.
-        var isPublic: Bool
+        package var isPublic: Bool
         /// Whether the kit is stale once it changes. Certificates and short-lived credentials can be issued again.
         var isTracked: Bool
 

@@ -5,6 +5,7 @@ import Foundation
 import Metering
 import NodeSettings
 import NodeSupport
+import Trust
 
 /// `busbar cell retire` for a cell of this machine's group. Each step can be repeated, also on another machine.
 struct CellRemoval {
@@ -48,6 +49,9 @@ struct CellRemoval {
             StandardStreams.say("Warning: \(warning)")
         }
         print("Cell \(name) is retired.")
+        if !isRemoved {
+            print("Earlier backups cannot restore its accounts. If you back up to directories, do so now.")
+        }
         try await MachineCleanup(of: name, in: group).run()
         let machines: [String] = group.record?.machines.filter { $0.cells.contains(name) }.map(\.name) ?? []
         guard machines.count > 1 else { return }
@@ -83,6 +87,14 @@ struct CellRemoval {
         return client
     }
 
+    /// Whether the operator has taken the cell's files off this machine. A cell that is only stopped, or runs elsewhere, has usage.
+    private var isCleared: Bool {
+        guard !group.cells.contains(where: { $0.name == name }) else { return false }
+        let members: [GroupRecord.Machine] = group.record?.machines.filter { $0.cells.contains(name) } ?? []
+        return members.isEmpty
+            || members.contains { machine in group.cells.contains { machine.node(in: $0.name) == $0.node } }
+    }
+
     /// The issuing cell refuses a cell that runs elsewhere with accounts.
     private func confirmWithoutMember() throws {
         var plan: ChangePlan = try retirement(isConfirmed: false, force: isForced).plan
@@ -92,6 +104,12 @@ struct CellRemoval {
             throw JoinFailure(
                 "cell \(name) may still have \(ChangePlan.naming(granted.compactMap { AccountID($0) })), and does not serve on "
                     + "this machine. Start it, or add --force to give them up"
+            )
+        }
+        guard isForced || isCleared else {
+            throw JoinFailure(
+                "cell \(name) does not serve on this machine, so its usage cannot be kept. Start it, or run the command on a "
+                    + "machine on which it serves. If the cell is lost, add --force"
             )
         }
         plan.missing.append("the usage of \(name), which does not serve on this machine. Later bills lack it")
@@ -156,6 +174,7 @@ struct CellRemoval {
             let moving: [AccountID] = moves.filter { $0.destination == cell }.compactMap { AccountID($0.account) }
             if !moving.isEmpty { plan.steps.append("Cell \(cell) gets \(ChangePlan.naming(moving))") }
         }
+        if !moves.isEmpty { plan.losses.append("its accounts cannot go back to a time before their move") }
         if !moves.isEmpty { plan.steps.append("Each account is frozen during its move") }
         plan.steps.append("Cell \(group.names[0]) keeps the usage of \(name)")
         return plan

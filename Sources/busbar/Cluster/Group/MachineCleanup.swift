@@ -1,3 +1,4 @@
+import Backups
 import Foundation
 import NodeSettings
 import NodeSupport
@@ -28,7 +29,11 @@ struct MachineCleanup {
             try FileManager.default.moveItem(atPath: cell.file, toPath: place)
             try DurableFile.syncDirectory(of: place)
             print("Its node on this machine is stopped, and its configuration is now \(place).")
-            print("You can delete \(layout.data) and \(layout.folder)/\(layout.instance).*")
+            if try RecoveryProgress(in: layout.data)?.recovery.isPrepared == false {
+                print("Keep \(layout.data): a recovery has restored it, and its accounts may be in no other cell.")
+            } else {
+                print("You can delete \(layout.data) and \(layout.folder)/\(layout.instance).*")
+            }
         }
         let names: [String] = group.names.filter { $0 != name }
         for line in try machine.list(names) { print(line) }

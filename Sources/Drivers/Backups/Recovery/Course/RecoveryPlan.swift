@@ -51,6 +51,11 @@ package struct RecoveryPlan: Sendable {
                 "revocations and rotations after the backup are undone" + (options.isWithoutBucket ? "" : advice)
             )
         }
+        if roster.names.count > 1, cells.contains(where: \.isDirectory) {
+            plan.missing.append(
+                "a directory does not show whether a cell was removed later. Such a cell cannot be recovered"
+            )
+        }
         for cell in cells {
             if let problem: String = cell.survey.problem { plan.missing.append("in \(cell.backup), \(problem)") }
             if let silence: String = silence(of: cell, now: now) { plan.missing.append(silence) }
