@@ -25,7 +25,7 @@ first.run(f"busbar backup enable {bucket.url} {options}")
 add(A, "hub")
 add(C, "hub-c")
 await_uploads(first)
-first.run(f"busbar backup /var/lib/busbar-backups/hub/earlier", 180)
+first.run("busbar backup /var/lib/busbar-backups/hub/earlier", 180)
 
 part("hub-b is removed while it is down, so its own backup does not know")
 first.kill("hub-b")
