@@ -17,7 +17,7 @@ final class RecoveryTerminal: RecoveryConsole {
     var now: Timestamp { .system }
     var uptime: Duration { .now - start }
 
-    func random() -> UInt64 { .random(in: 1 ... .max) }
+    func nextRandom() -> UInt64 { .random(in: 1 ... .max) }
 
     func pause(for duration: Duration) { Thread.sleep(forTimeInterval: duration / .seconds(1)) }
 

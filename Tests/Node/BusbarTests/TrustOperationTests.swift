@@ -274,7 +274,7 @@ private let (a, b) = ("111122223333", "444455556666")
         #expect(try scene.refusal(of: scene["east-1"].peer) == .certificateRevoked)
         try scene.joinEdge(scene.inviteEdge("shop", [a]))
         expect("is retired") { try scene.send(.invite(scene.order("east", "east-9"))) }
-        expect("credential is revoked") {
+        expect("cell east was retired, and cannot be recovered") {
             try scene.recover(RecoveryOrder(role: .node, cell: "east", node: "east-2", hosts: ["10.1.0.2"]), kit: kit)
         }
     }

@@ -133,6 +133,10 @@ package final class ControlPlane {
         )
         group = GroupKeeper(settings.guardrailRole, facts: facts, link: link, view: view, node: node)
         backlogs = BacklogInquiry(facts: facts, link: link, view: view, node: node, registrar: settings.registrar)
+        connect(to: node)
+    }
+
+    private func connect(to node: any LeaderPort) {
         grants.guardrails = guardrails
         guardrails.hosted = node.place(of:)
         facts.onSuperseded = node.supersede(by:)

@@ -138,7 +138,7 @@ extension RecoveryBench: RecoveryConsole {
     var now: Timestamp { host.machine.now }
     var uptime: Duration { installation.world.elapsed }
 
-    func random() -> UInt64 { user.generator.next() }
+    func nextRandom() -> UInt64 { user.generator.next() }
 
     func pause(for duration: Duration) throws {
         if cells.values.contains(where: \.isAwaitingStop) {

@@ -100,7 +100,7 @@ final class CellRecovery {
         guard var stored: RecoveryProgress = try resumable() else { return false }
         let isCommitted: Bool = try isCommitted(stored)
         if !isCommitted { try machine.requireStopped() }
-        stored.recovery.resume(isCommitted: isCommitted, random: console.random())
+        stored.recovery.resume(isCommitted: isCommitted, random: console.nextRandom())
         course.progress = stored
         console.say(recovery.next == nil ? "Cell \(backup.cell) is recovered already." : "Continuing the recovery.")
         return true
@@ -145,7 +145,7 @@ final class CellRecovery {
             options.purpose,
             of: recovery.subject,
             now: console.now,
-            random: console.random(),
+            random: console.nextRandom(),
             name: name
         )
         if clearing.stopsNode {

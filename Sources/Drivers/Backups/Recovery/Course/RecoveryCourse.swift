@@ -23,7 +23,7 @@ final class RecoveryCourse {
         self.steps = steps
         self.setup = setup
         let subject: Recovery.Subject = try backup.subject(now: console.now)
-        let recovery: Recovery = Recovery(options.purpose, of: subject, now: console.now, random: console.random())
+        let recovery: Recovery = Recovery(options.purpose, of: subject, now: console.now, random: console.nextRandom())
         progress = RecoveryProgress(options.request(for: backup), recovery: recovery)
     }
 

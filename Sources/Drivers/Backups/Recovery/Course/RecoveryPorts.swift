@@ -7,7 +7,7 @@ package protocol RecoveryConsole: AnyObject {
     var now: Timestamp { get }
     var uptime: Duration { get }
 
-    func random() -> UInt64
+    func nextRandom() -> UInt64
     func pause(for duration: Duration) throws
     /// Prints a result.
     func say(_ line: String)
