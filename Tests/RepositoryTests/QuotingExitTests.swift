@@ -18,7 +18,7 @@ import Testing
             "EventWalk": 1, "FunctionInbox": 1, "FunctionService+MappingChanges": 1, "LetterPage+JSON": 1,
             "FunctionTarget+Letters": 1,
             "PayloadViewer": 1, "PipeCatalog": 1, "PipeLog": 1, "QueueInbox": 1, "RouterLog": 4, "ScheduledLetter": 1,
-            "SuspensionNotice": 1,
+            "SuspensionNotice": 1, "TargetCondition+JSON": 1,
             "TargetDispatcher+DeadLetters": 1, "TargetDispatcher+Facts": 1, "TokenKeeper": 3, "VendedLogs": 1,
         ]
         #expect(uses(of: ".exposed(") == exits, "use a PayloadViewer, or withoutQuotes")
@@ -28,6 +28,7 @@ import Testing
         let made: [Substring: Int] = [
             "DeliveryAttempt": 1, "DeliveryFailure+Redaction": 1, "HistoryBlock": 1, "HistoryFact": 1,
             "LocalFunctions": 1, "Outlet": 1, "QuotingText": 1, "RecentFailures": 1, "SourceActivity": 1,
+            "HealthReport": 1, "TargetCondition+JSON": 1,
         ]
         #expect(uses(of: "QuotingText(plain:") == made)
         let converted: [Substring: Int] = [

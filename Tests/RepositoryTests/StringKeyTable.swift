@@ -64,7 +64,8 @@ enum StringKeyTable {
             "obstaclesOfSchedules", "partitions", "regions", "rules", "schedules", "verdicts", "waitingForKeys",
         ],
         "RuleCatalog": [
-            "BusAddress", "ScheduledTarget", "buses", "namesByTarget", "numbers", "regions", "rules", "undecodable",
+            "BusAddress", "ScheduledTarget", "buses", "namesByTarget", "noticeRules", "numbers", "regions", "rules",
+            "undecodable",
         ],
         "SansIO": [
             "CertificateIdentity", "HTTPClientFailure", "HTTPConnectionInfo", "HTTPField", "Head", "NodeEndpoint",

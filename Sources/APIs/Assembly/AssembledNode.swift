@@ -10,6 +10,7 @@ import EventModel
 import Explain
 import Functions
 import HTTPTargets
+import Health
 import IAM
 import Logs
 import Mappings
@@ -47,6 +48,7 @@ package final class AssembledNode {
     package let logs: LogCatalog
     package let pipes: PipeCatalog
     package let stacks: StackCatalog
+    package let health: HealthMonitor
     package let explainer: Explainer
     package let sessions: SessionIssuer
     package let webIdentities: WebIdentityVerifier
@@ -85,7 +87,8 @@ package final class AssembledNode {
         logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         stacks = StackCatalog(router)
-        explainer = Explainer(router, pollers: pollers, describeCell: environment.describeCell)
+        health = HealthMonitor(router, pollers: pollers)
+        explainer = Explainer(router, pollers: pollers, health: health, describeCell: environment.describeCell)
         sessions = SessionIssuer(router)
         webIdentities = WebIdentityVerifier(router, port: environment.issuers, networks: networks)
         usage = UsageMeter(router)

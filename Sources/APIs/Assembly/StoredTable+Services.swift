@@ -4,6 +4,7 @@ import Deduplication
 import Encryption
 import Functions
 import HTTPTargets
+import Health
 import IAM
 import KeyManagement
 import Logs
@@ -26,6 +27,6 @@ extension StoredTable {
     private static let ofModules: [[StoredTable]] = [
         ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofRouter, ofArchiving, ofBrokers,
         ofFunctions, ofHTTPTargets, ofIAM, ofLogs, ofMappings, ofPartners, ofPipes, ofSessions, ofWebhookSources,
-        ofMetering, ofStackRecords, [StoredTable(TemplateMark.prefix, .goesBack)],
+        ofMetering, ofStackRecords, ofHealth, [StoredTable(TemplateMark.prefix, .goesBack)],
     ]
 }

@@ -2,6 +2,8 @@ import AWSWire
 import Authorization
 import Delivery
 import EventModel
+import Explain
+import Health
 import Router
 import SansIO
 import ServiceHosting
@@ -28,14 +30,21 @@ extension InspectionService {
         }
         let described: AWSOperation<RuleAddress, Void> = onSubscription("DescribeSubscription", .read, fields: [])
         return [
-            operation("ListSubscribers", on: bus, fields: ["bus", "limit", "after"], asking: [.listTargets])
-                .requiring("events:ListRules", on: "event-bus") { $0.resource }.returning(listSubscribers),
+            operation(
+                "ListSubscribers",
+                on: bus,
+                fields: ["bus", "limit", "after"],
+                asking: [.listTargets, .queue("GetQueueAttributes")]
+            )
+            .requiring("events:ListRules", on: "event-bus") { $0.resource }.returning(listSubscribers),
             operation("ListRoleBindings", on: .account, fields: ["limit", "after"]).returning(listBindings),
             operation("DeleteRoleBindings", .change("rule"), on: .account, fields: ["rule"]).run(deleteBindings),
             described.inCallerCell(addBindings).returning { [self] request throws(AWSError) in
                 let rule: Rule = try subscribedRule(of: request)
                 let targets: [JSONValue] = Self.targets(of: rule, in: request.call.caller.account).map {
-                    .object(describe($0, of: rule, on: request.address.bus, work: request.call.work))
+                    let bus: BusAddress = request.address.bus
+                    let health: TargetStatus? = healthName(of: $0).flatMap(explainer.health.subscriberStatus)
+                    return .object(describe($0, health, of: rule, on: bus, work: request.call.work))
                 }
                 return ["rule": .string(request.resource.arn), "targets": .array(targets)]
             },
@@ -93,7 +102,17 @@ extension InspectionService {
         return (name, bus)
     }
 
-    private func describe(_ target: Target, of rule: Rule, on bus: BusAddress, work: WorkBudget) -> JSONObject {
+    private func healthName(of target: Target) -> TargetName? {
+        router.catalog.state.revision(target.key).map { TargetName($0) }
+    }
+
+    private func describe(
+        _ target: Target,
+        _ health: TargetStatus?,
+        of rule: Rule,
+        on bus: BusAddress,
+        work: WorkBudget
+    ) -> JSONObject {
         var output: JSONObject = [
             "id": .string(target.id), "target": .string(target.arn),
             "state": rule.state == .disabled ? "disabled" : "active",
@@ -123,13 +142,13 @@ extension InspectionService {
             output["reason"] = .string(refusal.text)
             output["guardrail"] = refusal.guardrail.map(JSONValue.string)
         }
-        if let trouble = router.context.troubles[target.key], !trouble.isOver {
+        if let outage = health?.condition.outage, !outage.isOver {
             output["failure"] = .object([
-                "reason": .string(trouble.failure.code), "message": .string(trouble.failure.message.withoutQuotes),
-                "count": .integer(trouble.failures),
-                "time": .integer(router.clock.wallTime(of: trouble.failedAt).milliseconds),
+                "reason": .string(outage.code), "message": .string(outage.message.withoutQuotes),
+                "count": .integer(outage.failures), "time": .integer(outage.failedAt.milliseconds),
             ])
         }
+        output["health"] = health.map { .object($0.json(for: nil)) }
         return output
     }
 
@@ -183,9 +202,9 @@ extension InspectionService {
     }
 
     /// The owner's cell learns of a missing binding only from a refused delivery.
-    private func wasRefusedAsUnbound(_ target: Target) -> Bool {
-        guard let trouble = router.context.troubles[target.key], !trouble.isOver else { return false }
-        return SubscriptionFault(message: trouble.failure.message.withoutQuotes) == .unbound
+    private static func wasRefusedAsUnbound(_ health: TargetStatus?) -> Bool {
+        guard let outage = health?.condition.outage, !outage.isOver else { return false }
+        return SubscriptionFault(message: outage.message.withoutQuotes) == .unbound
     }
 
     private func listSubscribers(_ request: Call<BusAddress>) throws(AWSError) -> JSONObject? {
@@ -203,8 +222,10 @@ extension InspectionService {
                 request.access.refusal(of: "events:ListTargetsByRule", on: resource) == nil
             else { return nil }
             let described: [JSONValue] = targets.map { target in
-                var output: JSONObject = describe(target, of: rule, on: bus, work: request.call.work)
-                if output["state"] == "active", wasRefusedAsUnbound(target) {
+                let health: TargetStatus? = healthName(of: target).flatMap(explainer.health.status)
+                    .map(access(of: request).limiting)
+                var output: JSONObject = describe(target, health, of: rule, on: bus, work: request.call.work)
+                if output["state"] == "active", Self.wasRefusedAsUnbound(health) {
                     output["state"] = .string(SubscriptionFault.unbound.rawValue)
                 }
                 let creator: AccountID? = rule.createdBy == bus.account ? nil : rule.createdBy

@@ -44,7 +44,8 @@ package final class InspectionService: APIService {
 
     package var model: ServiceModel {
         let groups: [[DeclaredOperation]] = [
-            [mapOperation, linkOperation, scheduleOperation, pollerOperation], queueOperations, draftOperations,
+            [mapOperation, linkOperation, scheduleOperation, pollerOperation, healthOperation], queueOperations,
+            draftOperations,
             eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
             subscriptionOperations, subscriptionLetterOperations,
         ]

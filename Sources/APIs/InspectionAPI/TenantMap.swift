@@ -3,6 +3,7 @@ import Accounting
 import Authorization
 import EventModel
 import Explain
+import Health
 import KeyManagement
 import Metrics
 import Polling
@@ -12,11 +13,10 @@ import SansIO
 extension InspectionService {
     var mapOperation: DeclaredOperation {
         let readers: [DeclaredAction] = [
-            .init("busbar:GetMap", on: ["event-bus"]), .listRules, .listTargets, .describeBus, .describeArchive,
-            .getSchedule, .init("scheduler:ListSchedules", on: []), .queue("GetQueueAttributes"),
+            .init("busbar:GetMap", on: ["event-bus"]), .describeBus, .describeArchive, .getSchedule,
             .init("logs:DescribeLogStreams", on: ["log-group"]),
         ]
-        return operation("GetMap", on: .account, fields: ["bus", "limit"], asking: readers + Self.pollerReaders)
+        return operation("GetMap", on: .account, fields: ["bus", "limit"], asking: readers + Self.healthReaders)
             .limited(calls: 8, bytes: TenantMap.reservedBytes).run(getMap)
     }
 
@@ -65,7 +65,7 @@ private struct TenantMap {
             bus == nil ? access.explainer.pollers.mostUrgent(limit, of: account, in: access.call.region).first : []
         // An error may need the policies of all buses, which are too many for the turn of one item.
         access.viewer.render {
-            for problem in overview.targets { _ = problem.json(router, for: access.viewer) }
+            for problem in overview.targets { _ = problem.json(for: access.viewer) }
             for poller in pollers { _ = poller.problemText(for: access.viewer) }
         } then: {
             addProblems(limit: limit, completion: completion)
@@ -76,14 +76,18 @@ private struct TenantMap {
         var urgent: [String] = []
         collect(overview.targets) { problem in
             guard isVisible(problem) else { return nil }
-            urgent.append(problem.rule)
-            return .object(problem.json(router, for: access.viewer))
+            if problem.health?.name.kind != .subscription { urgent.append(problem.rule) }
+            var shown: TargetOverview = problem
+            shown.health = problem.health.map(access.limiting)
+            shown.waiting = shown.health?.condition.waiting ?? problem.waiting
+            return .object(shown.json(for: access.viewer))
         } then: { problems in
             var usage: AccountCost = router.ledger.cost(of: account)
             usage.memoryBytes = max(0, usage.memoryBytes - Self.reservedBytes)
             let output: JSONObject = [
                 "time": .integer(router.now.milliseconds), "countedSince": .integer(activity.since.milliseconds),
                 "problems": .array(problems), "usage": .object(usage.json),
+                "keptLetters": .integer(overview.keptLetters),
             ]
             let hasMore: Bool = overview.otherTargets > 0 || problems.count < overview.targets.count
             addBuses(to: output, failing: urgent, limit: limit) { output in
@@ -175,6 +179,9 @@ private struct TenantMap {
     }
 
     private func isVisible(_ problem: TargetOverview) -> Bool {
+        if let name = problem.health?.name, name.kind != .rule {
+            return bus == nil && name.region == access.call.region && access.shows(name, through: "busbar:GetMap")
+        }
         guard ARN(problem.rule)?.region == access.call.region else { return false }
         guard let place = BusAddress.rule(arn: problem.rule)?.bus else {
             return bus == nil && access.allows("scheduler:ListSchedules", on: access.call.anyResource)

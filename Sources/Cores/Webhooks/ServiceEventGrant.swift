@@ -15,9 +15,9 @@ package struct ServiceEventGrant: Equatable, Sendable {
 
     package static func isNeeded(for source: String) -> Bool { source.utf8.starts(with: "aws.".utf8) }
 
-    /// Whether a source is that of a service. Wildcards and the sources of partners are not.
+    /// Whether a source is that of a service. Wildcards, the sources of partners and that of Busbar's own notices are not.
     package static func canGrant(_ source: String) -> Bool {
-        isNeeded(for: source) && source != "aws."
+        isNeeded(for: source) && source != "aws." && source != "aws.busbar"
             && source.utf8.allSatisfy { $0.isLowercaseNameByte || $0 == UInt8(ascii: ".") }
     }
 

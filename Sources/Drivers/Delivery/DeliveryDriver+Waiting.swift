@@ -23,6 +23,9 @@ extension DeliveryDriver {
         }
     }
 
+    /// Whether the retry queue of a target has deliveries.
+    package func hasRetries(_ target: UInt64) -> Bool { queues[target]?.backlog.size.count ?? 0 > 0 }
+
     /// A counter of a target's successful deliveries. It begins anew after the target has been idle for a while.
     package func deliveredCount(of target: UInt64) -> UInt64 { queues[target]?.deliveredCount ?? 0 }
 

@@ -11,6 +11,7 @@ final class PollerEnvironment {
     let tallies: Tallies
     var generator: SeededGenerator
     var notice: (ServiceNotice) -> Void = { _ in }
+    weak var observer: (any PollerObserver)?
     /// They include pollers that were removed.
     var totals: [PollerDefinition.Kind: PollerCounts] = [:]
 

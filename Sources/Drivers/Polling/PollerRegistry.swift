@@ -41,6 +41,11 @@ package final class PollerRegistry {
         }
     }
 
+    package var observer: (any PollerObserver)? {
+        get { environment.observer }
+        set { environment.observer = newValue }
+    }
+
     package subscript(arn: String) -> QueuePoller? { pollers[arn] }
 
     /// Creates or updates a poller. Neither source nor handler may refer to the router strongly.
@@ -69,6 +74,7 @@ package final class PollerRegistry {
         readers[queue]?.removeAll { $0 === poller }
         if readers[queue]?.isEmpty == true { readers[queue] = nil }
         if poller.mode == .running { poller.enter(.finishing) }
+        observer?.noteRemoval(of: poller.definition)
     }
 
     /// The ARNs of an account's mappings and pipes, sorted. This takes constant time.

@@ -36,6 +36,7 @@ extension QueuePoller {
         count { $0.succeeded += succeeded.count }
         share.usage.count(deliveries: succeeded.count)
         report(.succeeded, "", succeeded)
+        if failed == 0, !succeeded.isEmpty { share.environment.observer?.noteSuccess(of: definition) }
         guard let tally else { return }
         if isPipe {
             tally.add(.pipeDuration, Int(duration.milliseconds))
@@ -51,8 +52,20 @@ extension QueuePoller {
     }
 
     func noteBatchFailure(_ failure: DeliveryFailure) {
-        if health.batchFailure?.failure.code != failure.code { log(failure) }
-        health.batchFailure = (failure, clock.now)
+        if health.batchFailure?.code != failure.code { log(failure) }
+        health.batchFailure = failure
+        share.environment.observer?.note(failure, of: definition)
+    }
+
+    /// Tells the observer when the poller becomes blocked, and when it can work again.
+    func reportObstacle() {
+        guard mode == .running, obstacle?.code != health.reportedObstacle else { return }
+        health.reportedObstacle = obstacle?.code
+        if let obstacle {
+            share.environment.observer?.note(obstacle, of: definition)
+        } else if health.batchFailure == nil {
+            share.environment.observer?.noteSuccess(of: definition)
+        }
     }
 
     /// Only the code is logged, because the text of a failure may quote a message.

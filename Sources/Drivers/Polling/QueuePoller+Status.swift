@@ -9,7 +9,9 @@ extension QueuePoller {
         /// Why the handler takes nothing although messages may wait.
         var handlerFailure: DeliveryFailure?
         var sourceFailure: DeliveryFailure?
-        var batchFailure: (failure: DeliveryFailure, at: Timestamp)?
+        var batchFailure: DeliveryFailure?
+        /// The code of the obstacle that the observer knows.
+        var reportedObstacle: String?
         var lastFiltered: (id: String, reason: String)?
         /// Consecutive failures, for the backoff.
         var failedReceives: Int = 0
@@ -30,9 +32,6 @@ extension QueuePoller {
         case stopped
     }
 
-    /// A failed message may have gone to a dead-letter queue, so that no success follows.
-    private static let failureLifetime: Duration = .seconds(300)
-
     package var state: State {
         guard mode == .running else { return definition.isEnabled ? .paused : .stopped }
         if health.handlerFailure != nil || health.sourceFailure != nil { return .blocked }
@@ -40,19 +39,17 @@ extension QueuePoller {
         return held.count > 0 || receives.hasBacklog ? .active : .idle
     }
 
+    /// Why the poller is blocked. One that is blocked by its queue has no message to quote.
+    package var obstacle: DeliveryFailure? { health.handlerFailure ?? health.sourceFailure?.quotingNothing }
+
     /// Why the poller is blocked or failing.
     package var problem: DeliveryFailure? {
         guard mode == .running else { return nil }
-        let recent = health.batchFailure.flatMap { clock.now - $0.at < Self.failureLifetime ? $0.failure : nil }
-        return health.handlerFailure ?? health.sourceFailure ?? recent
+        return obstacle ?? share.environment.observer?.lastFailure(of: definition)
     }
 
     /// The code and the message of the problem.
-    package func problemText(for viewer: PayloadViewer) -> String? {
-        // A poller that is blocked by its queue has no message to quote.
-        let isOfQueue: Bool = health.handlerFailure == nil && health.sourceFailure != nil
-        return problem.map { viewer.show(isOfQueue ? $0.quotingNothing : $0, from: .anyBus) }
-    }
+    package func problemText(for viewer: PayloadViewer) -> String? { problem.map { viewer.show($0, from: .anyBus) } }
 
     /// The form of the admin API and the inspection API.
     package func json(for viewer: PayloadViewer) -> JSONValue {

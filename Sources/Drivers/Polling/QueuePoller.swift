@@ -106,6 +106,7 @@ package final class QueuePoller: QueueWatcher {
         }
         startDeletions()
         let due = startWork()
+        reportObstacle()
         chargeMemory()
         setTimer(due)
         share.resumeWaiting()

@@ -45,6 +45,9 @@ public struct BusMatcher: Sendable {
     /// All matchers share the working memory, because the buses of a node match one after the other.
     private let scratch: SharedMatchScratch
 
+    /// The names of the rules whose patterns name the ``NoticeSource``, including disabled ones.
+    package private(set) var noticeRules: Set<String> = []
+
     static let empty = BusMatcher()
 
     /// Whether any rule could match an event.
@@ -72,11 +75,13 @@ public struct BusMatcher: Sendable {
         if Int(number) == rules.count { rules.append(compiled) } else { rules[Int(number)] = compiled }
         numbers[rule.name] = number
         matcher.add(number, pattern)
+        if NoticeSource.isNamed(by: pattern) { noticeRules.insert(rule.name) }
     }
 
     mutating func remove(_ name: String) {
         guard let number = numbers.removeValue(forKey: name) else { return }
         matcher.remove(number)
+        noticeRules.remove(name)
         rules[Int(number)] = nil
         free.append(number)
     }

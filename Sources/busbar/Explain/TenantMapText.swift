@@ -1,14 +1,15 @@
 import EventModel
 import Polling
+import SansIO
 
 /// The response of `GetMap` for a terminal.
 enum TenantMapText {
     static func lines(_ map: JSONObject) -> [String] {
         let list = { (object: JSONObject, name: String) in (object[name]?.array ?? []).compactMap(\.object) }
         let text = { (object: JSONObject, name: String) in object[name].map { $0.string ?? $0.text } ?? "" }
-        var lines = list(map, "problems").filter { $0["isFailing"]?.bool == true }.map {
-            "failing: \(text($0, "rule")) -> \(text($0, "target")): \(text($0, "error"))"
-        }
+        let now: Timestamp = Timestamp(milliseconds: Int64(map["time"]?.integer ?? 0))
+        var lines: [String] = list(map, "problems").flatMap { Self.lines(ofProblem: $0, now: now) }
+        if !lines.isEmpty, map["hasMoreProblems"]?.bool == true { lines.append("There may be more such targets.") }
         for bus in list(map, "buses") {
             let counts = ["accepted", "unmatched", "delivered", "waiting"].map { "\(text(bus, $0)) \($0)" }
             lines.append("bus \(text(bus, "name")): \(counts.joined(separator: ", "))")
@@ -24,5 +25,15 @@ enum TenantMapText {
         }
         if map["hasMoreBuses"]?.bool == true { lines.append("There are more buses: name one with --bus.") }
         return lines + PollerText.lines(map["pollers"]?.array ?? [], hasMore: map["hasMorePollers"]?.bool == true)
+    }
+
+    /// A node of version 0.4.0 sends no `health`.
+    private static func lines(ofProblem problem: JSONObject, now: Timestamp) -> [String] {
+        let health: HealthText? = problem["health"]?.object.map { HealthText(health: $0, now: now) }
+        guard let state = health?.state ?? (problem["isFailing"]?.bool == true ? "failing" : nil) else { return [] }
+        let error: String = problem["error"]?.string.map { ": \($0)" } ?? ""
+        let head: String = "\(state): \(problem["rule"]?.string ?? "") -> \(problem["target"]?.string ?? "")\(error)"
+        guard let facts = health?.facts, !facts.isEmpty else { return [head] }
+        return [head, "    " + facts.joined(separator: ", ")]
     }
 }

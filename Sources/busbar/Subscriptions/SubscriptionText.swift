@@ -5,17 +5,22 @@ import SansIO
 enum SubscriptionText {
     static func subscribers(_ rules: [JSONObject]) -> [String] {
         guard !rules.isEmpty else { return ["No other account has a rule or a target on this bus."] }
-        var rows: [[String]] = [["ACCOUNT", "RULE", "STATE", "WAITING", "TARGET", "ROLE", "FAILURE", "WHEN FULL"]]
+        var rows: [[String]] = [
+            ["ACCOUNT", "RULE", "STATE", "WAITING", "TARGET", "ROLE", "FAILURE", "WHEN FULL", "LETTERS"]
+        ]
         var losses: [String] = []
         for rule in rules {
             let name: String = lastName(rule["rule"])
             let targets: [JSONObject] = rule["targets"]?.array?.compactMap(\.object) ?? []
-            if targets.isEmpty { rows.append([text(rule["createdBy"]), name, "no targets", "0", "-", "-", "-", "-"]) }
+            if targets.isEmpty {
+                rows.append([text(rule["createdBy"]), name, "no targets", "0", "-", "-", "-", "-", "0"])
+            }
             for target in targets {
                 rows.append([
                     text(target["account"]), name, state(of: target), "\(target["waiting"]?.integer ?? 0)",
                     ShortText.name(text(target["target"]), in: target["account"]?.string), lastName(target["role"]),
                     text(target["failure"]?.object?["reason"]), text(target["whenFull"]),
+                    "\(health(of: target, now: .zero)?.letterCount ?? 0)",
                 ])
                 let lines: [String] = missing(of: target).map {
                     "\(text(target["account"])) has missed \($0) of the rule \(name)."
@@ -40,6 +45,9 @@ enum SubscriptionText {
             "target \(text(target["id"])): \(text(target["state"]))", "  bus      \(text(target["target"]))",
             "  role     \(text(target["role"]))", "  waiting  \(target["waiting"]?.integer ?? 0)",
         ]
+        if let health = health(of: target, now: now) {
+            lines.append("  health   " + ([health.state] + health.facts).joined(separator: ", "))
+        }
         if let queue = target["deadLetterQueue"]?.string {
             lines.append("  letters  \(queue); `busbar dlq peek` shows them")
         }
@@ -67,12 +75,16 @@ enum SubscriptionText {
         }
     }
 
+    private static func health(of target: JSONObject, now: Timestamp) -> HealthText? {
+        target["health"]?.object.map { HealthText(health: $0, now: now) }
+    }
+
     private static func text(_ value: JSONValue?) -> String { value?.string ?? "-" }
 
     private static func lastName(_ arn: JSONValue?) -> String { String(text(arn).split(separator: "/").last ?? "-") }
 
     private static func state(of target: JSONObject) -> String {
         text(target["state"]) + (target["guardrail"]?.string.map { " \($0)" } ?? "")
-            + (target["laggingSince"] == nil ? "" : ", lagging")
+            + (target["laggingSince"] == nil ? "" : ", lagging") + (target["failure"] == nil ? "" : ", failing")
     }
 }

@@ -79,12 +79,15 @@ struct TopScreen {
         let rows = targets.map { target in
             let owner = target["account"]?.string
             let isFailing = target["isFailing"]?.bool == true
+            let health: HealthText? = target["health"]?.object.map { HealthText(health: $0, now: now) }
+            let hasOnlyLetters: Bool = health?.state == "letters"
+            let facts: String = hasOnlyLetters ? health?.facts.joined(separator: ", ") ?? "" : ""
             return [
-                isFailing ? "FAILS" : "waits",
+                isFailing ? "FAILS" : hasOnlyLetters ? "letters" : "waits",
                 ShortText.cut(ShortText.name(target["target"]?.string ?? "", in: owner), to: 28),
                 ShortText.cut(ShortText.name(target["rule"]?.string ?? "", in: owner), to: 18), owner ?? "",
                 "\(target["waiting"]?.integer ?? 0)", ShortText.age(target["oldest"]?.integer, now: now),
-                isFailing ? ShortText.cut(target["error"]?.string ?? "", to: 200) : "",
+                ShortText.cut(isFailing ? target["error"]?.string ?? "" : facts, to: 200),
             ]
         }
         let head = ["STATE", "TARGET", "RULE", "ACCOUNT", "WAITING", "OLDEST", "LAST ERROR"]

@@ -1,6 +1,7 @@
 import Assembly
 import Delivery
 import EventModel
+import Health
 import MemoryPorts
 import SansIO
 import Testing
@@ -94,13 +95,13 @@ import Testing
         #expect(found.total.accepted == 2 && found.total.delivered == 1 && found.total.lost == 1)
         #expect(found.accounts.map(\.account) == [RouterScene.a, RouterScene.b])
         #expect(found.targets.map(\.target) == [arn("missing")])
-        #expect(found.targets.first?.trouble?.failure.code == "NO_RESOURCE")
+        #expect(found.targets.first?.health?.condition.outage?.code == "NO_RESOURCE")
 
         scene.createQueue("missing")
         scene.put("shop")
         scene.parts.explainer.overview(of: RouterScene.a) { overview = $0 }
         scene.shard.run()
-        #expect(overview?.targets == [] && overview?.accounts.count == 1)
+        #expect(overview?.targets.map { $0.health?.state } == [.letters] && overview?.accounts.count == 1)
     }
 
     @Test func anOverviewOfManyTargetsIsShortAndLetsOthersRun() throws {

@@ -16,7 +16,7 @@ import StorePorts
 /// What the parts of a router share: catalog, policies, store, clock and counters.
 package final class RouterContext {
     package let catalog: Catalog
-    let queues: QueueDriver
+    package let queues: QueueDriver
     /// The schedules, also those of rules.
     let schedules: ScheduleDriver
     /// What each account uses, and its quotas.
@@ -117,8 +117,9 @@ package final class RouterContext {
     /// What becomes of each event, for explanations; nil if the node keeps no history.
     package let history: EventHistory?
     let environment: any RouterEnvironment
-    /// The targets that failed lately.
-    package var troubles = TargetTroubles()
+    package weak var observer: (any DeliveryObserver)?
+    /// The accounts whose successful deliveries the observer wants to hear of. Those of the others cost nothing.
+    package var watchedAccounts: Set<AccountID> = []
     /// Whoever watches the events of a bus.
     private(set) lazy var tails = EventTails(clock)
     /// Called in the middle of whatever read the clock, when the wall clock was set.
@@ -138,7 +139,7 @@ package final class RouterContext {
     /// Whether new events are refused; see ``EventRouter/isDraining``.
     package var isDraining = false
     /// Whether the router has started and has not stopped.
-    var isServing: Bool = false
+    package internal(set) var isServing: Bool = false
     package var statedOrganizations = StatedOrganizations()
 
     package init(
@@ -215,7 +216,7 @@ package final class RouterContext {
     /// Reports what an operator may want to know.
     package func notice(_ notice: RouterNotice) { environment.notice(notice) }
 
-    func warn(_ message: String, _ fields: [String: String]) {
+    package func warn(_ message: String, _ fields: [String: String]) {
         notice(.service(ServiceNotice(kind: message, .warning, message, fields: fields)))
     }
 

@@ -333,6 +333,7 @@ public final class DeadLetters {
             return RemoteLetters(context: context).remove(keys, from: request.queue, completion: finish)
         }
         context.queues.remove(keys, from: request.queue, for: request.choice.busOwner) { [context] result in
+            context.observer?.noteChange(ofLettersIn: request.queue, lost: 0)
             if request.action != .redrive, case .success = result {
                 context.history?.note(QueueConsumption(.removed, keys, in: request.queue.description))
             }
@@ -353,7 +354,7 @@ public final class DeadLetters {
         guard waiting > Self.crowd else { return }
         let arn = context.catalog.state.revision(target)?.target.arn ?? "the target"
         page.wait = "\(waiting) deliveries wait for \(arn)"
-        page.waitFailure = context.troubles[target]?.failure
+        page.waitFailure = context.catalog.state.revision(target).flatMap { context.observer?.lastFailure(of: $0) }
         page.waitBus = bus
     }
 }

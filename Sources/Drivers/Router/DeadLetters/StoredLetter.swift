@@ -46,7 +46,7 @@ public struct StoredLetter: Sendable {
     let execution: (id: String, time: Timestamp, delay: Duration?)?
 
     /// Reads a dead letter (spec: patterns §5.5); nil for any other message.
-    init?(_ message: QueuedMessage) {
+    package init?(_ message: QueuedMessage) {
         guard let content = message.content, content.sender == QueueDriver.deliverySender else { return nil }
         var (rule, target, code, text, retries) = ("", "", "", "", Int?.none)
         var (id, time, delay) = ("", Timestamp?.none, 0)

@@ -31,8 +31,11 @@ extension TargetDispatcher {
         }
     }
 
-    /// Tells the history and the log of the bus what has become of letters.
+    /// Tells the observer, the history and the log of the bus what has become of letters.
     func note(_ outcomes: [DeadLetterOutcome], of letters: [DeadLetter], to queue: String?, target: UInt64) {
+        if let revision = context.catalog.state.revision(target) {
+            context.observer?.note(outcomes, of: redacted(letters, of: target), to: revision, queue: queue)
+        }
         context.history?.note(
             outcomes,
             of: redacted(letters, of: target),

@@ -8,7 +8,6 @@ import StorePorts
 extension TargetDispatcher {
     package func record(_ fact: DeliveryFact, target: UInt64) {
         let fact = redacted(fact, of: target)
-        context.troubles.note(fact, of: target, now: context.clock)
         guard let revision = context.catalog.state.revision(target) else { return recordOrphan(fact, target) }
         let bus = revision.bus
         let arn = revision.target.arn
@@ -19,6 +18,9 @@ extension TargetDispatcher {
             context.books[bus, default: BusBook()].delivered += UInt64(count)
             if retried > 0 { context.books[bus, default: BusBook()].retried += UInt64(retried) }
             context.ledger[bus.account].count(deliveries: count)
+            if !context.watchedAccounts.isEmpty, context.watchedAccounts.contains(bus.account) {
+                context.observer?.noteSuccess(of: revision)
+            }
         case .discarded(let count):
             context.books[bus, default: BusBook()].dropped += UInt64(count)
             context.statistics.lost += UInt64(count)

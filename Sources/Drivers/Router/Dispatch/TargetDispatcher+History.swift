@@ -6,7 +6,12 @@ import StorePorts
 extension TargetDispatcher {
     package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], began: Timestamp) {
         guard let target = attempts.first?.ref.target else { return }
-        notePauses(in: results, of: target)
+        if results.contains(where: { $0.isMiss }) {
+            notePauses(in: results, of: target)
+            if let revision = context.catalog.state.revision(target) {
+                context.observer?.note(redacted(results, of: target), of: attempts, to: revision)
+            }
+        }
         context.history?.note(redacted(results, of: target), of: attempts, to: { place(target) }, began: began)
         if let logged = loggedTarget(target) {
             context.logs?.note(redacted(results, of: target), of: attempts, to: logged, began: began)
@@ -32,5 +37,15 @@ extension TargetDispatcher {
             id: revision?.target.id ?? "",
             arn: revision?.target.arn ?? ""
         ).text
+    }
+}
+
+extension DeliveryResult {
+    /// Whether the event has not reached its target.
+    fileprivate var isMiss: Bool {
+        switch outcome {
+        case .settled, .delivered: false
+        case .discarded, .failed: true
+        }
     }
 }

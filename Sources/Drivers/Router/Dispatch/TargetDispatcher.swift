@@ -128,8 +128,23 @@ extension TargetDispatcher: DeliveryDispatcher {
     }
 
     package func isPaused(_ key: UInt64) -> Bool {
-        standstill(of: key) != nil || missingAccount(of: key) != nil || keyPause(of: key) != nil
-            || target(key)?.isResting == true || awaitsEarlierRevision(key)
+        guard pause(of: key) != nil || target(key)?.isResting == true else { return awaitsEarlierRevision(key) }
+        if let revision = context.catalog.state.revision(key) { context.observer?.notePause(of: revision) }
+        return true
+    }
+
+    private func pause(of key: UInt64) -> DeliveryFailure? {
+        standstill(of: key) ?? missingAccount(of: key) ?? keyPause(of: key).map { DeliveryFailure($0) }
+    }
+
+    /// Why deliveries have waited without a failed attempt. `reported` is what held back the latest one. Nil if they only wait for
+    /// their turn, as they do while all workers of a function are busy.
+    package func obstacle(to key: UInt64, reported: DeliveryFailure?) -> DeliveryFailure? {
+        if let failure = pause(of: key) { return redacted(failure, of: key) }
+        guard let kind = target(key), kind.workerSlots ?? 0 == 0 else { return nil }
+        guard kind.isResting, reported == nil else { return reported }
+        let text: String = kind.workerSlots == nil ? "The destination is paused." : "The function has no worker."
+        return DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
     }
 
     /// Whether the rule belongs to an account that is moving or suspended. Its deliveries wait in their retry queues.

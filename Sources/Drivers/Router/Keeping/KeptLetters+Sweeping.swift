@@ -69,6 +69,8 @@ extension KeptLetters {
     func logDeletion(_ message: String, count: UInt64, from queue: QueueKey) {
         var fields: [String: String] = ["queue": queue.whole.description, "count": "\(count)"]
         fields["subscriber"] = queue.receiver?.description
-        if count > 0 { context.warn(message, fields) }
+        guard count > 0 else { return }
+        context.warn(message, fields)
+        context.observer?.noteChange(ofLettersIn: queue.whole, lost: count)
     }
 }

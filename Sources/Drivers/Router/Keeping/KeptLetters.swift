@@ -89,6 +89,7 @@ package final class KeptLetters {
             if writing[queue] == 0 { writing[queue] = nil }
             if case .success = result {
                 statistics.kept += UInt64(count)
+                context.observer?.noteChange(ofLettersIn: queue.whole, lost: 0)
                 if queue.receiver != nil { subscriberGrowth[queue.account, default: 0] += bytes }
                 if let number = context.queues.keptQueue(queue)?.number { emptySince[number] = nil }
             }

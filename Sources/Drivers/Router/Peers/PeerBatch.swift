@@ -152,6 +152,9 @@ final class PeerBatch {
         guard !entry.isDirect || !facts.kind.source.utf8.starts(with: "aws.".utf8) else {
             return report(.denied("Not authorized for the source."), entry)
         }
+        guard !isForgedNotice(facts, in: entry, to: checked.path.destination.account) else {
+            return report(.denied("Only the cell of an account makes its notices."), entry)
+        }
         event.kind = facts.kind
         event.mayRepeat = true
         event.isRemembered = true
@@ -179,6 +182,12 @@ final class PeerBatch {
             taken.append(Taken(index: index, key: key))
             return nil
         }
+    }
+
+    /// Rules test the `account` of a notice, so another account must not bring one that names the receiver.
+    private func isForgedNotice(_ facts: EnvelopeFacts, in entry: ForwardEntry, to account: AccountID) -> Bool {
+        facts.account == account && entry.sourceAccount != account
+            && facts.kind.source.utf8.elementsEqual(NoticeSource.name.utf8)
     }
 
     private func isInOrder(_ entry: ForwardEntry, _ way: PeerReceiver.Way) -> Bool {

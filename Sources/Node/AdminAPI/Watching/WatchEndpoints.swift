@@ -91,7 +91,7 @@ extension Overview {
         )
         members["keptLetters"] = .integer(keptLetters)
         members["otherAccounts"] = .integer(otherAccounts)
-        members["targets"] = .array(targets.map { .object($0.json(router, for: router.operatorViewer)) })
+        members["targets"] = .array(targets.map { .object($0.json(for: router.operatorViewer)) })
         members["otherTargets"] = .integer(otherTargets)
         return members
     }

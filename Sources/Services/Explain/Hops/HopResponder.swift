@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import Health
 import KeyManagement
 import PeerProtocol
 import Polling
@@ -10,6 +11,7 @@ import SansIO
 final class HopResponder {
     private unowned let router: EventRouter
     private let pollers: PollerRegistry
+    private let health: HealthMonitor
     private let describeCell: (AccountID) -> [String]
     private var searches: Int = 0
 
@@ -19,6 +21,7 @@ final class HopResponder {
 
     init(_ explainer: Explainer) {
         (router, pollers, describeCell) = (explainer.router, explainer.pollers, explainer.describeCell)
+        health = explainer.health
     }
 
     func respond(to call: IncomingCall, with respond: @escaping (CallResponse) -> Void) {
@@ -56,7 +59,7 @@ final class HopResponder {
             searches -= 1
             var budget = question.budget
             budget.time -= router.clock.now - began
-            let explainer = Explainer(router, pollers: pollers, describeCell: describeCell)
+            let explainer = Explainer(router, pollers: pollers, health: health, describeCell: describeCell)
             var follower = HopFollower(
                 explainer: explainer,
                 budget: budget,

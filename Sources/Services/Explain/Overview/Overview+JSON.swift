@@ -1,20 +1,22 @@
 import EventModel
+import Health
 import Router
 import SansIO
 
 extension TargetOverview {
-    package func json(_ router: EventRouter, for viewer: PayloadViewer) -> JSONObject {
+    package func json(for viewer: PayloadViewer) -> JSONObject {
         var members: JSONObject = [
             "account": .string(account.description), "target": .string(target),
             "rule": .string(rule), "waiting": .integer(waiting),
             "isFailing": .bool(isFailing),
         ]
         members["oldest"] = oldest.map { .integer($0.milliseconds) }
-        if let trouble {
-            members["error"] = .string(viewer.show(trouble.failure, from: PayloadViewer.Origin(rule: rule)))
-            members["failures"] = .integer(trouble.failures)
-            members["failedAt"] = .integer(router.clock.wallTime(of: trouble.failedAt).milliseconds)
+        if let outage = health?.condition.outage {
+            members["error"] = .string(viewer.show(outage.failure, from: PayloadViewer.Origin(rule: rule)))
+            members["failures"] = .integer(outage.failures)
+            members["failedAt"] = .integer(outage.failedAt.milliseconds)
         }
+        members["health"] = health.map { .object($0.json(for: viewer)) }
         return members
     }
 }

@@ -1,0 +1,157 @@
+import EventModel
+import Queues
+import Router
+import SansIO
+import StorePorts
+
+/// Counts the letters of each target, in kept queues and in the dead-letter queues of the same account.
+extension HealthMonitor {
+    private static let pageLetters: Int = 100
+    private static let pageBytes: UInt64 = 256 << 10
+
+    func census(of queue: QueueKey) -> LetterCensus {
+        let health: AccountHealth = health(of: queue.account)
+        if let census = health.censuses[queue] { return census }
+        let arn: String = queue.description
+        let stored: UInt64 = health.entries.reduce(0) { $0 &+ ($1.tally(in: arn)?.count ?? 0) }
+        let census: LetterCensus = LetterCensus(queue, expected: stored)
+        health.censuses[queue] = census
+        return census
+    }
+
+    /// Nil for the queue of another account, whose contents are not this account's business.
+    func countedQueue(_ arn: String, of account: AccountID) -> QueueKey? {
+        guard let queue = ARN(arn).flatMap({ QueueKey($0) }), queue.account == account else { return nil }
+        return context.queues.size(of: queue) == nil ? nil : queue
+    }
+
+    func add(letterOf entry: HealthEntry, to queue: QueueKey?) {
+        guard let queue else { return }
+        let census: LetterCensus = census(of: queue)
+        let arn: String = queue.description
+        var tally: LetterTally = entry.tally(in: arn) ?? LetterTally(queue: arn, count: 0, oldest: now)
+        tally.count += 1
+        entry.condition.set(tally)
+        census.expected += 1
+        census.count?.arrivals[entry.key, default: 0] += 1
+    }
+
+    /// Finds the dead-letter queues that have letters from before a start, an upgrade or a move.
+    func findLetters(ofRevisions keys: [UInt64], for owner: WorkOwner) {
+        var queues: Set<QueueKey> = []
+        context.clock.inPieces(keys[...], for: owner, of: 1_024) { [self] key in
+            guard let revision = state.revision(key),
+                let arn = revision.target.definition["DeadLetterConfig"]?.object?["Arn"]?.string,
+                let queue = countedQueue(arn, of: revision.bus.account), size(of: queue) > 0
+            else { return }
+            queues.insert(queue)
+        } then: { [self] in
+            for queue in queues.sorted(by: { $0.description < $1.description }) {
+                noteChange(ofLettersIn: queue, lost: 0)
+            }
+        }
+    }
+
+    /// Begins to count a queue whose size is not the expected one. An account has one count at a time.
+    func reviewLetters(of health: AccountHealth) {
+        for entry in health.entries where entry.name.kind != .subscription {
+            for tally in entry.condition.letters {
+                if let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) { _ = census(of: queue) }
+            }
+        }
+        // The letters of a deleted bus move to a queue of another name.
+        for queue in context.queues.wholeKeptQueues(of: health.account) where queue.size.count > 0 {
+            _ = census(of: queue.key)
+        }
+        let censuses: [LetterCensus] = health.censuses.values.sorted {
+            $0.restsUntil == $1.restsUntil ? $0.queue.description < $1.queue.description : $0.restsUntil < $1.restsUntil
+        }
+        for census in censuses where census.count == nil {
+            let size: UInt64 = size(of: census.queue)
+            if size == 0 {
+                apply(LetterCensus.Count(), to: census, in: health)
+                health.censuses[census.queue] = nil
+            } else if size != census.expected || census.lost > 0, !health.isCounting {
+                begin(census, in: health)
+            }
+        }
+    }
+
+    func size(of queue: QueueKey) -> UInt64 { context.queues.size(of: queue)?.count ?? 0 }
+
+    private func begin(_ census: LetterCensus, in health: AccountHealth) {
+        let rest: Duration = census.restsUntil - context.clock.now
+        guard rest <= .zero else { return review(health.account, within: max(rest, HealthPace.soon)) }
+        let count: LetterCensus.Count = LetterCensus.Count()
+        census.count = count
+        health.isCounting = true
+        read(census.queue, after: nil, into: count, for: health) { [self] isComplete in
+            census.count = nil
+            health.isCounting = false
+            census.restsUntil = context.clock.now + max(count.rest, isComplete ? census.minimumRest : HealthPace.idle)
+            census.minimumRest = min(HealthPace.idle, census.minimumRest * 2)
+            guard isActive(health) else { return }
+            if isComplete {
+                apply(count, to: census, in: health)
+                // A dead-letter queue may also be in ordinary use.
+                if !census.queue.isKept, count.found.isEmpty, count.arrivals.isEmpty {
+                    health.censuses[census.queue] = nil
+                }
+            }
+            review(health.account, within: .zero)
+        }
+    }
+
+    private func read(
+        _ queue: QueueKey,
+        after cursor: MessageKey?,
+        into count: LetterCensus.Count,
+        for health: AccountHealth,
+        completion: @escaping (_ isComplete: Bool) -> Void
+    ) {
+        guard isActive(health) else { return completion(false) }
+        let owner: WorkOwner = .account(health.account)
+        context.queues.look(into: queue, after: cursor, limit: Self.pageLetters, bytes: Self.pageBytes, needsKey: false)
+        {
+            [self] result in
+            switch result {
+            case .failure(.noSuchQueue): completion(true)
+            case .failure(let fault):
+                context.warn("letters cannot be counted", ["queue": queue.description, "reason": "\(fault)"])
+                completion(false)
+            case .success(let messages):
+                guard let last = messages.last?.key else { return completion(true) }
+                context.clock.yield(for: owner, as: "health") { [self] in
+                    for message in messages { count.add(message, of: health.account, in: state) }
+                    read(queue, after: last, into: count, for: health, completion: completion)
+                }
+            }
+        }
+    }
+
+    /// Replaces the tallies of a queue. Letters that were lost count for the targets that have fewer now.
+    private func apply(_ count: LetterCensus.Count, to census: LetterCensus, in health: AccountHealth) {
+        let arn: String = census.queue.description
+        for found in count.found { _ = entry(found.name, target: found.target) }
+        census.expected = count.messages
+        for entry in health.entries where entry.name.kind != .subscription {
+            let former: LetterTally? = entry.tally(in: arn)
+            let found: LetterCensus.Found? = count[entry.key]
+            guard former != nil || found != nil else { continue }
+            let present: UInt64 = max(found?.count ?? 0, count.arrivals[entry.key] ?? 0)
+            census.expected += present - (found?.count ?? 0)
+            if let former, former.count > present {
+                let lost: UInt64 = min(census.lost, former.count - present)
+                census.lost -= lost
+                if former.oldest <= entry.condition.keptAt ?? .zero { entry.condition.discard(lost, at: now) }
+            }
+            if let latest = found?.keptAt, latest > entry.condition.keptAt ?? .zero { entry.condition.keptAt = latest }
+            entry.condition.set(LetterTally(queue: arn, count: present, oldest: found?.oldest ?? now))
+        }
+        census.lost = 0
+    }
+}
+
+extension HealthEntry {
+    fileprivate func tally(in queue: String) -> LetterTally? { condition.letters.first { $0.queue == queue } }
+}

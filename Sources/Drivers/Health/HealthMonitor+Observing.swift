@@ -1,0 +1,172 @@
+import Delivery
+import EventModel
+import Polling
+import Queues
+import Router
+import SansIO
+import StorePorts
+
+extension HealthMonitor: DeliveryObserver {
+    package func noteSuccess(of revision: TargetRevision) {
+        guard let entry = self[TargetName(revision)] else { return }
+        // A corrected target works, while its former definition goes on failing with the events that wait for it.
+        if let failed = entry.failedRevision, failed != revision.target.key, backlog(of: failed) > 0 { return }
+        if let held = entry.hold?.revision, held != revision.target.key, backlog(of: held) > 0 { return }
+        if entry.succeed() { review(entry.name.account, within: HealthPace.soon) }
+    }
+
+    package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], to revision: TargetRevision) {
+        guard let entry = entry(of: revision) else { return }
+        var isChange: Bool = false
+        for result in results {
+            let event: [UInt8] = attempts[result.index].event
+            switch result.outcome {
+            case .settled, .delivered: break
+            case .discarded:
+                isChange = isChange || entry.condition.discarded == 0
+                if noteEvent(event, of: entry) { entry.condition.discard(1, at: now) }
+            case .failed(let failure) where failure.isOwn:
+                guard entry.hold?.failure == nil || entry.hold?.concernsEvents == false else { continue }
+                hold(entry, revision, by: failure, concernsEvents: noteEvent(event, of: entry))
+            case .failed(let failure):
+                let concernsEvents: Bool = entry.condition.outage?.concernsEvents == true || noteEvent(event, of: entry)
+                entry.failedRevision = revision.target.key
+                isChange = entry.fail(failure, concernsEvents: concernsEvents, at: now) || isChange
+            }
+        }
+        if isChange { review(entry.name.account, within: HealthPace.unsettled) }
+    }
+
+    package func notePause(of revision: TargetRevision) {
+        guard !context.isPaused(revision.bus.account), let entry = entry(of: revision), entry.hold == nil else {
+            return
+        }
+        let takesNotices: Bool = context.catalog.matcher(revision.bus)?.noticeRules.contains(revision.rule) == true
+        hold(entry, revision, by: nil, concernsEvents: !takesNotices)
+    }
+
+    private func hold(
+        _ entry: HealthEntry,
+        _ revision: TargetRevision,
+        by failure: DeliveryFailure?,
+        concernsEvents: Bool
+    ) {
+        // The reason of a target that is known to fail is renewed only now and then.
+        if let outage = entry.condition.outage, !outage.isOver, outage.concernsEvents || !concernsEvents,
+            !outage.failedAt.isOlder(than: HealthPace.refresh, at: now)
+        {
+            return
+        }
+        entry.hold = HealthEntry.Hold(
+            since: entry.hold?.since ?? now,
+            revision: revision.target.key,
+            failure: failure,
+            concernsEvents: concernsEvents || entry.hold?.concernsEvents == true
+        )
+        review(entry.name.account, within: HealthPace.unsettled)
+    }
+
+    package func note(
+        _ outcomes: [DeadLetterOutcome],
+        of letters: [DeadLetter],
+        to revision: TargetRevision,
+        queue: String?
+    ) {
+        guard outcomes.contains(where: { $0.isFinal }), let entry = entry(of: revision) else { return }
+        let former: TargetCondition = entry.condition
+        for (letter, outcome) in zip(letters, outcomes) where outcome.isFinal {
+            let isEvent: Bool = noteEvent(letter.attempt.event, of: entry)
+            // Deliveries can expire, or give way, without an attempt.
+            if entry.condition.outage == nil, !letter.isOverflow {
+                entry.fail(letter.failure, concernsEvents: isEvent, at: now)
+            }
+            switch outcome {
+            case .kept: add(letterOf: entry, to: router.targets.ruleTarget(revision.target.key)?.keptQueue)
+            case .settled:
+                let counted: QueueKey? = queue.flatMap { countedQueue($0, of: entry.name.account) }
+                add(letterOf: entry, to: counted)
+                if isEvent { entry.condition.uncountedQueue = counted == nil ? queue : nil }
+            default:
+                if isEvent { entry.condition.discard(1, at: now) }
+                continue
+            }
+            if isEvent { entry.condition.keptAt = now }
+        }
+        let isChange: Bool = former.state != entry.condition.state
+        review(entry.name.account, within: isChange ? HealthPace.soon : HealthPace.unsettled)
+    }
+
+    package func noteChange(ofLettersIn queue: QueueKey, lost: UInt64) {
+        guard state.accounts.contains(queue.account) else { return }
+        let census: LetterCensus = census(of: queue)
+        census.lost &+= lost
+        census.minimumRest = HealthPace.soon
+        review(queue.account, within: HealthPace.soon)
+    }
+
+    package func lastFailure(of revision: TargetRevision) -> DeliveryFailure? {
+        self[TargetName(revision)]?.condition.outage?.failure
+    }
+
+    func backlog(of revision: UInt64) -> UInt64 { router.targets.delivery.backlog(of: revision).count }
+
+    private func entry(of revision: TargetRevision) -> HealthEntry? {
+        let entry: HealthEntry? = entry(TargetName(revision), target: revision.target.arn)
+        entry?.revisions.insert(revision.target.key)
+        return entry
+    }
+
+    /// Keeps the metadata of a stored event as the sample. Returns false for a notice.
+    private func noteEvent(_ stored: [UInt8], of entry: HealthEntry) -> Bool {
+        guard entry.name.kind == .rule, let head = StoredEvent.Head(of: stored),
+            let sample = EventSample(envelope: stored, from: head.end)
+        else { return true }
+        guard !sample.isNotice else { return false }
+        entry.condition.sample = sample
+        return true
+    }
+}
+
+extension HealthMonitor: PollerObserver {
+    package func note(_ failure: DeliveryFailure, of poller: PollerDefinition) {
+        guard let entry = entry(TargetName(poller), target: poller.target) else { return }
+        if entry.fail(failure, concernsEvents: true, at: now) { review(poller.account, within: HealthPace.unsettled) }
+    }
+
+    package func noteSuccess(of poller: PollerDefinition) {
+        guard accounts[poller.account] != nil, self[TargetName(poller)]?.succeed() == true else { return }
+        review(poller.account, within: HealthPace.soon)
+    }
+
+    package func noteRemoval(of poller: PollerDefinition) { self[TargetName(poller)]?.endOutage(hasRecovered: false) }
+
+    package func lastFailure(of poller: PollerDefinition) -> DeliveryFailure? {
+        guard accounts[poller.account] != nil, let entry = self[TargetName(poller)], entry.isFailing else { return nil }
+        return entry.condition.outage?.failure
+    }
+}
+
+extension TargetName {
+    fileprivate init(_ poller: PollerDefinition) {
+        let kind: Kind = poller.kind == .pipe ? .pipe : .mapping
+        self.init(kind: kind, rule: poller.arn, id: "", account: poller.account, region: poller.region)
+    }
+}
+
+extension EventSample {
+    private static let maximumBytes: Int = 256
+
+    /// Reads no further than to the last of its fields. Nil for anything but an event.
+    init?(envelope: [UInt8], from start: Int) {
+        var texts: [EnvelopeMember: String] = [:]
+        EnvelopeMember.visitTexts(of: envelope, from: start) { member, value in
+            guard member == .id || member == .source || member == .detailType else { return true }
+            texts[member] = String(decoding: value.text(in: envelope).utf8.prefix(Self.maximumBytes), as: UTF8.self)
+            return texts.count < 3
+        }
+        guard let id = texts[.id], let source = texts[.source], let detailType = texts[.detailType] else { return nil }
+        self.init(id: id, source: CombiningMarks.limited(source), detailType: CombiningMarks.limited(detailType))
+    }
+
+    var isNotice: Bool { source.utf8.elementsEqual(NoticeSource.name.utf8) }
+}

@@ -1,0 +1,132 @@
+import Accounting
+import Delivery
+import EventModel
+import Polling
+import Queues
+import Router
+import SansIO
+import ServiceKit
+import StorePorts
+
+extension HealthMonitor {
+    /// The accounts that may have a target that is not fine, in order.
+    package var troubledAccounts: [AccountID] { accounts.keys.sorted() }
+
+    /// Whether an account has so many records that further targets get none.
+    package func isFull(_ account: AccountID) -> Bool { accounts[account]?.isFull == true }
+
+    /// The targets of an account that may not be fine, in the order in which that began.
+    package func names(of account: AccountID) -> [TargetName] { accounts[account]?.entries.map { $0.name } ?? [] }
+
+    /// Nil for a target that is fine.
+    package func status(of name: TargetName) -> TargetStatus? {
+        guard let entry = self[name] else { return nil }
+        var status: TargetStatus = TargetStatus(name: name, condition: entry.condition)
+        status.reportedAt = entry.record.reportedAt
+        if name.kind != .subscription {
+            status.condition = condition(of: entry)
+            if hasCaughtUp(entry) { status.condition.outage = nil }
+            status.revisions = waitingRevisions(of: entry)
+            status.former = formerDefinitions(among: status.revisions, of: name)
+        }
+        status.pendingNotices = owedNotices(of: entry)
+        return status.condition.isFine ? nil : status
+    }
+
+    /// The status of a rule's target as its subscriber may see it.
+    package func subscriberStatus(of name: TargetName) -> TargetStatus? {
+        guard let status = status(of: name), let target = name.definition(in: state) else { return nil }
+        let condition: TargetCondition = subscriberView(of: name, status.condition, target)
+        let own: TargetName = TargetName(
+            kind: .subscription,
+            rule: name.rule,
+            id: name.id,
+            account: name.account,
+            region: name.region
+        )
+        return condition.isFine ? nil : TargetStatus(name: own, condition: condition)
+    }
+
+    /// The condition with what this cell knows exactly at this moment.
+    func condition(of entry: HealthEntry) -> TargetCondition {
+        var condition: TargetCondition = entry.condition
+        let poller: PollerDefinition? = pollers[entry.name.rule]?.definition
+        condition.target = entry.name.definition(in: state)?.arn ?? poller?.target ?? condition.target
+        condition.waiting = waitingRevisions(of: entry).reduce(0) { $0 + backlog(of: $1) }
+        if let queue = poller?.queue, queue.account == entry.name.account { condition.waiting = size(of: queue) }
+        for var tally in condition.letters {
+            guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) else { continue }
+            tally.count = min(tally.count, size(of: queue))
+            tally.expires = retention(of: queue).map { tally.oldest + context.lifetime($0, of: queue.account) }
+            condition.set(tally)
+        }
+        return condition
+    }
+
+    private func retention(of queue: QueueKey) -> Duration? {
+        queue.isKept ? context.settings.keptLetters.retention : context.queues.queue(queue)?.attributes.retention
+    }
+
+    private func waitingRevisions(of entry: HealthEntry) -> [UInt64] {
+        var keys: Set<UInt64> = entry.revisions
+        if let present = entry.name.definition(in: state) { keys.insert(present.key) }
+        return keys.filter { backlog(of: $0) > 0 }.sorted()
+    }
+
+    private func formerDefinitions(among revisions: [UInt64], of name: TargetName) -> [TargetStatus.Former] {
+        guard name.kind == .rule else { return [] }
+        let present: UInt64? = name.definition(in: state)?.key
+        var former: [TargetStatus.Former] = []
+        for key in revisions where key != present {
+            guard let arn = state.revision(key)?.target.arn else { continue }
+            if let place = former.firstIndex(where: { $0.target == arn }) {
+                former[place].waiting += backlog(of: key)
+            } else {
+                former.append(TargetStatus.Former(target: arn, waiting: backlog(of: key)))
+            }
+        }
+        return former
+    }
+
+    /// Asks the store when the oldest waiting event of each target was accepted.
+    package func addingOldest(to statuses: [TargetStatus], completion: @escaping ([TargetStatus]) -> Void) {
+        var result: [TargetStatus] = statuses
+        Array(statuses.indices)[...].forEachInTurn { [self] index, next in
+            findOldest(among: statuses[index].revisions, of: statuses[index].name.account) { time in
+                result[index].oldest = time
+                next(.success(()))
+            }
+        } completion: { (_: Result<Void, Never>) in
+            completion(result)
+        }
+    }
+
+    /// When the oldest event was accepted that waits for these revisions, by the wall clock; nil if none waits.
+    package func findOldest(
+        among revisions: [UInt64],
+        of account: AccountID?,
+        completion: @escaping (Timestamp?) -> Void
+    ) {
+        var times: [Timestamp] = revisions.compactMap(router.targets.delivery.oldestInMemory)
+        revisions[...].forEachInTurn { [context] key, next in
+            context.ledger.memory.reserveRead(0, for: .account(account)) { reservation in
+                context.store.oldest(
+                    target: key,
+                    after: nil,
+                    acceptedBefore: .distantFuture,
+                    limit: 1,
+                    within: reservation
+                ) {
+                    result in
+                    switch result {
+                    case .success(let deliveries): times += deliveries.map { $0.acceptedAt }
+                    case .failure(let error): context.notice(.storeFailed(error))
+                    }
+                    next(.success(()))
+                }
+            }
+        } completion: { [context] (_: Result<Void, Never>) in
+            completion(times.min().map { context.clock.wallTime(of: $0) })
+        }
+    }
+}

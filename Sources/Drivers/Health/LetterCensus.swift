@@ -1,0 +1,73 @@
+import EventModel
+import Queues
+import Router
+import SansIO
+import ServiceKit
+
+/// Keeps the tallies of one queue true. New letters are counted as they come. Letters also leave in many ways that name no target,
+/// so the queue is read again whenever its size is not the expected one.
+final class LetterCensus {
+    /// The letters of one target that a count has found.
+    struct Found {
+        let name: TargetName
+        let target: String
+        var count: UInt64 = 0
+        var oldest: Timestamp
+        /// The time of the latest letter that is no notice.
+        var keptAt: Timestamp?
+    }
+
+    /// One pass over the queue.
+    final class Count {
+        /// In the order of their first letters.
+        private(set) var found: [Found] = []
+        private var places: [ResourceKey: Int] = [:]
+        private(set) var messages: UInt64 = 0
+        private var bytes: Int = 0
+        /// The letters that came during the pass, which may have missed them.
+        var arrivals: [ResourceKey: UInt64] = [:]
+
+        subscript(key: ResourceKey) -> Found? { places[key].map { found[$0] } }
+
+        func add(_ message: QueuedMessage, of account: AccountID, in state: CatalogState) {
+            messages += 1
+            bytes += message.content?.body.count ?? 0
+            guard let letter = StoredLetter(message), let name = TargetName(letter, of: account, in: state) else {
+                return
+            }
+            let key: ResourceKey = name.key
+            if places[key] == nil {
+                guard found.count < 3 * HealthPace.maximumRecords else { return }
+                places[key] = found.count
+                found.append(Found(name: name, target: letter.target, oldest: letter.sentAt))
+            }
+            guard let place = places[key] else { preconditionFailure("the target was added") }
+            found[place].count += 1
+            found[place].oldest = min(found[place].oldest, letter.sentAt)
+            if name.kind == .rule, letter.event.flatMap({ EventSample(envelope: $0, from: 0) })?.isNotice == true {
+                return
+            }
+            found[place].keptAt = max(found[place].keptAt ?? .zero, letter.sentAt)
+        }
+
+        /// The pause that limits a queue to 200 letters or 1 MB a second, on average.
+        var rest: Duration { .milliseconds(max(5 * Int(messages), bytes / 1_000)) }
+    }
+
+    let queue: QueueKey
+    /// The size of the queue that the tallies account for.
+    var expected: UInt64
+    /// The letters that have expired or were evicted since the last count.
+    var lost: UInt64 = 0
+    /// The pass in progress.
+    var count: Count?
+    /// No pass begins before this time, by the steady clock.
+    var restsUntil: Timestamp = .zero
+    /// Grows with each pass, so that a queue that consumers keep changing is read at most once a minute.
+    var minimumRest: Duration = HealthPace.soon
+
+    init(_ queue: QueueKey, expected: UInt64) {
+        self.queue = queue
+        self.expected = expected
+    }
+}

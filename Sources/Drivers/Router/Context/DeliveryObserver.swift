@@ -1,0 +1,18 @@
+import Delivery
+import Queues
+
+/// Hears of everything that keeps events from their targets. Failures arrive without the texts that a tenant's key protects.
+package protocol DeliveryObserver: AnyObject {
+    /// Is called only for the ``RouterContext/watchedAccounts``.
+    func noteSuccess(of revision: TargetRevision)
+    /// Is called only if an attempt has failed, or was discarded.
+    func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], to revision: TargetRevision)
+    /// Deliveries wait without an attempt.
+    func notePause(of revision: TargetRevision)
+    /// Deliveries were given up. `queue` is the ARN of the place that has those with the outcome `settled`.
+    func note(_ outcomes: [DeadLetterOutcome], of letters: [DeadLetter], to revision: TargetRevision, queue: String?)
+    /// Letters came to a queue or left it. `lost` of them have expired, or were evicted or erased.
+    func noteChange(ofLettersIn queue: QueueKey, lost: UInt64)
+    /// Nil unless the target fails, or has not caught up since.
+    func lastFailure(of revision: TargetRevision) -> DeliveryFailure?
+}
