@@ -16,6 +16,9 @@ public protocol HistoryPort: AnyObject {
         within reservation: ReadReservation,
         completion: @escaping (HistoryFindings) -> Void
     )
+
+    /// Reads blocks of all nodes, the newest first.
+    func read(_ scan: HistoryScan, within reservation: ReadReservation, completion: @escaping (HistoryPage) -> Void)
 }
 
 /// The parts of a history, which grow old in different ways.

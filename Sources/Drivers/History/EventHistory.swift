@@ -82,6 +82,24 @@ public final class EventHistory {
         }
     }
 
+    /// Reads blocks, the newest first. Their memory counts for the account until `completion` calls its second argument.
+    package func read(
+        _ scan: HistoryScan,
+        for account: AccountID,
+        completion: @escaping (HistoryPage, _ release: @escaping () -> Void) -> Void
+    ) {
+        // Each member of a cell may send as much as the scan asks for.
+        let bytes: Int = min(memory.limits[.searches] / 2, 8 * (scan.bytes + HistoryWriter.blockBytes))
+        memory[account].reserve(bytes, for: .searches) { [weak self] reserved in
+            guard let self else { return }
+            flush()
+            port.read(scan, within: ReadReservation(bytes: bytes, in: reserved)) { page in
+                reserved.resize(to: page.blocks.reduce(0) { $0 + $1.bytes.count })
+                completion(page) { reserved.resize(to: 0) }
+            }
+        }
+    }
+
     private func search(
         _ question: HistoryQuestion,
         in part: HistoryPart,

@@ -18,7 +18,7 @@ package struct HistoryQuestion {
     }
 
     /// The facts of a block that answer the question, in their order.
-    func facts(in block: [UInt8]) -> [HistoryFact] {
+    package func facts(in block: [UInt8]) -> [HistoryFact] {
         block.withUnsafeBytes { bytes in
             var reader = HistoryReader(bytes)
             var names: [String] = []
@@ -28,7 +28,7 @@ package struct HistoryQuestion {
                 switch kind {
                 case .name: names.append(reader.text() ?? "")
                 case .event:
-                    let event = arrivals.next(&reader, names, where: fingerprints.contains)
+                    let event = arrivals.next(&reader, names) { fingerprint, _ in fingerprints.contains(fingerprint) }
                     if let event { found.append(.event(event)) }
                 default: read(kind, &reader, names, &found)
                 }
@@ -43,9 +43,7 @@ package struct HistoryQuestion {
         _ names: [String],
         _ found: inout [HistoryFact]
     ) {
-        let name = { (reader: inout HistoryReader) -> String? in
-            reader.number().flatMap { names.indices.contains(Int(clamping: $0)) ? names[Int($0)] : nil }
-        }
+        let name = { (reader: inout HistoryReader) -> String? in reader.name(among: names) }
         switch kind {
         case .name, .event: break
         case .refused:
@@ -80,7 +78,9 @@ package struct HistoryQuestion {
         case .renamed: readRenaming(&reader, name, &found)
         case .enqueued: readEnqueuing(&reader, name, &found)
         case .failed: readFailure(&reader, name, &found)
-        case .ended: readEnd(&reader, name, &found)
+        case .ended:
+            guard let sequence = wants(&reader), let end = HistoryFact.End(of: sequence, &reader, names) else { return }
+            found.append(.ended(end))
         case .repeated:
             guard let sequence = wants(&reader), let target = name(&reader).flatMap(HistoryFact.Place.init),
                 let at = reader.time()
@@ -178,18 +178,17 @@ package struct HistoryQuestion {
             found.append(.consumed(one))
         }
     }
+}
 
-    private func readEnd(
-        _ reader: inout HistoryReader,
-        _ name: (inout HistoryReader) -> String?,
-        _ found: inout [HistoryFact]
-    ) {
-        guard let sequence = wants(&reader), let target = name(&reader).flatMap(HistoryFact.Place.init),
+extension HistoryFact.End {
+    /// Reads what follows the sequence.
+    init?(of sequence: UInt64, _ reader: inout HistoryReader, _ names: [String]) {
+        guard let target = reader.name(among: names).flatMap(HistoryFact.Place.init),
             let acceptedAt = reader.time(), let at = reader.time(),
-            let kind = reader.number().flatMap({ HistoryFact.End.Kind(rawValue: UInt8(clamping: $0)) }),
-            let reason = name(&reader), let failure = name(&reader)
-        else { return }
-        let end = HistoryFact.End(
+            let kind = reader.number().flatMap({ Kind(rawValue: UInt8(clamping: $0)) }),
+            let reason = reader.name(among: names), let failure = reader.name(among: names)
+        else { return nil }
+        self.init(
             sequence: sequence,
             target: target,
             acceptedAt: acceptedAt,
@@ -198,12 +197,11 @@ package struct HistoryQuestion {
             reason: reason,
             failure: QuotingText(failure, code: String(failure.prefix { $0 != ":" }))
         )
-        found.append(.ended(end))
     }
 }
 
 /// Reads the events of a block, which say only what differs from the one before.
-private struct ArrivalReader {
+struct ArrivalReader {
     private var sequence: UInt64 = 0
     private var at = Timestamp.zero
     private var bus = 0
@@ -213,7 +211,7 @@ private struct ArrivalReader {
     mutating func next(
         _ reader: inout HistoryReader,
         _ names: [String],
-        where isWanted: (UInt64) -> Bool
+        where isWanted: (_ fingerprint: UInt64, _ bus: Int) -> Bool
     ) -> HistoryFact.Event? {
         guard let fingerprint = reader.fixed(), let flags = reader.number() else { return nil }
         if flags & HistoryFact.Event.isLikeLast == 0 {
@@ -228,7 +226,7 @@ private struct ArrivalReader {
             guard let step = reader.signed() else { return nil }
             sequence = sequence &+ UInt64(bitPattern: step)
         }
-        guard isWanted(fingerprint), names.indices.contains(bus), names.indices.contains(sender) else { return nil }
+        guard bus < names.count, sender < names.count, isWanted(fingerprint, bus) else { return nil }
         return HistoryFact.Event(
             at: at,
             bus: names[bus],

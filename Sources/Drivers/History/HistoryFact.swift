@@ -218,6 +218,11 @@ struct HistoryReader {
         return String(decoding: bytes[position..<position + Int(count)], as: UTF8.self)
     }
 
+    /// A text that the block has defined before.
+    mutating func name(among names: [String]) -> String? {
+        number().flatMap { $0 < UInt64(names.count) ? names[Int($0)] : nil }
+    }
+
     /// The rest of the fact.
     mutating func rest() -> [UInt8] {
         defer { position = end }

@@ -23,6 +23,19 @@ public enum HistoryKey {
         return id.withUTF8 { fingerprint(UnsafeRawBufferPointer($0)) }
     }
 
+    private static let referencePrefix: String = "ref-"
+
+    /// The name of an event whose ID is not known. The history has only the number of the ID.
+    package static func reference(_ fingerprint: UInt64) -> String {
+        let digits: String = String(fingerprint, radix: 16)
+        return referencePrefix + String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    }
+
+    /// The number that a ``reference(_:)`` stands for; nil for any other text.
+    package static func fingerprint(ofReference text: String) -> UInt64? {
+        UInt64(text.dropFirst(referencePrefix.count), radix: 16).flatMap { reference($0) == text ? $0 : nil }
+    }
+
     /// What all nodes write before the id of an event.
     private static let opening = Array(#"{"version":"0","id":""#.utf8)
 

@@ -46,7 +46,7 @@ final class CellEntrance {
         relay = CellRelay(links: links, clock: clock)
         relay.side = SideWork(eventLoop: setup.shard)
         history = try NodeHistory(setup.configuration.store, side: SideWork(eventLoop: setup.shard))
-        history?.others = MemberHistories(links: links, clock: clock) { setup.others }
+        history?.others = MemberHistories(of: setup.member.own.name, links: links, clock: clock) { setup.others }
         let given: GivenCheckpoints = .init(
             directory: setup.directory.givenCheckpoints,
             side: SideWork(eventLoop: setup.shard)

@@ -109,6 +109,9 @@ final class CellPeerHandler: HTTPStreamHandler {
         case MemberHistories.path:
             guard let history else { return reply.send(HTTPResponse(status: 200, body: HistoryFindings().encoded)) }
             history.answer(request, reply)
+        case MemberHistories.scanPath:
+            guard let history else { return reply.send(HTTPResponse(status: 200, body: HistoryPage().encoded)) }
+            history.answerScan(request, reply)
         case let path where path.hasPrefix(CheckpointOffer.pathPrefix): checkpoints.answer(request, reply)
         default: reply.send(HTTPResponse(status: 404))
         }

@@ -16,7 +16,9 @@ import Testing
     init() {
         links = CellLinks(shard)
         let address = PeerAddress(endpoint: NodeEndpoint(host: "west-2", port: 1), uri: "west-2")
-        histories = MemberHistories(links: links, clock: shard) { [.init(name: "west-2", address: address)] }
+        histories = MemberHistories(of: "west-1", links: links, clock: shard) {
+            [.init(name: "west-2", address: address)]
+        }
     }
 
     /// A block that was written at a time, with one more byte.

@@ -47,6 +47,22 @@ package enum EncryptedHistoryBlock {
         return plain
     }
 
+    /// Decrypts the blocks of a page, which ends early if they expand beyond `bytes`. Those that cannot be read become empty.
+    package static func decrypt(_ page: HistoryPage, with cipher: BlockCipher?, bytes: Int) -> HistoryPage {
+        var plain: HistoryPage = page
+        plain.blocks = []
+        var room: Int = max(1, bytes)
+        for var block in page.blocks where room > 0 {
+            var findings = HistoryFindings()
+            findings.blocks = [block.bytes]
+            block.bytes = decrypt(findings, with: cipher).blocks.first ?? []
+            room -= block.bytes.count
+            plain.blocks.append(block)
+        }
+        plain.hasMore = page.hasMore || plain.blocks.count < page.blocks.count
+        return plain
+    }
+
     /// Deletes the files from before encryption. No file has both kinds of blocks.
     static func removePlaintextFiles(in directory: String) {
         for name in (try? DirectoryEntry.names(in: directory)) ?? [] where isPlaintext("\(directory)/\(name)") {

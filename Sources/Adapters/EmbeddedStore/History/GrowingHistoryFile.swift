@@ -66,17 +66,25 @@ struct GrowingHistoryFile {
         keyEnds.append(keys.count)
     }
 
-    /// Where the blocks are that have one of the keys.
-    func places(of wanted: Set<UInt32>) -> [Int] {
+    /// Where the blocks are that have one of the keys; nil stands for all blocks.
+    func places(of wanted: Set<UInt32>?) -> [Int] {
+        guard let wanted else { return offsets.map { Int($0) } }
         guard !wanted.isEmpty else { return [] }
-        var found: [Int] = []
-        var block = 0
-        for (index, key) in keys.enumerated() where wanted.contains(key) {
-            while keyEnds[block] <= index { block += 1 }
-            let offset = Int(offsets[block])
-            if found.last != offset { found.append(offset) }
+        // A file has about a million keys. This table spares most of them the hashing.
+        let isPossible: UnsafeMutablePointer<Bool> = .allocate(capacity: 1 << 16)
+        defer { isPossible.deallocate() }
+        isPossible.initialize(repeating: false, count: 1 << 16)
+        for key in wanted { isPossible[Int(key >> 16)] = true }
+        return keys.withUnsafeBufferPointer { keys in
+            var found: [Int] = []
+            var index: Int = 0
+            for (offset, end) in zip(offsets, keyEnds) {
+                while index < end, !(isPossible[Int(keys[index] >> 16)] && wanted.contains(keys[index])) { index += 1 }
+                if index < end { found.append(Int(offset)) }
+                index = end
+            }
+            return found
         }
-        return found
     }
 
     /// Writes the index and closes the file. Returns nil for an empty file, and if that fails.

@@ -104,6 +104,20 @@ public final class HistoryFiles: Sendable {
         return findings
     }
 
+    /// Reads the blocks of a scan, as those of a node. It can take seconds, so call it beside the shard.
+    public func read(_ scan: HistoryScan, as node: UInt32) -> HistoryPage {
+        waitForThread()
+        var reach = HistoryFindings()
+        let files: HistorySearch = lines[scan.part.rawValue].withLock { line in
+            reach.since = line.since
+            reach.isTrimmed = line.isTrimmed
+            return line.search(for: scan.keys)
+        }
+        var page: HistoryPage = HistoryWalk.run(scan, as: node, in: files)
+        page.reach = reach
+        return page
+    }
+
     /// Waits until everything that was added is in the files, but not for long.
     private func waitForThread() {
         let deadline = monotonicNanoseconds() + longestWait

@@ -100,6 +100,9 @@ struct HistoryIndex {
         return places
     }
 
+    /// Where all blocks are, in their order; nil if the index cannot be read.
+    func allPlaces(in file: Int32) -> [Int]? { numbers(file, start, blockCount)?.map { Int($0) } }
+
     private func numbers(_ file: Int32, _ offset: Int, _ count: Int) -> [UInt32]? {
         guard let bytes = Self.read(file, offset, count * 4) else { return nil }
         return bytes.withUnsafeBytes { bytes in

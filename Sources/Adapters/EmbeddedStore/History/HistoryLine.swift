@@ -111,10 +111,10 @@ struct HistoryLine {
 
     private mutating func remove() { unlink(complete.removeFirst().path) }
 
-    /// What a search must read. The files may go meanwhile.
-    func search(for keys: Set<UInt32>) -> HistorySearch {
+    /// What a search must read. The files may go meanwhile. Without keys, it has all blocks of the growing file.
+    func search(for keys: Set<UInt32>?) -> HistorySearch {
         HistorySearch(
-            keys: keys,
+            keys: keys ?? [],
             complete: complete,
             growing: growing?.places(of: keys) ?? [],
             path: growing?.path ?? ""

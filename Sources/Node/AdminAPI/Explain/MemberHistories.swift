@@ -19,6 +19,8 @@ package final class MemberHistories {
     }
 
     package static let path = "/cell/v1/history"
+    /// Version 0.4.0 does not have it.
+    package static let scanPath: String = "/cell/v1/history-scan"
     /// How long a member may take. One that has just handed over begins anew, which takes a moment.
     package static let patience = Duration.seconds(2)
     private static let pause = Duration.milliseconds(200)
@@ -27,19 +29,59 @@ package final class MemberHistories {
 
     /// Decrypts the blocks of a response. Standbys have no key.
     package var decrypt: (HistoryFindings, @escaping (HistoryFindings) -> Void) -> Void = { $1($0) }
+    package var decryptPage: (HistoryPage, _ bytes: Int, @escaping (HistoryPage) -> Void) -> Void = { $2($0) }
+    /// The number of this member in scans.
+    package let node: UInt32
     private let links: any PeerLinkPort
     private let clock: any ClockPort
     private let others: () -> [Other]
     /// Until when members are not asked, as the uptime in milliseconds.
     private var resting: [String: Int64] = [:]
 
-    package init(links: any PeerLinkPort, clock: any ClockPort, others: @escaping () -> [Other]) {
+    package init(of name: String, links: any PeerLinkPort, clock: any ClockPort, others: @escaping () -> [Other]) {
+        node = Self.node(named: name)
         self.links = links
         self.clock = clock
         self.others = others
     }
 
     private var now: Int64 { clock.uptime.milliseconds }
+
+    /// Every member computes the same number, so the cursor of a list outlasts a failover.
+    private static func node(named name: String) -> UInt32 {
+        UInt32(truncatingIfNeeded: HistoryKey.fingerprint(name))
+    }
+
+    /// Merges the blocks of the other members with those of this one.
+    package func complete(_ own: HistoryPage, _ scan: HistoryScan, completion: @escaping (HistoryPage) -> Void) {
+        let others: [Other] = others()
+        guard !others.isEmpty else { return completion(own) }
+        var pages: [HistoryPage] = [own] + others.map { _ in HistoryPage() }
+        var pending: Int = others.count
+        for (index, other) in others.enumerated() {
+            read(scan, of: other) { page in
+                pages[index + 1] = page
+                pending -= 1
+                if pending == 0 { completion(HistoryPage(merging: pages)) }
+            }
+        }
+    }
+
+    private func read(_ scan: HistoryScan, of other: Other, completion: @escaping (HistoryPage) -> Void) {
+        let node: UInt32 = Self.node(named: other.name)
+        let question = Question<HistoryPage>(path: Self.scanPath, body: MemberHistoryScan(scan, of: node).encoded) {
+            guard $0.status == 404 else { return $0.status == 200 ? HistoryPage(decoding: $0.body, of: node) : nil }
+            var page = HistoryPage()
+            page.outdated = [other.name]
+            return page
+        }
+        ask(other, question, until: now + Self.patience.milliseconds) { [decryptPage] answer in
+            if let answer { return decryptPage(answer, scan.bytes, completion) }
+            var page = HistoryPage()
+            page.reach.missing = [other.name]
+            completion(page)
+        }
+    }
 
     /// Adds what the other members have to what this one has found.
     package func complete(
@@ -50,8 +92,11 @@ package final class MemberHistories {
         let others = others()
         guard !others.isEmpty else { return completion(own) }
         var (findings, missing) = (own, others.count)
+        let search = Question<HistoryFindings>(path: Self.path, body: question.encoded) {
+            $0.status == 200 ? HistoryFindings(decoding: $0.body) : nil
+        }
         for other in others {
-            ask(other, question, until: now + Self.patience.milliseconds) { answer in
+            let take: (HistoryFindings?) -> Void = { answer in
                 if let answer { findings.add(answer) } else { findings.missing.append(other.name) }
                 missing -= 1
                 guard missing == 0 else { return }
@@ -59,14 +104,24 @@ package final class MemberHistories {
                 findings.missing.sort()
                 completion(findings)
             }
+            ask(other, search, until: now + Self.patience.milliseconds) { [decrypt] answer in
+                if let answer { decrypt(answer, take) } else { take(nil) }
+            }
         }
     }
 
-    private func ask(
+    private struct Question<Answer> {
+        let path: String
+        let body: [UInt8]
+        /// Nil if the member is to be asked again.
+        let read: (PeerReply) -> Answer?
+    }
+
+    private func ask<Answer>(
         _ other: Other,
-        _ question: MemberHistoryQuestion,
+        _ question: Question<Answer>,
         until limit: Int64,
-        completion: @escaping (HistoryFindings?) -> Void
+        completion: @escaping (Answer?) -> Void
     ) {
         let left = limit - now
         guard !other.isAway, left > 0, resting[other.name].map({ $0 <= now }) ?? true else {
@@ -74,17 +129,15 @@ package final class MemberHistories {
             return completion(nil)
         }
         links.exchange(
-            question.encoded,
-            path: Self.path,
+            question.body,
+            path: question.path,
             with: other.address,
             timeout: .milliseconds(left)
         ) { [weak self] result in
             guard let self else { return completion(nil) }
-            if case .success(let reply) = result, reply.status == 200,
-                let findings = HistoryFindings(decoding: reply.body)
-            {
+            if case .success(let reply) = result, let answer = question.read(reply) {
                 resting[other.name] = nil
-                return decrypt(findings, completion)
+                return completion(answer)
             }
             _ = clock.schedule(after: Self.pause, for: .node) { [weak self] in
                 guard let self else { return completion(nil) }

@@ -37,6 +37,13 @@ package final class NodeHistory: HistoryPort {
                 completion($0)
             }
         }
+        others?.decryptPage = { [side] page, bytes, completion in
+            side.run {
+                EncryptedHistoryBlock.decrypt(page, with: cipher, bytes: bytes)
+            } then: {
+                completion($0)
+            }
+        }
     }
 
     package func add(_ block: [UInt8], to part: HistoryPart) { files.add(block, to: part) }
@@ -53,6 +60,33 @@ package final class NodeHistory: HistoryPort {
         } then: { [others] found in
             guard let others else { return completion(found) }
             others.complete(found, MemberHistoryQuestion(keys, in: part), completion: completion)
+        }
+    }
+
+    package func read(
+        _ scan: HistoryScan,
+        within reservation: ReadReservation,
+        completion: @escaping (HistoryPage) -> Void
+    ) {
+        let completion: (HistoryPage) -> Void = reservation.covering(completion)
+        side.run { [files, cipher, node = others?.node ?? 0] in
+            EncryptedHistoryBlock.decrypt(files.read(scan, as: node), with: cipher, bytes: scan.bytes)
+        } then: { [others] page in
+            guard let others else { return completion(page) }
+            others.complete(page, scan, completion: completion)
+        }
+    }
+
+    /// Answers the scan of another member of the cell.
+    package func answerScan(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard let question = MemberHistoryScan(decoding: request.body) else {
+            return reply.send(HTTPResponse(status: 400))
+        }
+        guard !isClosed else { return reply.send(HTTPResponse(status: 503)) }
+        side.run { [files] in
+            files.read(question.scan, as: question.node).encoded
+        } then: {
+            reply.send(HTTPResponse(status: 200, body: $0))
         }
     }
 
