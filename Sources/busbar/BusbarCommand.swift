@@ -42,7 +42,7 @@ struct BusbarCommand: AsyncParsableCommand {
                 name: "Diagnostic",
                 subcommands: [
                     DoctorCommand.self, ExplainCommand.self, TailCommand.self, TopCommand.self, MapCommand.self,
-                    MetricsCommand.self, SimulateCommand.self, BenchCommand.self,
+                    EventsCommand.self, MetricsCommand.self, SimulateCommand.self, BenchCommand.self,
                 ]
             ),
             CommandGroup(

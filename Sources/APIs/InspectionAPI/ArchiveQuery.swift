@@ -34,6 +34,20 @@ package struct ArchiveQuery {
         }
     }
 
+    /// Looks for the events that have the fields of such conditions, with any value.
+    init(having fields: [String], work: WorkBudget) throws(Fault) {
+        var pattern = JSONObject()
+        for field in fields {
+            let name: String = String(decoding: field.utf8.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
+            pattern[Self.path(of: name)] = .array([.object(["exists": .bool(true)])])
+        }
+        try self.init(pattern: JSONValue.object(pattern).text, fields: [], work: work)
+    }
+
+    private static func path(of field: String) -> String {
+        envelopeFields.contains(field.prefix { $0 != "." }) ? field : "detail.\(field)"
+    }
+
     /// Whether an event matches; nil if it cannot be read, or if the budget runs out.
     package func matches(_ event: [UInt8], work: WorkBudget) -> Bool? {
         guard let patterns else { return true }
@@ -53,7 +67,7 @@ package struct ArchiveQuery {
                     description: "Write a field as FIELD=VALUE, such as order.id=17, not '\(field.prefix(64))'."
                 )
             }
-            let path = envelopeFields.contains(parts[0].prefix { $0 != "." }) ? parts[0] : "detail.\(parts[0])"
+            let path = Self.path(of: parts[0])
             pattern[path] = .array((pattern[path]?.array ?? []) + values(of: parts[1], work: work))
         }
         return JSONValue.object(pattern).text

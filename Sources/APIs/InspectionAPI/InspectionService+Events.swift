@@ -27,7 +27,7 @@ extension InspectionService {
         var input = ConstraintChecker(call.input)
         let id = input.string("id", required: true) ?? ""
         try input.finish()
-        guard EventStory.isID(id) else {
+        guard EventStory.namesEvent(id) else {
             throw .validation("An event ID looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00. PutEvents returns it.")
         }
         let access = access(of: request)

@@ -47,7 +47,7 @@ package final class InspectionService: APIService {
             [mapOperation, linkOperation, scheduleOperation, pollerOperation, healthOperation], queueOperations,
             draftOperations,
             eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
-            subscriptionOperations, subscriptionLetterOperations,
+            subscriptionOperations, subscriptionLetterOperations, [pastEventsOperation],
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }

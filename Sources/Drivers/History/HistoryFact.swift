@@ -69,7 +69,7 @@ package enum HistoryFact {
         package var began: Timestamp
         package var milliseconds: Int64
         /// Which attempt it was, from 1.
-        var number: Int
+        package var number: Int
         /// Nil if it succeeded.
         package var code: String?
         package var message: QuotingText = QuotingText(plain: "")

@@ -18,7 +18,7 @@ package struct StoryReader {
     fileprivate func owns(_ arn: String) -> Bool { ARN(arn)?.account == account.description }
 
     /// An event tells its receiver the sending account, but not its user or rule, nor who has assumed a role.
-    fileprivate func name(ofSender sender: String) -> String {
+    func name(ofSender sender: String) -> String {
         guard owns(sender) else { return ARN(sender).map { "account \($0.account)" } ?? sender }
         return RoleSession.parse(label: sender).map { "\($0.role) as \($0.name)" } ?? sender
     }

@@ -16,7 +16,7 @@ struct ExplainCommand: ScopedCommand {
         )
     )
 
-    @Argument(help: "The event's id, as PutEvents returned it.")
+    @Argument(help: "The event's id, as PutEvents returned it, or its reference from `busbar events`.")
     var event: String
 
     @OptionGroup var node: AdminOptions
@@ -28,7 +28,7 @@ struct ExplainCommand: ScopedCommand {
     var needsNode: Bool { !tenant.isGiven }
 
     func validate() throws {
-        guard EventStory.isID(event) else {
+        guard EventStory.namesEvent(event) else {
             throw ValidationError(
                 "'\(event)' is no event id. PutEvents returns one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
             )

@@ -86,6 +86,41 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory).sorted() == ["events-1", "events-2"])
     }
 
+    @Test func aScanReadsBackwardsThroughAllFilesAndGoesOnAfterARestart() throws {
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        var files = try files()
+        add(0..<4_097, to: files)
+        var scan = HistoryScan(.events, bytes: 3 * block(0).count)
+        var page = files.read(scan, as: 7)
+        #expect(page.blocks.map(\.bytes) == [4_096, 4_095, 4_094].map(block) && page.hasMore)
+        files.close()
+        files = try self.files()
+        defer { files.close() }
+        files.add(block(5_000), to: .events)
+        scan.ends = page.ends
+        #expect(files.read(scan, as: 7).blocks == page.blocks)
+        scan.ends[7] = page.blocks.last?.place
+        #expect(files.read(scan, as: 7).blocks.first?.bytes == block(4_093))
+        scan.keys = [key(2, 500), key(4_096, 500)]
+        page = files.read(scan, as: 7)
+        #expect(page.blocks.map(\.bytes) == [block(2)] && !page.hasMore)
+        scan.keys = nil
+        scan.period = 0...(try #require(page.reach.since) - 1)
+        #expect(files.read(scan, as: 7).blocks.isEmpty)
+    }
+
+    @Test func aScanHasCorruptBlocksAsEmptyOnes() throws {
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let files = try files()
+        defer { files.close() }
+        add(0..<2, to: files)
+        #expect(finds(1, in: files))
+        let file = try FileHandle(forWritingTo: URL(fileURLWithPath: directory + "/events-1"))
+        try file.write(contentsOf: Data([0, 0, 0, 0]))
+        try file.close()
+        #expect(files.read(HistoryScan(.events, bytes: 1 << 20), as: 0).blocks.map(\.bytes) == [block(1), []])
+    }
+
     @Test func damageCostsOnlyTheBlocksThatItHits() throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var files = try files()

@@ -91,6 +91,47 @@ import Testing
         #expect(answer.isCut && answer.blocks.count < 40 && answer.blocks.last == blocks.last)
     }
 
+    private func page(_ times: [Int64], hasMore: Bool = false) -> HistoryPage {
+        var page = HistoryPage()
+        page.blocks = times.map { HistoryPage.Block(node: histories.node, place: UInt64($0), time: $0, bytes: [1]) }
+        page.hasMore = hasMore
+        return page
+    }
+
+    private func complete(_ own: HistoryPage) throws -> HistoryPage {
+        var result: HistoryPage?
+        histories.complete(own, HistoryScan(.events, bytes: 1)) { result = $0 }
+        shard.advance(by: .seconds(3))
+        return try #require(result)
+    }
+
+    @Test func aScanEndsWhereAMemberHasUnreadBlocks() throws {
+        links.answers = [reply(page([8, 5], hasMore: true).encoded), reply(page([8, 5]).encoded)]
+        let part = try complete(page([9, 6, 2]))
+        #expect(part.blocks.map(\.time) == [9, 8, 6, 5] && part.hasMore)
+        #expect(part.blocks[1].node != histories.node && part.ends[part.blocks[1].node] == 9)
+        let all = try complete(page([9, 6, 2]))
+        #expect(all.blocks.map(\.time) == [9, 8, 6, 5, 2] && !all.hasMore)
+    }
+
+    @Test func aMemberThatCannotScanIsNamed() throws {
+        links.answers = [reply([], status: 404)]
+        let found = try complete(page([1]))
+        #expect(found.outdated == ["west-2"] && found.reach.missing.isEmpty && found.blocks.count == 1)
+        links.errors = Array(repeating: PeerLinkError(.refused, "nobody listens"), count: 100)
+        #expect(try complete(page([1])).reach.missing == ["west-2"])
+    }
+
+    @Test func bytesThatAreNoScanAreRefused() {
+        var scan = HistoryScan(.troubles, bytes: 5)
+        scan.keys = [1, 2]
+        let question = MemberHistoryScan(scan, of: 3)
+        #expect(MemberHistoryScan(decoding: question.encoded) == question)
+        #expect(MemberHistoryScan(decoding: question.encoded.dropLast()) == nil)
+        #expect(HistoryPage(decoding: page([1]).encoded.dropLast(), of: 3) == nil)
+        #expect(HistoryPage(decoding: page([], hasMore: true).encoded, of: 3) == nil)
+    }
+
     @Test func bytesThatAreNoMessageAreRefused() {
         let question = MemberHistoryQuestion([1, 2], in: .troubles)
         #expect(MemberHistoryQuestion(decoding: question.encoded) == question)

@@ -19,7 +19,7 @@ struct WatchEndpoints {
     }
 
     private func explain(_ id: String, _ reply: AdminReply<JSONObject>) {
-        guard EventStory.isID(id) else {
+        guard EventStory.namesEvent(id) else {
             return reply.refuse("an event's id looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00; PutEvents returns it")
         }
         node.explainer.story(of: id) { story in

@@ -180,6 +180,11 @@ extension EventStory {
         text.utf8.count == 36 && text.utf8.allSatisfy { $0 == UInt8(ascii: "-") || Hexadecimal.value($0) != nil }
     }
 
+    /// Whether a text is an ID, or the reference that a list of past events has in its place.
+    package static func namesEvent(_ text: String) -> Bool {
+        isID(text) || HistoryKey.fingerprint(ofReference: text.lowercased()) != nil
+    }
+
     /// The story for a person; the first line has the cause.
     public var lines: [String] {
         var lines = [cause.text]

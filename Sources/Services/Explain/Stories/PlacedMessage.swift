@@ -118,7 +118,7 @@ struct MessageCheck {
     }
 
     /// The kept queue of a deleted bus can get another name when that bus is created again.
-    private func renamedQueues(of queue: QueueKey) -> [QueueKey] {
+    func renamedQueues(of queue: QueueKey) -> [QueueKey] {
         guard let origin = queue.keptOrigin else { return [] }
         let all: [QueueKey] = router.queues.wholeKeptQueues(of: queue.account).map { $0.key }
         return all.filter { $0 != queue && $0.region == queue.region && $0.keptOrigin == origin }.suffix(Self.limit)

@@ -114,7 +114,8 @@ struct StorySearch {
 
     func run(after limits: Limits, completion: @escaping (StoryFacts, Limits) -> Void) {
         // Ids are written in lower case, and may be copied from elsewhere.
-        find(HistoryQuestion(fingerprints: [HistoryKey.fingerprint(id)]), StoryFacts(), limits) { facts, limits in
+        let fingerprint: UInt64 = HistoryKey.fingerprint(ofReference: id) ?? HistoryKey.fingerprint(id)
+        find(HistoryQuestion(fingerprints: [fingerprint]), StoryFacts(), limits) { facts, limits in
             find(HistoryQuestion(sequences: facts.sequences), facts, limits) { facts, limits in
                 findRuleChanges(facts, limits, completion: completion)
             }

@@ -266,6 +266,7 @@ struct DenyTable {
             ("GetMap ExplainEvent TestPattern TestPolicy TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers GetLetterKeeping SetLetterKeeping", none, "", nil),
             ("ListRoleBindings", none, "", nil), ("DeleteRoleBindings", none, "'rule':'\(rule.arn)'", nil),
+            ("ListEvents", none, "", "busbar:ExplainEvent"), ("ListEvents", bus, "'bus':'b'", "events:ListRules"),
             ("ListSubscribers", bus, "'bus':'b'", "events:ListRules"),
             (
                 "DescribeSubscription GetSubscriptionLetterCauses PeekSubscriptionLetters ExportSubscriptionLetters "

@@ -25,6 +25,7 @@ import Testing
     private let showingErrors: Set<String> = [
         "inspect:GetMap", "inspect:ListPollers", "inspect:ExplainEvent", "inspect:PeekFunctionFailures",
         "pipes:DescribePipe", "pipes:ListPipes", "lambda:GetEventSourceMapping", "lambda:ListEventSourceMappings",
+        "inspect:ListEvents",
     ]
 
     @Test func aHiddenFieldIsInNoResponse() {
