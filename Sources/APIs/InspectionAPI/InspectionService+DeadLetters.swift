@@ -16,8 +16,11 @@ extension InspectionService {
         return [LetterAccess.actions.reduce(list) { $0.checking($1) }.run(listDeadLetterQueues)] + actions.map(declare)
     }
 
+    /// The fields that select and page letters, also those of a subscriber.
+    static let letterFields: [String] = ["reason", "target", "ids", "from", "before", "after", "end", "limit"]
+
     private func declare(_ action: LetterRequest.Action) -> DeclaredOperation {
-        var fields: [String] = ["queue", "reason", "rule", "target", "before", "after", "end", "limit"]
+        var fields: [String] = ["queue", "rule", "eventIds"] + Self.letterFields
         if action == .plan || action == .send { fields += LetterDestination.fields }
         var declared: AWSOperation<QueueKey, Void> = operation(
             action.operation,
@@ -26,17 +29,28 @@ extension InspectionService {
             fields: fields
         )
         .limited(calls: 16, bytes: 2 << 20)
-        for name in action.queueActions.map({ "sqs:\($0)" }) + action.ownActions.dropFirst() {
+        for name in action.allActions.dropFirst() {
             declared = declared.requiring(name, on: "queue") { $0.resource }
         }
+        let peeking: [String] = Self.peekActions.filter { !action.allActions.contains($0) }
+        for name in peeking {
+            declared = declared.requiring(name, on: "queue") { Self.isByEvent($0.call) ? $0.resource : nil }
+        }
         var further: [DeclaredAction] = action == .plan || action == .redrive ? Self.redriveActions : []
-        further += action.ownActions.map { DeclaredAction($0, on: LetterAccess.originTypes + ["schedule"]) }
+        further += action.ownActions(byEvent: true).map {
+            DeclaredAction($0, on: LetterAccess.originTypes + ["schedule"])
+        }
         return (further + LetterAccess.actions).reduce(declared) { $0.checking($1) }.run {
             request,
             respond throws(AWSError) in
             try self.pageOfLetters(action, request, respond: respond)
         }
     }
+
+    /// To select letters by their events is to read those, so it needs all that peeking needs.
+    private static let peekActions: [String] = LetterRequest.Action.peek.allActions
+
+    static func isByEvent(_ call: APICall) -> Bool { call.input["eventIds"]?.isNull == false }
 
     private static let redrive: String = "busbar:RedriveDeadLetters"
     private static let redriveActions: [DeclaredAction] = [
@@ -135,7 +149,13 @@ extension InspectionService {
         request.choice.target = input.string("target", length: 1...1_600)
         request.choice.rule = input.string("rule", length: 1...1_600)
         request.choice.before = input.time("before")
+        let from: Timestamp? = input.time("from")
+        let ids: [String]? = input.strings("ids", length: 1...LetterChoice.mostIDs)
+        let eventIDs: [String]? = input.strings("eventIds", length: 1...LetterChoice.mostIDs)
         try input.finish()
+        do throws(LetterFault) { try request.choice.select(ids: ids, eventIDs: eventIDs, from: from) } catch {
+            throw .validation(error.text)
+        }
         return request
     }
 
@@ -162,20 +182,23 @@ extension InspectionService {
         throws(AWSError)
     {
         let access: CallerAccess = access(of: asked)
-        let letters: LetterAccess = LetterAccess(to: asked.address, of: access, ownActions: action.ownActions)
+        let isByEvent: Bool = Self.isByEvent(asked.call)
+        let ownActions: [String] = action.ownActions(byEvent: isByEvent)
+        let letters: LetterAccess = LetterAccess(to: asked.address, of: access, ownActions: ownActions)
         if let text = letters.refusal { throw AWSError(.accessDenied, text) }
         let request: LetterRequest = try request(to: action, of: asked.address, asked.call)
         let detour: LetterHandover.Plan? = try detour(of: request, access)
-        let copies: Bool = action == .export || detour != nil
-        if action == .peek || copies { try access.requireWholeEvents(on: asked.call.anyResource) }
-        if action == .peek || action == .redrive || copies { try letters.requireKey() }
+        assert(isByEvent == request.choice.isByEvent)
+        let needsWhole: Bool = action == .export || detour != nil || isByEvent
+        if action == .peek || needsWhole { try access.requireWholeEvents(on: asked.call.anyResource) }
+        if action == .peek || action == .redrive || needsWhole { try letters.requireKey() }
         // A caller who cannot redrive at all sees what would happen for one who can.
         let isChecked = action == .redrive || action == .plan && access.allows(Self.redrive, on: asked.resource)
         router.deadLetters.page(
             request,
             refusal: { [self] in isChecked ? refusal(of: $0, access) : nil },
             withholds: {
-                !letters.reaches($0, needsKey: action.usesEvents) || copies && !access.viewer.seesAll(of: $0)
+                !letters.reaches($0, needsKey: request.usesEvents) || needsWhole && !access.viewer.seesAll(of: $0)
             },
             detour: detour
         ) { result in
@@ -223,15 +246,25 @@ extension LetterRequest.Action {
         switch self {
         case .count, .plan: .read
         case .peek, .export: .data
-        case .send: .change("queue reason target rule before after end limit to source detailType messageGroup")
-        case .redrive, .purge: .change("queue reason target rule before after end limit")
+        case .send:
+            .change(
+                "queue reason target rule ids eventIds from before after end limit to source detailType messageGroup"
+            )
+        case .redrive, .purge: .change("queue reason target rule ids eventIds from before after end limit")
         }
     }
 
     /// The action of the operation, and those of the operations that it includes, so that a Deny of them holds.
-    fileprivate var ownActions: [String] {
-        let included: [LetterRequest.Action] = self == .export ? [.peek] : self == .send ? [.peek, .redrive] : []
+    fileprivate func ownActions(byEvent: Bool) -> [String] {
+        let peeks: Bool = self == .export || self == .send || byEvent && self != .peek
+        let included: [LetterRequest.Action] = (peeks ? [.peek] : []) + (self == .send ? [.redrive] : [])
         return ([self] + included).map { "busbar:\($0.operation)" }
+    }
+
+    /// What every call needs on its queue, beginning with the action of the operation.
+    fileprivate var allActions: [String] {
+        let own: [String] = ownActions(byEvent: false)
+        return [own[0]] + queueActions.map { "sqs:\($0)" } + own.dropFirst()
     }
 
     /// The actions of SQS that the caller needs too.

@@ -20,10 +20,12 @@ extension InspectionService {
 
     private func declare(_ action: LetterRequest.Action, as name: String) -> DeclaredOperation {
         let putting: DeclaredAction = DeclaredAction(Initiator.action, on: ["event-bus"], keys: CausedAction.sourceKeys)
+        // Only the subscriber's cell knows which events it may read, and that cell can judge only letters that it sees.
+        let byEvent: [String] = action == .peek || action == .export ? ["eventIds"] : []
         var declared: AWSOperation<RuleAddress, Void> = onSubscription(
             name,
             action.audit,
-            fields: ["reason", "target", "before", "after", "end", "limit"]
+            fields: byEvent + Self.letterFields
         )
         .limited(calls: 16, bytes: 2 << 20)
         if action == .export {
@@ -75,6 +77,7 @@ extension InspectionService {
         }
         guard admitted.count < letters.count else { return shown }
         shown["letters"] = admitted.isEmpty ? nil : .array(admitted)
+        guard !Self.isByEvent(request.call) else { return shown }
         shown["withheld"] = .integer(min(page["withheld"]?.integer ?? 0, .max / 2) + letters.count - admitted.count)
         return shown
     }
@@ -162,8 +165,9 @@ extension InspectionService {
             }
             return route.event.flatMap { denial(of: [$0], to: route.target, asked) }
         }
+        let needsWhole: Bool = action == .export || request.choice.isByEvent
         let withholds: (StoredLetter) -> Bool = { [self] in
-            showsEvents && isKeptIn($0, of: asked) || action == .export && !viewer.seesAll(of: $0)
+            showsEvents && isKeptIn($0, of: asked) || needsWhole && !viewer.seesAll(of: $0)
         }
         let run: () -> Void = { [router, request] in
             router.deadLetters.page(request, refusal: refusal, withholds: withholds) { result in

@@ -9,6 +9,8 @@ struct SignedCalls {
         let description: String
         /// Whether the tail or bus that the call names does not exist.
         var isMissing = false
+        /// Whether the node lacks the operation, or the caller may not use it.
+        var isUnavailable: Bool = false
     }
 
     private let settings: AWSSettings
@@ -48,6 +50,22 @@ struct SignedCalls {
         let strange = "it responds with status \(response.status); is it the API listener of a node?"
         let text = object?["message"]?.string ?? object?["Message"]?.string ?? strange
         let type = object?["__type"]?.string ?? ""
-        throw Failure(description: "\(settings.endpoint): \(text)", isMissing: type.contains("ResourceNotFound"))
+        throw Failure(
+            description: "\(settings.endpoint): \(text)",
+            isMissing: type.contains("ResourceNotFound"),
+            isUnavailable: type.contains("UnknownOperation") || type.contains("AccessDenied")
+        )
+    }
+
+    /// All pages of `ListTargetHealth`: the targets of the caller's account that are not fine.
+    mutating func unwellTargets() throws -> [JSONObject] {
+        var targets: [JSONObject] = []
+        var input: JSONObject = [:]
+        repeat {
+            let page: JSONObject = try call("ListTargetHealth", input)
+            targets += (page["targets"]?.array ?? []).compactMap(\.object)
+            input["after"] = page["cursor"]
+        } while input["after"] != nil
+        return targets
     }
 }

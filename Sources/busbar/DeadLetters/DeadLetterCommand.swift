@@ -16,6 +16,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
               busbar dlq list                          # what went wrong, and how often
               busbar dlq peek orders-dead              # the letters with their events and errors
               busbar dlq redrive orders-dead --dry-run
+              busbar dlq redrive orders-dead --event EVENT_ID
               busbar dlq redrive orders-dead
             """,
         subcommands: [List.self, Peek.self, Redrive.self, Export.self, Purge.self, Keep.self]
@@ -32,7 +33,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
         var account: String?
         @Flag(help: "Only kept queues.")
         var kept: Bool = false
-        @Flag(help: "Print one JSON object for each SQS queue or, with --kept, for each kept queue.")
+        @Flag(help: "Only the letters of your rules on other accounts' buses. It needs --profile or --endpoint.")
+        var subscriptions: Bool = false
+        @Flag(help: "Print one JSON object for each SQS queue or, with --kept or --subscriptions, for each of those.")
         var json = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
@@ -43,6 +46,14 @@ struct DeadLetterCommand: AsyncParsableCommand {
         var needsNode: Bool { !tenant.isGiven }
         var groupOutput: GroupOutput { json ? .lines : .text }
 
+        func validate() throws {
+            guard subscriptions else { return }
+            if kept { throw ValidationError("Give either --kept or --subscriptions.") }
+            if !tenant.isGiven {
+                throw ValidationError("--subscriptions needs --profile. An operator finds these letters with --kept.")
+            }
+        }
+
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             try account.map { [try group.host(of: $0)] } ?? group.cells
         }
@@ -51,13 +62,15 @@ struct DeadLetterCommand: AsyncParsableCommand {
             if let account { try AccountID.argument(account) }
             let client = try LetterClient(node, tenant)
             let answer = try client.queues(of: account)
-            let showsKept: Bool = kept || !json
-            let queues: [LetterQueues.Queue] = (kept ? [] : answer.queues) + (showsKept ? answer.keptQueues : [])
-            let remote: [String] = kept ? [] : answer.remoteQueues
+            let showsQueues: Bool = !kept && !subscriptions
+            let showsKept: Bool = kept || showsQueues && !json
+            let own: [LetterQueues.Queue] = (showsQueues ? answer.queues : []) + (showsKept ? answer.keptQueues : [])
+            let queues: [LetterQueues.Queue] = own + (try subscribed(client))
+            let remote: [String] = showsQueues ? answer.remoteQueues : []
             var isIncomplete: Bool = false
             for (index, queue) in queues.enumerated() {
                 let (arn, count) = (queue.queue, queue.messages)
-                let walk = try LetterWalk(client, queue: arn, end: answer.end)
+                let walk = try LetterWalk(client, queue: arn, end: LetterClient.isRule(arn) ? nil : answer.end)
                 let sum: LetterSum
                 do {
                     sum = count == 0 ? LetterSum() : try walk.sum("count", most: Self.most)
@@ -77,15 +90,26 @@ struct DeadLetterCommand: AsyncParsableCommand {
             for arn in remote where !json { print("\(arn): in another cell; `busbar dlq peek` shows its letters") }
             if queues.isEmpty, remote.isEmpty, !json {
                 print(
-                    kept
-                        ? "There are no kept letters that you may read."
-                        : "No target has a dead-letter queue, and there are no kept letters that you may read."
+                    showsQueues
+                        ? "No target has a dead-letter queue, and there are no kept letters that you may read."
+                        : "There are no kept letters that you may read."
                 )
             }
-            if answer.isCut && !kept || answer.isKeptCut && showsKept {
+            if answer.isCut && showsQueues || answer.isKeptCut && showsKept {
                 StandardStreams.say("There are further queues: name an --account.")
             }
             if isIncomplete { throw ExitCode(1) }
+        }
+
+        /// A caller who cannot ask for its subscriptions still gets its queues.
+        private func subscribed(_ client: LetterClient) throws -> [LetterQueues.Queue] {
+            guard subscriptions || !kept && !json else { return [] }
+            do {
+                return try client.subscriptions()
+            } catch let failure as SignedCalls.Failure where failure.isUnavailable && !subscriptions {
+                StandardStreams.say("The letters of your rules on other accounts' buses are not listed. \(failure)")
+                return []
+            }
         }
 
         private static func object(_ arn: String, _ count: Int, _ sum: LetterSum) -> JSONObject {
@@ -97,9 +121,13 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
         static func lines(_ text: String, _ count: Int, _ sum: LetterSum, now: Timestamp) -> [String] {
             let arn = ARN(text)
-            let place = "\(arn?.resource ?? text) (\(arn?.account ?? ""), \(arn?.region ?? ""))"
+            let isRule: Bool = LetterClient.isRule(text)
+            // The other commands take only the whole ARN of a rule.
+            let place = isRule ? text : "\(arn?.resource ?? text) (\(arn?.account ?? ""), \(arn?.region ?? ""))"
             guard count > 0 else { return ["\(place): empty"] }
-            var lines = ["\(place): \(ShortText.count(count, LetterWalk.isKept(text) ? "letter" : "message"))"]
+            var lines = [
+                "\(place): \(ShortText.count(count, isRule || LetterWalk.isKept(text) ? "letter" : "message"))"
+            ]
             if sum.isCut { lines.append("The first \(sum.seen) of them:") }
             lines += sum.lines(account: arn?.account, now: now) + sum.withheldLines
             if sum.others > 0 {
@@ -121,12 +149,17 @@ struct DeadLetterCommand: AsyncParsableCommand {
         @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
         var queue: String
         @OptionGroup var choice: LetterOptions
-        @Option(help: "The maximum number of letters.")
-        var limit = 10
+        @Option(
+            name: .customLong("limit"),
+            help: "The maximum number of letters: by default 10, or all with --event or --id."
+        )
+        var most: Int?
         @Flag(help: "Print one JSON object for each letter.")
         var json = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
+
+        private var limit: Int { most ?? (choice.isByID ? .max : 10) }
 
         func validate() throws {
             if limit < 1 { throw ValidationError("--limit takes a number of letters from 1 on.") }
@@ -158,6 +191,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
                 if page["isLast"]?.bool != false { break }
             }
             for line in sum.withheldLines { StandardStreams.say("not shown: \(line)") }
+            if left > 0 { try choice.requireIDs(in: sum) }
             guard left == limit, sum.withheld == 0 else { return }
             try walk.warnOfAbsentReason()
             guard !json else { return }
@@ -175,6 +209,10 @@ struct DeadLetterCommand: AsyncParsableCommand {
             ]
             if letter["deadLetterQueueError"] != nil {
                 lines.append("  DEAD_LETTER_QUEUE_ERROR: \(text("deadLetterQueueError"))")
+            }
+            if letter["id"] != nil { lines.append("  letter   \(text("id"))") }
+            if letter["eventId"] != nil {
+                lines.append("  of event \(text("eventId")): \(text("detailType")), from \(text("source"))")
             }
             if letter["event"] != nil { lines.append("  event    \(text("event"))") }
             if letter["payload"] != nil { lines.append("  payload  \(text("payload"))") }
@@ -219,7 +257,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
             let account = ARN(walk.queue)?.account
             guard sum.free > 0 else {
                 try walk.warnOfAbsentReason()
-                return print(sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters.")
+                if sum.withheld == 0 { try choice.requireIDs(in: sum) }
+                print(sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters.")
+                return try choice.requireIDs(in: sum)
             }
             for line in sum.lines(account: account, now: .system) { print(line) }
             if !yes {
@@ -234,6 +274,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             try await run.go("purge")
             print("\(ShortText.count(run.done, "letter")) removed.")
             for line in run.sum.obstacles(account: account) { print("left: \(line)") }
+            try choice.requireIDs(in: sum)
         }
     }
 }

@@ -4,6 +4,7 @@ import ArgumentParser
 import EventModel
 import InspectionAPI
 import NodeSupport
+import Queues
 import Router
 import SansIO
 
@@ -20,15 +21,31 @@ enum LetterClient {
         try LetterQueues(json: send(.with { $0.account = account }))
     }
 
+    /// The caller's rules on other accounts' buses that have letters. An operator sees those in the owners' kept queues.
+    func subscriptions() throws -> [LetterQueues.Queue] {
+        guard case .tenant(var calls) = self else { return [] }
+        var counts: [String: Int] = [:]
+        for target in try calls.unwellTargets() where target["kind"] == "subscription" {
+            for letters in (target["letters"]?.array ?? []).compactMap(\.object) {
+                guard let rule = letters["queue"]?.string, Self.isRule(rule) else { continue }
+                counts[rule, default: 0] += letters["count"]?.integer ?? 0
+            }
+        }
+        return try counts.sorted { $0.key < $1.key }.map {
+            try LetterQueues.Queue(json: ["queue": .string($0.key), "messages": .integer($0.value)])
+        }
+    }
+
     func send(_ body: LetterInput) throws -> JSONObject {
         switch self {
-        case .admin(let client): return try client.call(\.letters, body)
+        case .admin(let client): return try Self.send(body, to: client)
         case .tenant(var calls):
             guard body.account == nil else {
                 throw ValidationError("An access key shows its own account: omit --account.")
             }
             var input = body.json
             input["action"] = nil
+            input["from"] = body.from.map { Timestamp(milliseconds: Int64(max(0, $0))).jsonSeconds }
             input["before"] = body.before.map { Timestamp(milliseconds: Int64(max(0, $0))).jsonSeconds }
             let action = body.action.flatMap(LetterRequest.Action.init)
             guard let rule = body.queue, Self.isRule(rule) else {
@@ -40,6 +57,22 @@ enum LetterClient {
             input["queue"] = nil
             input["rule"] = .string(rule)
             return try calls.call(operation, input)
+        }
+    }
+
+    private static func send(_ body: LetterInput, to client: AdminClient) throws -> JSONObject {
+        guard body.isSelection else { return try client.call(\.letters, body) }
+        var selecting: LetterInput = body
+        selecting.action = body.action.map { $0 + LetterInput.selectionSuffix }
+        do {
+            return try client.call(\.letters, selecting)
+        } catch let failure as AdminClient.Failure
+            where failure.description.contains("the action must be")
+            && ARN(body.queue ?? "").flatMap({ QueueKey($0) }) != nil
+        {
+            throw AdminClient.Failure(
+                description: "the node runs a version without --event, --id, --from and --newer-than: upgrade it"
+            )
         }
     }
 

@@ -67,6 +67,7 @@ extension DeadLetterCommand {
                 try output.write(contentsOf: Data(letters.flatMap { $0.bytes + [0x0A] }))
                 count += letters.count
             } while page["isLast"]?.bool == false
+            try choice.requireIDs(in: sum)
             if sum.others > 0 {
                 StandardStreams.say("not exported: \(ShortText.count(sum.others, "message")) from elsewhere")
             }

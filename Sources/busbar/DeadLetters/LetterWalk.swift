@@ -4,33 +4,9 @@ import EventModel
 import NodeSettings
 import NodeSupport
 import Queues
+import Router
 import SansIO
 import TypedInput
-
-/// Chooses the dead letters of a command.
-struct LetterOptions: ParsableArguments {
-    @Option(help: "Only letters with this error code, for example NO_PERMISSIONS, in any letter case.")
-    var reason: String?
-    @Option(help: "Only letters for this target: its ARN, a name in it, or a queue's URL.")
-    var target: String?
-    @Option(help: "Only letters of this rule, schedule, function or MQTT source: its ARN, or its name.")
-    var rule: String?
-    @Option(help: "Only letters that are older than this, such as 30m, 12h or 7d.")
-    var olderThan: String?
-
-    func validate() throws {
-        if let olderThan, ShortText.duration(olderThan) == nil {
-            throw ValidationError("--older-than takes an age such as 30m, 12h or 7d, and not '\(olderThan)'.")
-        }
-    }
-
-    func input(now: Timestamp) throws -> LetterInput {
-        try .with {
-            ($0.reason, $0.target, $0.rule) = (reason, target, rule)
-            $0.before = olderThan.flatMap { ShortText.duration($0) }.map { Int((now + (.zero - $0)).milliseconds) }
-        }
-    }
-}
 
 /// Goes through the dead letters of a queue, a page at a time.
 struct LetterWalk {
@@ -117,9 +93,24 @@ struct LetterWalk {
     func page(_ action: String, after cursor: JSONValue?, limit: Int = 100) throws -> JSONObject {
         // An operator sees every kept queue that has letters. A tenant may lack a permission, and should learn which.
         if case .admin = client, !queue.hasPrefix("arn:") { return ["isLast": true] }
+        // No letter had one of the events.
+        if choice.ids?.isEmpty == true { return ["isLast": true] }
         var body = choice
         (body.queue, body.action, body.limit, body.after) = (queue, action, limit, cursor?.string)
         return try client.send(body)
+    }
+
+    /// Replaces the IDs of events by those of their letters, if the queue is a subscription: only a peek can select these by
+    /// event. Returns what the peek has found, or nil without one.
+    mutating func resolveEvents() throws -> LetterSum? {
+        guard LetterClient.isRule(queue), choice.eventIds != nil else { return nil }
+        let peeked: LetterSum = try sum("peek")
+        guard peeked.shown.count <= LetterChoice.mostIDs else {
+            throw ValidationError("These events have more than \(LetterChoice.mostIDs) letters: name fewer at a time.")
+        }
+        choice.eventIds = nil
+        choice.ids = peeked.shown
+        return peeked
     }
 
     /// Call it when no letter was found: it names the error codes that occur, if that of `--reason` is not among them.
@@ -163,6 +154,10 @@ struct LetterSum {
     private(set) var received = 0
     private(set) var others = 0
     private(set) var withheld: Int = 0
+    /// The IDs of the letters and events that a selection by ID has found, in lower case.
+    private(set) var found: Set<String> = []
+    /// The IDs of the letters that were shown.
+    private(set) var shown: [String] = []
     /// Whether there are further letters.
     var isCut = false
 
@@ -181,6 +176,11 @@ struct LetterSum {
     mutating func add(_ page: JSONObject) {
         received += page["received"]?.integer ?? 0
         withheld += page["withheld"]?.integer ?? 0
+        found.formUnion((page["found"]?.array ?? []).compactMap(\.string))
+        for letter in (page["letters"]?.array ?? []).compactMap(\.object) {
+            found.formUnion(["id", "eventId"].compactMap { letter[$0]?.string?.lowercased() })
+            if let id = letter["id"]?.string { shown.append(id) }
+        }
         others += page["others"]?.integer ?? 0
         for group in (page["groups"]?.array ?? []).compactMap(\.object) {
             let common = ["reason", "target", "rule", "obstacle"].map { group[$0]?.string }

@@ -49,12 +49,21 @@ extension DeadLetterCommand {
         var needsNode: Bool { !tenant.isGiven }
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
-            to == nil
-                ? try group.cells(withLettersIn: queue, isComplete: true) : [try group.cell(readingLettersIn: queue)]
+            guard to == nil else { return [try group.cell(readingLettersIn: queue)] }
+            let senders: [GroupCell] = try group.cells(withLettersIn: queue, isComplete: true)
+            guard choice.isByID, senders.count > 1 else { return senders }
+            // The command would fail at each cell that has none of the letters.
+            let answers: GroupAnswers<Int> = group.ask {
+                try LetterWalk(.admin($0.client()), queue, choice).sum("plan").free
+            }
+            let idle: [String] = answers.found.filter { $0.value == 0 }.map(\.cell.name)
+            let holders: [GroupCell] = senders.filter { !idle.contains($0.name) }
+            return holders.isEmpty ? senders : holders
         }
 
         func run() async throws {
             var walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            let peeked: LetterSum? = try walk.resolveEvents()
             walk.choice.to = to.map(walk.arn(ifURL:))
             walk.choice.source = source
             walk.choice.detailType = detailType
@@ -63,6 +72,7 @@ extension DeadLetterCommand {
             let plan = try walk.sum("plan")
             guard plan.free + plan.held + plan.received + plan.withheld > 0 else {
                 try walk.warnOfAbsentReason()
+                try choice.requireIDs(in: plan)
                 print("There are no such letters.")
                 for line in walk.lines(onOthers: plan.others) { print(line) }
                 return
@@ -73,16 +83,17 @@ extension DeadLetterCommand {
             )
             for line in walk.lines(onOthers: plan.others) { print(line) }
             if dryRun, to != nil { print("Its policies, limits and rules are checked when the letters are sent.") }
-            guard !dryRun, plan.free > 0 else { return try end(plan.obstacles(account: account)) }
+            guard !dryRun, plan.free > 0 else { return try end(plan.obstacles(account: account), peeked ?? plan) }
             var run = LetterRun(walk, total: plan.free, rate: rate)
             try await run.go(to == nil ? "redrive" : "send")
             let advice: String = to == nil ? " One that fails again comes back to the queue." : ""
             print("\(ShortText.count(run.done, "letter")) sent.\(advice)")
-            try end(run.sum.obstacles(account: account))
+            try end(run.sum.obstacles(account: account), peeked ?? plan)
         }
 
-        private func end(_ obstacles: [String]) throws {
+        private func end(_ obstacles: [String], _ selected: LetterSum) throws {
             for line in obstacles { print("stays: \(line)") }
+            try choice.requireIDs(in: selected)
             guard !obstacles.isEmpty else { return }
             let isSuspended: Bool = obstacles.contains(where: SuspensionNotice.isMentioned)
             if isSuspended { print("Redrive these letters after `busbar tenant resume`.") }

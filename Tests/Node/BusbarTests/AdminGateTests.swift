@@ -60,13 +60,14 @@ import Testing
             "GET /doctor", "GET /drain/node",
             "GET /metrics", "HEAD /metrics", "GET /map?bus=b", "GET /accounts/1", "GET /cluster", "GET /cell",
             "GET /drain", "POST /overview", "POST /policy/simulate", "POST /dead-letters {}",
-            #"POST /dead-letters {"action":"count"}"#,
+            #"POST /dead-letters {"action":"count"}"#, #"POST /dead-letters {"action":"count-selected","from":1}"#,
         ]
         let operators = [
             "POST /cell/invitations", "POST /drain/node", "POST /drain/cell",
             "GET /explain/1", "POST /tail", "POST /archives/export", "POST /archives/import", "POST /drain",
             "POST /backup", "POST /moves/1", "POST /replays/a", "POST /cluster/keys", "POST /cluster/leave",
             "POST /cell/members", "POST /cell/hand-over", "POST /config/reload", "POST /dead-letters",
+            #"POST /dead-letters {"action":"count-selected","eventIds":["e"]}"#,
             #"POST /dead-letters {"action":"peek"}"#, #"POST /dead-letters {"action":"purge"}"#, "GET /unlisted",
             "POST /livez", "GET /livez/../map", "GET /explain/1?/livez", "PUT /map", "POST /purges", "GET /purges/1",
         ]

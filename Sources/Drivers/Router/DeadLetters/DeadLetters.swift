@@ -189,7 +189,7 @@ public final class DeadLetters {
             after: request.after,
             limit: request.mostRead,
             bytes: Self.pageBytes,
-            needsKey: request.action.usesEvents,
+            needsKey: request.usesEvents,
             for: request.choice.busOwner
         ) {
             completion($0.mapError { LetterFault($0, queue) }, nil)
@@ -232,7 +232,7 @@ public final class DeadLetters {
                         take(letters[index...], work, request, onto: page, completion: completion)
                     }
                 }
-                guard take(letter, request.action, &page, &work) else { break }
+                guard take(letter, request, &page, &work) else { break }
             }
             page.cursor = key
         }
@@ -245,14 +245,18 @@ public final class DeadLetters {
     /// Notes what to do with a letter; false if it has to wait.
     private func take(
         _ letter: StoredLetter,
-        _ action: LetterRequest.Action,
+        _ request: LetterRequest,
         _ page: inout LetterPage,
         _ work: inout LetterWork
     ) -> Bool {
-        if work.withholds(letter) || action.usesEvents && letter.sourceKey?.fault(in: context.keys) != nil {
-            page.skipped[letter.key] = .withheld
+        let action: LetterRequest.Action = request.action
+        if work.withholds(letter) || request.usesEvents && letter.sourceKey?.fault(in: context.keys) != nil {
+            // The page must not tell whether such a letter has one of the events.
+            if !request.choice.isByEvent { page.skipped[letter.key] = .withheld }
             return true
         }
+        guard request.choice.includesEvent(of: letter) else { return true }
+        if action != .peek, action != .export { page.found += request.choice.ids(of: letter) }
         if letter.isReceived, !action.isView {
             page.skipped[letter.key] = .received
             return true

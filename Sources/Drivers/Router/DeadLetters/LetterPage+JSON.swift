@@ -16,6 +16,7 @@ extension LetterPage {
                 letters.map { .object(!viewer.seesAll(of: $0) ? $0.summary : isExport ? $0.exported : $0.json) }
             )
         }
+        if !found.isEmpty { members["found"] = .array(found.map(JSONValue.string)) }
         if withheld > 0 { members["withheld"] = .integer(withheld) }
         members["remoteEnd"] = end.map { .string($0.text) }
         let origin: PayloadViewer.Origin = waitBus.map { .delivery($0) } ?? .anyBus
@@ -50,6 +51,7 @@ extension StoredLetter {
         var members: JSONObject = [
             "time": .string(CivilTime(sentAt).iso8601), "reason": .string(code), "rule": .string(rule),
             "target": .string(target), "isReceived": .bool(isReceived), "message": "Hidden by a policy.",
+            "id": .string(content.id.description),
         ]
         members["retries"] = retries.map { .integer($0) }
         return members
@@ -57,7 +59,6 @@ extension StoredLetter {
 
     fileprivate var exported: JSONObject {
         var members: JSONObject = json
-        members["id"] = .string(content.id.description)
         members["time"] = .string(CivilTime(sentAt).iso8601Milliseconds)
         members["traceHeader"] = content.traceHeader.map(JSONValue.string)
         if String(validating: body, as: UTF8.self) == nil { members["payloadBase64"] = .string(Base64.encode(body)) }
@@ -76,6 +77,11 @@ extension StoredLetter {
         var members = summary
         members["message"] = .string(message.exposed(for: .viewer))
         members["deadLetterQueueError"] = attribute("DEAD_LETTER_QUEUE_ERROR").map(JSONValue.string)
+        if let heading {
+            members["eventId"] = .string(heading.id)
+            members["source"] = .string(heading.source)
+            members["detailType"] = .string(heading.detailType)
+        }
         members["event"] = event.map { .string(String(decoding: $0, as: UTF8.self)) }
         if event != body { members["payload"] = .string(String(decoding: body, as: UTF8.self)) }
         return members

@@ -48,6 +48,9 @@ public struct LetterRequest: Sendable {
     /// For a tenant, its account: the letters of other accounts' rules count as ordinary messages.
     package var owner: AccountID?
 
+    /// Whether the page needs the keys of its letters.
+    package var usesEvents: Bool { action.usesEvents || choice.isByEvent }
+
     /// The messages that are read for the page. With a choice, many may be left out.
     var mostRead: Int { action == .count || action == .plan || !choice.isOfAll ? 200 : limit }
 
@@ -133,6 +136,8 @@ public struct LetterPage: Sendable {
 
     /// Whether the letters are shown with all that they contain.
     var isExport: Bool = false
+    /// The IDs of the choice that the page's letters have. Letters that are shown have their own.
+    var found: [String] = []
     var skipped: [MessageKey: Skip] = [:]
     private var chosen: [Chosen] = []
 

@@ -10,6 +10,7 @@ extension StoredLetter {
             return
                 "the MQTT message was truncated or unreadable, so the letter has no event: export it, or publish it again"
         }
+        if kind == .rule, event == nil { return "an earlier version wrote the letter without its event: export it" }
         return attribute("IS_PAYLOAD_TRUNCATED") == "true" ? "the input was truncated to fit the queue: export it" : nil
     }
 

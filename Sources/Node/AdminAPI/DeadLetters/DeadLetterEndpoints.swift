@@ -14,8 +14,13 @@ struct DeadLetterEndpoints {
     let front: APIFront
 
     func answer(_ input: LetterInput, _ reply: AdminReply<JSONObject>) throws {
-        guard let text = input.action else { return list(try AccountEndpoints.filter(input.account), reply) }
-        guard let action = LetterRequest.Action(rawValue: text),
+        guard input.isSelection == input.hasSelectionSuffix else {
+            return reply.refuse(
+                "ids, eventIds and from need an action that ends in \(LetterInput.selectionSuffix), and such an action needs one of them"
+            )
+        }
+        guard input.action != nil else { return list(try AccountEndpoints.filter(input.account), reply) }
+        guard let action = input.letterAction,
             let queue = input.queue.flatMap({ ARN($0) }).flatMap({ QueueKey($0) })
         else {
             return reply.refuse(
@@ -30,6 +35,10 @@ struct DeadLetterEndpoints {
         }
         (page.choice.reason, page.choice.target, page.choice.rule) = (input.reason, input.target, input.rule)
         page.choice.before = input.before.map { Timestamp(milliseconds: Int64($0)) }
+        let from: Timestamp? = input.from.map { Timestamp(milliseconds: Int64($0)) }
+        do throws(LetterFault) { try page.choice.select(ids: input.ids, eventIDs: input.eventIds, from: from) } catch {
+            return reply.refuse(error.text)
+        }
         let sender: LetterSender?
         do throws(AWSError) { sender = try self.sender(of: page, input) } catch { return reply.refuse(error.message) }
         router.deadLetters.page(page, detour: sender?.plan) { result in

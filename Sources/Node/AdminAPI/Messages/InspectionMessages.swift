@@ -78,11 +78,25 @@ package struct TailView: AdminView {
 package struct LetterInput: AdminBody {
     package var account, action, queue, reason, target, rule, after, end, remoteEnd: String?
     package var to, source, detailType, messageGroup: String?
-    package var before, limit: Int?
+    package var from, before, limit: Int?
+    package var ids, eventIds: [String]?
+
+    /// Ignoring a misspelled filter would widen a purge or a redrive to the whole queue.
+    package static var isClosed: Bool { true }
+    /// Ends the action of a request with ``isSelection``. Version 0.4.0 ignores those filters, but refuses such an action.
+    package static let selectionSuffix: String = "-selected"
+
+    package var isSelection: Bool { ids != nil || eventIds != nil || from != nil }
+    var hasSelectionSuffix: Bool { action?.hasSuffix(Self.selectionSuffix) == true }
+    var letterAction: LetterRequest.Action? {
+        action.flatMap { .init(rawValue: hasSelectionSuffix ? String($0.dropLast(Self.selectionSuffix.count)) : $0) }
+    }
 
     var cursor: MessageKey? { after.flatMap { MessageKey(text: $0) } }
-    var isChange: Bool { action.flatMap(LetterRequest.Action.init)?.isChange == true }
-    var beginsToPeek: Bool { (action == "peek" || action == "export") && cursor == nil }
+    var isChange: Bool { letterAction?.isChange == true }
+    var beginsToPeek: Bool { (letterAction == .peek || letterAction == .export) && cursor == nil }
+    /// Whether the response tells nothing of events.
+    var isCount: Bool { action == nil || letterAction == .count && eventIds == nil }
 }
 
 /// The response to a request without an action.

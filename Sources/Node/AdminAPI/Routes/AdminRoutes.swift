@@ -355,6 +355,6 @@ package struct AdminRoutes: Sendable {
             isIdle: { $0["done"]?.integer == 0 }
         ),
         summary: "List, read, redrive or purge dead letters",
-        viewerMay: { $0.action == nil || $0.action == "count" }
+        viewerMay: { $0.isCount }
     )
 }
