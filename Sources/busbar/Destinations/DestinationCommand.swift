@@ -44,24 +44,6 @@ struct DestinationCommand: ParsableCommand {
         }
     }
 
-    struct List: ParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List the destinations of a region, with their problems."
-        )
-
-        @OptionGroup var client: SourceClientOptions
-
-        func run() throws {
-            var (all, input): ([JSONValue], JSONObject) = ([], [:])
-            repeat {
-                let page = try client.call("ListDestinations", input)
-                all += page["Destinations"]?.array ?? []
-                input["NextToken"] = page["NextToken"]
-            } while input["NextToken"] != nil
-            client.show(["Destinations": .array(all)], as: DestinationText.table(all.compactMap(\.object)))
-        }
-    }
-
     struct Show: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Show a destination, its connection and its last failure."

@@ -1,10 +1,9 @@
 import EventModel
 import SansIO
 
-/// MQTT destinations as text for a terminal.
+/// MQTT destinations and webhooks as text for a terminal.
 enum DestinationText {
     static func table(_ destinations: [JSONObject]) -> [String] {
-        guard !destinations.isEmpty else { return ["There are no destinations in this region."] }
         let rows = destinations.map { destination in
             ["Name", "Url", "Topic", "Paused", "Connected", "Published", "Failed"].map { text(destination[$0]) }
                 + [text(destination["Problems"]?.array?.first)]
@@ -12,6 +11,34 @@ enum DestinationText {
         return TextTable.lines(
             [["NAME", "URL", "TOPIC", "PAUSED", "CONNECTED", "PUBLISHED", "FAILED", "PROBLEM"]] + rows
         )
+    }
+
+    /// `unwell` has the records of `ListTargetHealth`; nil if they are not known.
+    static func table(webhooks: [JSONObject], unwell: [JSONObject]?) -> [String] {
+        let rows: [[String]] = webhooks.map { (webhook: JSONObject) -> [String] in
+            let columns: [String] = ["Name", "HttpMethod", "InvocationEndpoint"].map { text(webhook[$0]) }
+            return columns + [text(webhook["Paused"] ?? false), problem(of: webhook, among: unwell)]
+        }
+        return TextTable.lines([["WEBHOOK", "METHOD", "URL", "PAUSED", "PROBLEM"]] + rows)
+    }
+
+    private static func problem(of webhook: JSONObject, among unwell: [JSONObject]?) -> String {
+        guard webhook["ApiDestinationState"] == "ACTIVE" else { return "inactive: check its connection" }
+        guard let unwell else { return "unknown" }
+        let own: [JSONObject] = unwell.filter { $0["target"] == webhook["ApiDestinationArn"] }
+        let waiting: Int = own.reduce(0) { $0 + ($1["waiting"]?.integer ?? 0) }
+        let letters: Int = own.flatMap { $0["letters"]?.array ?? [] }.reduce(0) {
+            $0 + ($1.object?["count"]?.integer ?? 0)
+        }
+        let discarded: Int = own.reduce(0) { $0 + ($1["discarded"]?.integer ?? 0) }
+        var parts: [String] = []
+        if let failing = own.first(where: { $0["state"] == "failing" }) {
+            parts.append(failing["failure"]?.object?["code"]?.string.map { "failing with \($0)" } ?? "failing")
+        }
+        if waiting > 0 { parts.append("\(waiting) waiting") }
+        if letters > 0 { parts.append(ShortText.count(letters, "letter")) }
+        if discarded > 0 { parts.append("\(discarded) discarded") }
+        return parts.isEmpty ? "-" : parts.joined(separator: ", ")
     }
 
     static func details(_ destination: JSONObject) -> [String] {
