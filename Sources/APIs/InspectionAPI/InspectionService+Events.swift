@@ -50,6 +50,7 @@ extension InspectionService {
             // As text too, because a browser's JSON parser rounds large numbers.
             output["excerpts"] = .array(story.arrivals.map { .string(JSONValue.object($0.event).text) })
             output["lines"] = .array(story.lines.map(JSONValue.string))
+            output["briefLines"] = story.briefLines.map { .array($0.map(JSONValue.string)) }
             respond(.success(output))
         }
     }

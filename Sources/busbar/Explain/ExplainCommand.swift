@@ -22,6 +22,8 @@ struct ExplainCommand: ScopedCommand {
     @OptionGroup var node: AdminOptions
     @OptionGroup var tenant: TenantOptions
 
+    @Flag(help: "Show every rule that did not match, and not only the nearest misses. JSON always has all.")
+    var all: Bool = false
     @Flag(help: "Print the response as JSON.")
     var json = false
 
@@ -63,11 +65,13 @@ struct ExplainCommand: ScopedCommand {
     private func show(_ story: JSONObject) {
         var answer: JSONObject = story
         answer["lines"] = nil
-        for line in json ? [JSONValue.object(answer).text] : Self.lines(story) { print(line) }
+        answer["briefLines"] = nil
+        for line in json ? [JSONValue.object(answer).text] : Self.lines(story, all: all) { print(line) }
     }
 
     /// The answer for a person. Events and other cells can say anything, also to a terminal.
-    static func lines(_ answer: JSONObject) -> [String] {
-        (answer["lines"]?.array ?? []).map { ShortText.cut($0.string ?? "", to: .max) }
+    static func lines(_ answer: JSONObject, all: Bool = false) -> [String] {
+        let brief: JSONValue? = all ? nil : answer["briefLines"]
+        return ((brief ?? answer["lines"])?.array ?? []).map { ShortText.cut($0.string ?? "", to: .max) }
     }
 }

@@ -78,11 +78,11 @@ import Testing
         let rules = try #require(story.arrivals.first).rules
         #expect(rules.count == 81 && JSONValue.object(story.json).bytes.count < 3 << 20)
         #expect(
-            rules[0].failures.count == 2
-                && rules[0].reasons.last == "98 more branches of the pattern do not match either"
+            rules[1].failures.count == 2
+                && rules[1].reasons.last == "98 more branches of the pattern do not match either"
         )
-        #expect(rules[79].reasons == [WorkBudget.excess("comparing the event with all rules")])
-        #expect(rules[80].targets.map(\.outcome) == [.delivered])
+        #expect(rules[80].reasons == [WorkBudget.excess("comparing the event with all rules")])
+        #expect(rules[0].targets.map(\.outcome) == [.delivered])
     }
 
     @Test func aFieldBeyondTheExcerptIsNotCalledMissing() throws {
@@ -181,7 +181,7 @@ import Testing
         route(to: "late")
         var id = try put("shop")
         #expect(try story(id).cause.text.hasSuffix("The event is in the dead-letter queue dead."))
-        #expect(try story(id).cause.advice.hasSuffix("busbar dlq redrive dead --rule r"))
+        #expect(try story(id).cause.advice.hasSuffix("busbar dlq redrive dead --rule r --event \(id)"))
         let letter = try #require(scene.drain("dead").first)
         var told = try story(id)
         #expect(told.cause.kind == .targetMissing && targets(told).map(\.received) == [[]])

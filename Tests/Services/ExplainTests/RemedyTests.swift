@@ -46,11 +46,13 @@ import Testing
         )
         #expect(texts(.name, in: story.cause.diagnosis) == ["broken", "gone", "dead"])
         #expect(story.cause.diagnosis.parts.compactMap(\.arn) == [rule, gone, dead])
-        #expect(texts(.command, in: story.cause.guidance) == ["busbar dlq redrive dead --rule broken"])
+        #expect(
+            texts(.command, in: story.cause.guidance) == ["busbar dlq redrive dead --rule broken --event \(story.id)"]
+        )
         #expect(
             story.cause.remedies == [
                 Remedy(action: .createQueue, resource: gone), Remedy(action: .editTarget, resource: rule, target: "t0"),
-                Remedy(action: .redrive, resource: dead, rule: rule),
+                Remedy(action: .redrive, resource: dead, rule: rule, selection: .event(story.id)),
             ]
         )
         let json = try #require(story.json["cause"]?.object)
@@ -58,7 +60,17 @@ import Testing
             let parts = json[name + "Parts"]?.array?.compactMap { $0.object?["text"]?.string }
             #expect(parts?.joined() == json[name]?.string)
         }
+        let selection = json["remedies"]?.array?.last?.object?["selection"]
+        #expect(selection == .object(["eventIds": .array([.string(story.id)])]))
         #expect(json["remedies"]?.array?.first == .object(["action": "createQueue", "resource": .string(gone)]))
+    }
+
+    @Test func aLetterWithoutTheEventIsRedrivenByItsOwnID() {
+        let letter = PlacedMessage(queue: "arn", letterID: "L")
+        let cause = EventStory.Cause(kind: .targetRefused, text: "", advice: "fix it.")
+            .offeringToRedrive(letter, from: "dead", of: nil, EventStory.Arrival(bus: "", sender: ""))
+        #expect(cause.advice.hasSuffix("busbar dlq redrive dead --id L"))
+        #expect(cause.remedies == [Remedy(action: .redrive, resource: "arn", selection: .letter("L"))])
     }
 
     @Test func aBusWithoutARuleAndARuleWithoutATargetOfferToAddThem() throws {

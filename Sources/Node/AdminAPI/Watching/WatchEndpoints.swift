@@ -25,6 +25,7 @@ struct WatchEndpoints {
         node.explainer.story(of: id) { story in
             var answer = story.json
             answer["lines"] = .array(story.lines.map(JSONValue.string))
+            answer["briefLines"] = story.briefLines.map { .array($0.map(JSONValue.string)) }
             reply.send(answer)
         }
     }

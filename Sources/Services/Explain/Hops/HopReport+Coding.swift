@@ -4,6 +4,7 @@ import SansIO
 /// A report between cells. Both sides apply the limits, so no cell can enlarge the story of another at will.
 extension HopReport {
     private static let maximumBytes: Int = 256 << 10
+    private static let maximumBriefBytes: Int = 32 << 10
     private static let maximumLineLength: Int = 2_048
     private static let maximumHops: Int = 256
 
@@ -19,13 +20,16 @@ extension HopReport {
         where prose.text.utf8.count <= Self.maximumLineLength {
             object[name] = prose.json
         }
+        object["briefLines"] = briefLines.map {
+            .array(Self.limited($0, to: Self.maximumBriefBytes).map(JSONValue.string))
+        }
         object["place"] = finding.place.map(JSONValue.string)
         return JSONValue.object(object).bytes
     }
 
     /// Kinds and statuses of later releases read as `unknown` and `notFollowed`.
     init?(decoding bytes: [UInt8]) {
-        guard let object = JSONObject(untrusted: bytes, payloads: ["text", "advice", "lines"]),
+        guard let object = JSONObject(untrusted: bytes, payloads: ["text", "advice", "lines", "briefLines"]),
             let rank = object["rank"]?.integer,
             let text = object["text"]?.string, let advice = object["advice"]?.string,
             let lines = object["lines"]?.array, let hops = object["hops"]?.array
@@ -46,6 +50,9 @@ extension HopReport {
             finding: finding,
             lines: Self.limited(lines.compactMap(\.string))
         )
+        briefLines = object["briefLines"]?.array.map {
+            Self.limited($0.compactMap(\.string), to: Self.maximumBriefBytes)
+        }
         for value in hops.prefix(Self.maximumHops) {
             guard let hop = value.object, let place = hop["arn"]?.string, let depth = hop["depth"]?.integer,
                 (1...Self.maximumHops).contains(depth)
@@ -55,11 +62,11 @@ extension HopReport {
         }
     }
 
-    static func limited(_ lines: [String]) -> [String] {
+    static func limited(_ lines: [String], to most: Int = maximumBytes) -> [String] {
         var (kept, bytes): ([String], Int) = ([], 0)
         for text in lines.lazy.filter({ !$0.isEmpty }).map(line) {
             bytes += text.utf8.count + 16
-            guard bytes <= maximumBytes else { return kept + ["The rest is left out. A node of that cell shows all."] }
+            guard bytes <= most else { return kept + ["The rest is left out. A node of that cell shows all."] }
             kept.append(text)
         }
         return kept

@@ -67,7 +67,10 @@ final class HopResponder {
             )
             follower.shows = { [self] in shows($0, question) }
             follower.complete(local) { story, finding in
-                completion(HopReport(status: .explained, finding: finding, lines: story.lines, hops: story.hops))
+                var report: HopReport = HopReport(status: .explained, finding: finding, lines: story.lines)
+                report.hops = story.hops
+                report.briefLines = story.briefLines
+                completion(report)
             }
         }
     }

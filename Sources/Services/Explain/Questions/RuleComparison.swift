@@ -3,6 +3,7 @@ import SansIO
 
 /// Why a rule's pattern matches an event or not, in a bounded size.
 struct RuleComparison {
+    let pattern: Pattern
     let matches: Bool
     /// For each of the first branches, the field that the event does not satisfy.
     private(set) var failures: [PatternExplanation.Failure] = []
@@ -19,6 +20,7 @@ struct RuleComparison {
         guard let pattern = try? Pattern.parse(text, mode: .stored, work: work),
             let explanation = try? pattern.explain(event, branches: PatternExplanation.maximumBranches, work: work)
         else { return nil }
+        self.pattern = pattern
         matches = explanation.matches
         var bytes = 0
         for failure in explanation.branches.compactMap(\.failure) where bytes < Self.maximumBytes {

@@ -57,7 +57,7 @@ public struct EventStory: Sendable, Equatable {
         /// What that cell tells of the event; the first line has the cause.
         public var toldElsewhere: [String] { report?.lines ?? [] }
         var report: HopReport?
-        /// The rules of the bus as they were then.
+        /// The rules of the bus as they were then: those that matched, and then the others, the nearest miss first.
         public var rules: [RulePart] = []
     }
 
@@ -85,6 +85,8 @@ public struct EventStory: Sendable, Equatable {
         var isManaged = false
         /// Why the pattern did not match, as far as the branches are explained.
         var failures: [PatternExplanation.Failure] = []
+        /// Nil unless the pattern was compared and did not match.
+        var nearness: Nearness?
     }
 
     /// The delivery of the event to a target.
@@ -186,10 +188,18 @@ extension EventStory {
     }
 
     /// The story for a person; the first line has the cause.
-    public var lines: [String] {
+    public var lines: [String] { lines(isBrief: false) }
+
+    /// The same with only the nearest of the rules that did not match; nil if that leaves nothing out.
+    package var briefLines: [String]? {
+        let brief: [String] = lines(isBrief: true)
+        return brief.elementsEqual(lines) { TextKey($0) == TextKey($1) } ? nil : brief
+    }
+
+    private func lines(isBrief: Bool) -> [String] {
         var lines = [cause.text]
         if !cause.advice.isEmpty { lines.append("What to do: \(cause.advice)") }
-        for arrival in arrivals { lines += [""] + arrival.lines }
+        for arrival in arrivals { lines += [""] + arrival.lines(isBrief: isBrief) }
         if !notes.isEmpty { lines += [""] + notes }
         return lines
     }
@@ -221,17 +231,26 @@ extension EventStory.Arrival {
     /// The region of the bus.
     var region: String { BusAddress(arn: bus)?.region ?? "its region" }
 
-    fileprivate var lines: [String] {
+    /// Brief lines have all misses of a bus up to this number, and otherwise the nearest ones.
+    private static let fewMisses: Int = 5
+    private static let nearestMisses: Int = 3
+
+    fileprivate func lines(isBrief: Bool) -> [String] {
         let time = at.map { " at \(EventStory.text($0))" } ?? ""
         if rules.first?.name == "", let message = rules[0].targets.first {
-            return ["queue \(bus)", "    from \(sender)\(time)"] + message.lines.dropFirst()
+            return ["queue \(bus)", "    from \(sender)\(time)"] + message.lines(isBrief: isBrief).dropFirst()
         }
         var lines = ["bus \(bus)", "    from \(sender)\(time)"]
         if !event.members.isEmpty { lines.append("    event \(JSONValue.object(event).text)") }
         if !refusal.isEmpty { lines.append("    \(refusal)") }
         if let newID { lines.append("    in \(region) it has the id \(newID)") }
-        lines += report?.lines(under: "that cell says:").map { "    \($0)" } ?? []
-        return lines + rules.flatMap { $0.lines.map { "    " + $0 } }
+        lines += report?.lines(under: "that cell says:", isBrief: isBrief).map { "    \($0)" } ?? []
+        let misses: Int = rules.count { $0.outcome != .matched }
+        let omitted: Int = isBrief && misses > Self.fewMisses ? misses - Self.nearestMisses : 0
+        assert(rules.suffix(omitted).allSatisfy { $0.outcome != .matched }, "the rules are ranked")
+        lines += rules.dropLast(omitted).flatMap { $0.lines(isBrief: isBrief).map { "    " + $0 } }
+        if omitted > 0 { lines.append("    \(omitted) more rules did not match or were disabled; --all shows them") }
+        return lines
     }
 
     fileprivate var json: JSONValue {
@@ -246,7 +265,7 @@ extension EventStory.Arrival {
 }
 
 extension EventStory.RulePart {
-    fileprivate var lines: [String] {
+    fileprivate func lines(isBrief: Bool) -> [String] {
         let verdict =
             switch outcome {
             case .matched: "matched"
@@ -254,7 +273,7 @@ extension EventStory.RulePart {
             case .disabled: "was disabled"
             }
         return ["rule \(name): \(verdict)"] + reasons.map { "    \($0)" }
-            + targets.flatMap { $0.lines.map { "    " + $0 } }
+            + targets.flatMap { $0.lines(isBrief: isBrief).map { "    " + $0 } }
     }
 
     fileprivate var json: JSONValue {
@@ -269,7 +288,7 @@ extension EventStory.TargetPart {
     /// The most attempts in the lines; the JSON text has all.
     private static let shownAttempts = 8
 
-    fileprivate var lines: [String] {
+    fileprivate func lines(isBrief: Bool) -> [String] {
         let verdict =
             switch outcome {
             case .delivered: "delivered"
@@ -299,7 +318,8 @@ extension EventStory.TargetPart {
         if let deleted, placed?.polled == nil || placed?.polled?.result == .failed {
             lines.append("    \(EventStory.text(deleted)) a consumer deleted the message")
         }
-        return lines + (notes + (report?.lines(under: "the other cell says:") ?? [])).map { "    \($0)" }
+        let told: [String] = report?.lines(under: "the other cell says:", isBrief: isBrief) ?? []
+        return lines + (notes + told).map { "    \($0)" }
     }
 
     fileprivate var json: JSONValue {

@@ -53,10 +53,13 @@ struct HopReport: Sendable, Equatable {
     var lines: [String]
     /// The hops that follow, depth first.
     var hops: [EventStory.Hop] = []
+    /// The lines with only the nearest misses; nil if they are the same, and from version 0.4.0.
+    var briefLines: [String]?
 
     /// The lines as part of the asker's story.
-    func lines(under heading: String) -> [String] {
-        status == .explained || lines.count > 1 ? [heading] + lines.map { "    \($0)" } : lines
+    func lines(under heading: String, isBrief: Bool) -> [String] {
+        let shown: [String] = isBrief ? briefLines ?? lines : lines
+        return status == .explained || shown.count > 1 ? [heading] + shown.map { "    \($0)" } : shown
     }
 
     /// A report that only says why there is no story.

@@ -22,6 +22,8 @@ struct PlacedMessage: Sendable, Equatable {
     var isThere: Bool?
     /// When the retention of a kept letter ends, by the wall clock; nil unless the letter was found.
     var keptUntil: Timestamp?
+    /// The ID of a letter that the event's ID does not select; nil unless the letter was found.
+    var letterID: String?
 
     /// Nil unless the message is a kept letter.
     var keptQueue: QueueKey? { ARN(queue).flatMap { QueueKey($0) }.flatMap { $0.isKept ? $0 : nil } }
@@ -175,6 +177,10 @@ struct MessageCheck {
                     in: place.queue,
                     until: end
                 )
+            }
+            if case .success(let letter?) = result {
+                let id: String? = letter.letterID(unlessOfEvent: story.arrivals[place.arrival].id)
+                story.arrivals[place.arrival].rules[place.rule].targets[place.target].placed?.letterID = id
             }
             story.arrivals[place.arrival].rules[place.rule].targets[place.target].placed?.isThere = isThere
             look(places.dropFirst(), story, completion)

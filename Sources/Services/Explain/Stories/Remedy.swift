@@ -14,6 +14,21 @@ struct Remedy: Sendable, Equatable {
         case explain
     }
 
+    /// The letters of one event.
+    enum Selection: Sendable, Equatable {
+        case event(String)
+        /// For a letter that does not contain the event.
+        case letter(String)
+
+        /// The fields of a request for letters.
+        var json: JSONValue {
+            switch self {
+            case .event(let id): .object(["eventIds": .array([.string(id)])])
+            case .letter(let id): .object(["ids": .array([.string(id)])])
+            }
+        }
+    }
+
     var action: Action
     /// The ARN of the resource that the action is about, or the id of the event.
     var resource: String
@@ -21,11 +36,14 @@ struct Remedy: Sendable, Equatable {
     var rule: String?
     /// For `editTarget`, the id of the target.
     var target: String?
+    /// For `redrive`, which letters.
+    var selection: Selection?
 
     var json: JSONValue {
         var object: JSONObject = ["action": .string(action.rawValue), "resource": .string(resource)]
         object["rule"] = rule.map(JSONValue.string)
         object["target"] = target.map(JSONValue.string)
+        object["selection"] = selection?.json
         return .object(object)
     }
 }
@@ -37,6 +55,32 @@ extension EventStory.Cause {
         if let resource {
             cause.remedies.append(Remedy(action: action, resource: resource, rule: rule, target: target))
         }
+        return cause
+    }
+
+    /// Ends the advice with a redrive of this event alone. `queue` is the letter's queue as the command names it.
+    func offeringToRedrive(
+        _ letter: PlacedMessage,
+        from queue: String,
+        of rule: EventStory.RulePart?,
+        _ arrival: EventStory.Arrival
+    ) -> Self {
+        var cause: Self = self
+        var remedy: Remedy = Remedy(action: .redrive, resource: letter.queue)
+        var command: String = "busbar dlq redrive \(queue)"
+        if let id = letter.letterID {
+            remedy.selection = .letter(id)
+            command += " --id \(id)"
+        } else {
+            remedy.selection = .event(arrival.id)
+            if let rule, let arn = arrival.arn(of: rule) {
+                remedy.rule = arn
+                command += " --rule \(rule.name)"
+            }
+            command += " --event \(arrival.id)"
+        }
+        cause.guidance = "\(prose: guidance.sentence) Then send the event there again: \(command: command)"
+        cause.remedies.append(remedy)
         return cause
     }
 

@@ -23,13 +23,9 @@ extension StoryCause {
         } else {
             cause.diagnosis += " The event was kept in \(prose: place)."
         }
-        var ruleARN: String?
-        if case .bus? = queue.keptOrigin { ruleARN = arrival.arn(of: rule) }
+        var ruleOfBus: EventStory.RulePart?
+        if case .bus? = queue.keptOrigin { ruleOfBus = rule }
         // Every account and region has a kept queue of this name.
-        let command: String = "busbar dlq redrive \(letter.queue)" + (ruleARN == nil ? "" : " --rule \(rule.name)")
-        let others: String = ruleARN == nil ? "of the queue" : "of the rule"
-        cause.guidance =
-            "\(prose: cause.guidance.sentence) Then send it there, with the other letters \(others): \(command: command)"
-        return cause.offering(.redrive, letter.queue, rule: ruleARN)
+        return cause.offeringToRedrive(letter, from: letter.queue, of: ruleOfBus, arrival)
     }
 }

@@ -151,7 +151,7 @@ extension StoryCause {
         ).offering(.enableRule, arrival.arn(of: rule)).offering(.sendAgain, arrival.busARN)
     }
 
-    /// No rule wanted the event. The rule with a value that is nearly right is the most probable one, then one of another bus.
+    /// No rule wanted the event. The nearest miss is the most probable rule if a value is nearly right, then one of another bus.
     private func unwanted(_ arrival: EventStory.Arrival) -> Cause {
         let bus = name(of: arrival.bus)
         let rules = arrival.rules.filter { !$0.isManaged && $0.outcome == .unmatched }
@@ -163,7 +163,7 @@ extension StoryCause {
                 arrival.busARN
             )
         }
-        let near = rules.first { $0.failures.contains(where: Spelling.isMistake) }
+        let near = rules.prefix(1).first { $0.failures.contains(where: Spelling.isMistake) }
         if near == nil, !isForPeer, let other = ruleOfOtherBus(arrival) { return other }
         guard let rule = near ?? (rules.count == 1 ? rules.first : nil) else {
             guard !rules.isEmpty else {
@@ -174,8 +174,13 @@ extension StoryCause {
                     advice: "put the event to the bus with your rule, or make a rule."
                 ).offering(.createRule, arrival.busARN)
             }
-            let text: Prose =
+            var text: Prose =
                 "None of the \(rules.count) rules of bus \(name: bus, of: arrival.busARN) matches the event."
+            if let nearest = rules[0].nearness, nearest.satisfied > 0, nearest != rules[1].nearness,
+                let failure = rules[0].failures.first
+            {
+                text += " The nearest is rule \(rule: rules[0], of: arrival): \(failure: failure)."
+            }
             let advice: Prose =
                 "compare the event with the reason at your rule below, and correct the pattern or the event."
             return Cause(kind: .patternMismatch, text: text, advice: advice).offering(.createRule, arrival.busARN)
@@ -253,10 +258,7 @@ extension StoryCause {
                         " The event was in the dead-letter queue \(name: name, of: letter.queue), but \(end)."
                 } else {
                     cause.diagnosis += " The event is in the dead-letter queue \(name: name, of: letter.queue)."
-                    cause.guidance =
-                        "\(prose: cause.guidance.sentence) Then send it there, with the other letters of the rule: "
-                        + "\(command: "busbar dlq redrive \(name) --rule \(rule.name)")"
-                    return (0, cause.offering(.redrive, letter.queue, rule: arrival.arn(of: rule)))
+                    return (0, cause.offeringToRedrive(letter, from: name, of: rule, arrival))
                 }
             } else {
                 cause.diagnosis +=
@@ -540,36 +542,4 @@ extension StoryCause {
     }
 
     private func isQueue(_ target: EventStory.TargetPart) -> Bool { ARN(target.arn)?.service == "sqs" }
-}
-
-/// Compares words that may have a typing mistake.
-enum Spelling {
-    /// Whether the event has a value that is nearly one of those that the pattern asks for.
-    static func isMistake(_ failure: PatternExplanation.Failure) -> Bool {
-        failure.values.prefix(4).contains { value in
-            failure.alternatives.prefix(50).contains { $0.hasPrefix("\"") && isNear($0, value) }
-        }
-    }
-
-    static func isNear(_ left: String, _ right: String) -> Bool {
-        let longer = max(left.utf8.count, right.utf8.count)
-        return TextKey(left) != TextKey(right) && longer <= 64
-            && (left.lowercased() == right.lowercased() || distance(left, right) * 4 <= longer)
-    }
-
-    /// How many letters must be added, removed or replaced to get from one text to the other.
-    static func distance(_ left: String, _ right: String) -> Int {
-        let (left, right) = (Array(left.utf8.prefix(65)), Array(right.utf8.prefix(65)))
-        var row = Array(0...right.count)
-        for (index, letter) in left.enumerated() {
-            var corner = row[0]
-            row[0] = index + 1
-            for (place, other) in right.enumerated() {
-                let cost = letter == other ? corner : 1 + min(corner, row[place], row[place + 1])
-                corner = row[place + 1]
-                row[place + 1] = cost
-            }
-        }
-        return row[right.count]
-    }
 }

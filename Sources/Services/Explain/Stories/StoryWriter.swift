@@ -13,6 +13,8 @@ final class StoryWriter {
     private let viewer: PayloadViewer
     /// For comparing the event with rules. It bounds the size of their reasons too.
     private let work: WorkBudget
+    /// For ranking the rules, which must not leave fewer of them compared.
+    private let rankingWork: WorkBudget
     private let owner: WorkOwner
     /// Receives the story without its cause.
     private let completion: (EventStory) -> Void
@@ -35,6 +37,7 @@ final class StoryWriter {
         self.facts = facts
         self.viewer = viewer
         self.work = work
+        rankingWork = work.successor()
         self.owner = owner
         self.completion = completion
         story = EventStory(id: id, cause: .init(kind: .unknown, text: ""))
@@ -68,11 +71,12 @@ final class StoryWriter {
         let then = BusAddress(arn: event.bus).map { RulesThen($0, at: event.at, facts.ruleChanges, state) }
         if then?.isCut == true { story.notes.append("Only the first rules of \(event.bus) were looked at.") }
         var left = Set(event.targets)
+        let gauge: NearnessGauge = NearnessGauge(text, work: rankingWork)
         router.clock.inPieces((then?.rules ?? [])[...], for: owner, of: 32) { [self] rule in
             let keys = rule.targets.map(\.key).filter { left.remove($0) != nil }
             var part =
                 keys.isEmpty
-                ? compare(rule, text, isCut: isCut) : EventStory.RulePart(name: rule.name, outcome: .matched)
+                ? compare(rule, text, isCut: isCut, gauge) : EventStory.RulePart(name: rule.name, outcome: .matched)
             part.isManaged = rule.managedBy != nil
             part.targets = keys.map { target($0, of: event) }
             arrival.rules.append(part)
@@ -90,7 +94,7 @@ final class StoryWriter {
         return object
     }
 
-    private func compare(_ rule: Rule, _ event: [UInt8], isCut: Bool) -> EventStory.RulePart {
+    private func compare(_ rule: Rule, _ event: [UInt8], isCut: Bool, _ gauge: NearnessGauge) -> EventStory.RulePart {
         var part = EventStory.RulePart(name: rule.name, outcome: rule.state == .disabled ? .disabled : .unmatched)
         guard let text = rule.pattern else {
             part.reasons = ["it has no pattern; only its schedule triggers it"]
@@ -116,6 +120,7 @@ final class StoryWriter {
         } else {
             // A field that a truncated excerpt lacks may have been in the event.
             part.failures = explanation.failures.filter { !isCut || !$0.values.isEmpty }
+            part.nearness = gauge.nearness(of: explanation.pattern)
             part.reasons = part.failures.map(\.description) + explanation.remarks
             if isCut { part.reasons.append("the history has only the beginning of what the rules read of the event") }
         }
@@ -199,7 +204,10 @@ final class StoryWriter {
             arrival.rules = [EventStory.RulePart(name: "", outcome: .matched, targets: [part])]
             return arrival
         }
-        for index in story.arrivals.indices { story.arrivals[index].id = story.id }
+        for index in story.arrivals.indices {
+            story.arrivals[index].id = story.id
+            story.arrivals[index].rankRules()
+        }
         completion(story)
     }
 }
