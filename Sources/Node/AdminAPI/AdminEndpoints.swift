@@ -97,7 +97,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         routes.serve(\.livez) { $1.send(AdminResponse.text(200, "ok\n")) }
         routes.serve(\.readyz) { [unowned self] in $1.send(readiness) }
         routes.serve(\.metrics) { [unowned self] in sendMetrics($1) }
-        routes.serve(\.quotas) { $1.send(router.ledger.report(on: router.catalog.state.accounts)) }
+        routes.serve(\.quotas) { $1.send(router.ledger.report(on: router.catalog.state.accounts, only: $0.accounts)) }
         routes.serve(\.certificates) { [unowned self] in $1.send(CertificateReport.json(certificates)) }
         routes.serve(\.map) { [unowned self] filter, reply in map(filter) { reply.send($0) } }
         routes.serve(\.offsite) { [unowned self] _, reply in

@@ -2,11 +2,9 @@ import Accounting
 import EventModel
 
 extension AccountLedger {
-    private static let maximumReported: Int = 200
-
     /// The response to `GET /quotas`: the accounts that were refused most often or store the most, with usage and limits.
-    func report(on hosted: Set<AccountID>) -> JSONObject {
-        let ranked = accounts.filter { hosted.contains($0.account) }
+    func report(on hosted: Set<AccountID>, only chosen: Set<AccountID>?) -> JSONObject {
+        let ranked = accounts.filter { hosted.contains($0.account) && chosen?.contains($0.account) != false }
             .map { (usage: $0, refusals: $0.refusals.values.reduce(0, +)) }
             .sorted {
                 ($1.refusals, $1.usage.storedBytes, $0.usage.account) < (
@@ -14,7 +12,9 @@ extension AccountLedger {
                 )
             }
         return [
-            "accounts": .array(ranked.prefix(Self.maximumReported).map { $0.usage.json(cost(of: $0.usage.account)) }),
+            "accounts": .array(
+                ranked.prefix(QuotaReportInput.maximumAccounts).map { $0.usage.json(cost(of: $0.usage.account)) }
+            ),
             "hosted": .integer(hosted.count),
         ]
     }

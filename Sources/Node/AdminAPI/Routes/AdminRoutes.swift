@@ -18,7 +18,7 @@ package struct AdminRoutes: Sendable {
     package let quorum: Page<QuorumView> =
         .init("GET /quorum", .viewer, audit: .never, summary: "Tell who leads, and which members the cell can count on")
     let openAPI: Page<JSONObject> = .init("GET /openapi.json", .viewer, audit: .never, summary: "Get this document")
-    let quotas: Page<JSONObject> =
+    let quotas: Route<QuotaReportInput, JSONObject> =
         .init("GET /quotas", .viewer, audit: .never, summary: "Get the usage and limits of the accounts")
     let certificates: Page<JSONObject> =
         .init("GET /certificates", .viewer, audit: .never, summary: "Describe the certificates of the listeners")
