@@ -13,6 +13,9 @@ static const busbar_console_file files[] = {
     BEGIN("api/client.js")
 #embed "web/api/client.js"
     END
+    BEGIN("api/health.js")
+#embed "web/api/health.js"
+    END
     BEGIN("api/http.js")
 #embed "web/api/http.js"
     END
@@ -30,6 +33,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("api/signing.js")
 #embed "web/api/signing.js"
+    END
+    BEGIN("api/whole-events.js")
+#embed "web/api/whole-events.js"
     END
     BEGIN("app.js")
 #embed "web/app.js"
@@ -82,11 +88,23 @@ static const busbar_console_file files[] = {
     BEGIN("pages/functions.js")
 #embed "web/pages/functions.js"
     END
+    BEGIN("pages/health.js")
+#embed "web/pages/health.js"
+    END
+    BEGIN("pages/history.js")
+#embed "web/pages/history.js"
+    END
+    BEGIN("pages/letter-list.js")
+#embed "web/pages/letter-list.js"
+    END
     BEGIN("pages/map.js")
 #embed "web/pages/map.js"
     END
     BEGIN("pages/mqtt-destinations.js")
 #embed "web/pages/mqtt-destinations.js"
+    END
+    BEGIN("pages/notices.js")
+#embed "web/pages/notices.js"
     END
     BEGIN("pages/operator.js")
 #embed "web/pages/operator.js"
@@ -193,6 +211,9 @@ static const busbar_console_file files[] = {
     BEGIN("subscriptions/grants.js")
 #embed "web/subscriptions/grants.js"
     END
+    BEGIN("subscriptions/notices.js")
+#embed "web/subscriptions/notices.js"
+    END
     BEGIN("subscriptions/parts.js")
 #embed "web/subscriptions/parts.js"
     END
@@ -241,6 +262,9 @@ static const busbar_console_file files[] = {
     BEGIN("ui/forms.js")
 #embed "web/ui/forms.js"
     END
+    BEGIN("ui/health.js")
+#embed "web/ui/health.js"
+    END
     BEGIN("ui/icons.js")
 #embed "web/ui/icons.js"
     END
@@ -256,11 +280,17 @@ static const busbar_console_file files[] = {
     BEGIN("ui/parameters.js")
 #embed "web/ui/parameters.js"
     END
+    BEGIN("ui/period.js")
+#embed "web/ui/period.js"
+    END
     BEGIN("ui/resources.js")
 #embed "web/ui/resources.js"
     END
     BEGIN("ui/role-picker.js")
 #embed "web/ui/role-picker.js"
+    END
+    BEGIN("ui/search.js")
+#embed "web/ui/search.js"
     END
     BEGIN("ui/shell.js")
 #embed "web/ui/shell.js"

@@ -1,4 +1,5 @@
 // The URL of each page, and the sections of the navigation.
+
 import { archivePage, archivesPage } from "./pages/archives.js";
 import { busesPage, busPage } from "./pages/buses.js";
 import { clusterPage } from "./pages/cluster.js";
@@ -7,6 +8,8 @@ import { deadLetterQueuesPage, deadLettersPage } from "./pages/dead-letters.js";
 import { destinationPage, destinationsPage } from "./pages/destinations.js";
 import { eventsPage } from "./pages/events.js";
 import { functionPage, functionsPage } from "./pages/functions.js";
+import { healthPage } from "./pages/health.js";
+import { historyPage } from "./pages/history.js";
 import { mqttDestinationPage, mqttDestinationsPage } from "./pages/mqtt-destinations.js";
 import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
 import { overviewPage } from "./pages/overview.js";
@@ -17,7 +20,7 @@ import { rulePage } from "./pages/rule.js";
 import { scheduleGroupPage, schedulePage, schedulesPage } from "./pages/schedules.js";
 import { searchPage } from "./pages/search.js";
 import { sourcePage, sourcesPage } from "./pages/sources.js";
-import { subscriptionsPage } from "./pages/subscriptions.js";
+import { subscriptionPage, subscriptionsPage } from "./pages/subscriptions.js";
 import { timelinePage } from "./pages/timeline.js";
 import { usagePage } from "./pages/usage.js";
 
@@ -25,7 +28,9 @@ import { usagePage } from "./pages/usage.js";
 export const sections = {
   tenant: [
     { title: "Overview", icon: "map", pages: { "": overviewPage } },
+    { title: "Health", icon: "good", pages: { health: healthPage } },
     { title: "Events", icon: "pulse", pages: { events: eventsPage, "events/*": timelinePage, search: searchPage } },
+    { title: "Past events", icon: "history", pages: { history: historyPage } },
     {
       title: "Dead letters",
       icon: "letter",
@@ -43,7 +48,11 @@ export const sections = {
       icon: "bus",
       pages: { buses: busesPage, "buses/*": busPage, "buses/*/new-rule": rulePage, "buses/*/rules/*": rulePage },
     },
-    { title: "Subscriptions", icon: "rule", pages: { subscriptions: subscriptionsPage } },
+    {
+      title: "Subscriptions",
+      icon: "rule",
+      pages: { subscriptions: subscriptionsPage, "subscriptions/*": subscriptionPage },
+    },
     { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage, "pipes/*": pipePage } },
     { title: "Archives", icon: "archive", pages: { archives: archivesPage, "archives/*": archivePage } },
     { group: "Deliver", title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },

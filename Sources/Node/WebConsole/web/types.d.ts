@@ -74,6 +74,32 @@ interface Problem {
   error?: string;
   failures?: number;
   failedAt?: number;
+  health?: HealthRecord;
+}
+
+/** A target that is not fine, as ListTargetHealth describes it. */
+interface HealthRecord {
+  kind: string;
+  rule: string;
+  id?: string;
+  target: string;
+  state: string;
+  since?: number;
+  failure?: { code?: string; message?: string; time?: number; count?: number };
+  waiting: number;
+  oldest?: number;
+  former?: { target: string; waiting: number }[];
+  letters?: { queue: string; count: number; oldest?: number; expires?: number }[];
+  discarded?: number;
+  pendingNotices?: string[];
+  /** Only in the operator's view. */
+  account?: string;
+}
+
+interface Health {
+  records: HealthRecord[];
+  /** Why a target without a record may not be fine. */
+  gap?: string;
 }
 
 interface MapBus extends Workload {
@@ -107,6 +133,7 @@ interface TenantMap {
   problems: Problem[];
   paused: { resource: string; key: string; reason: string }[];
   hasMoreProblems: boolean;
+  keptLetters?: number;
   pollers?: Fields[];
   usage?: Usage;
 }

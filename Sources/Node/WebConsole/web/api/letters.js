@@ -1,6 +1,30 @@
 // Goes through the dead letters of a queue, a page at a time, and adds up the pages.
 import { call } from "./client.js";
 
+/** @type {Record<string, string>} */
+const ofSubscription = {
+  GetDeadLetterCauses: "GetSubscriptionLetterCauses",
+  PeekDeadLetters: "PeekSubscriptionLetters",
+  TestRedrive: "TestSubscriptionRedrive",
+  RedriveDeadLetters: "RedriveSubscriptionLetters",
+};
+
+/**
+ * The letters of a subscription lie with the owner of the bus, and the ARN of its rule stands for their queue.
+ * @param {string} queue
+ */
+export const isSubscription = (queue) => /^arn:[^:]*:events:/.test(queue);
+
+/**
+ * @param {string} operation One for a queue. A subscription's letters cannot be purged or sent elsewhere.
+ * @param {Fields} fields
+ */
+export function callLetters(operation, fields) {
+  const { queue, ...rest } = fields;
+  if (!isSubscription(queue)) return call("inspect", operation, fields);
+  return call("inspect", ofSubscription[operation], { ...rest, rule: queue }, undefined, queue.split(":")[3]);
+}
+
 export class LetterWalk {
   /**
    * @param {string} operation
@@ -37,7 +61,7 @@ export class LetterWalk {
    */
   async run(signal, onPage, pages = Infinity) {
     for (let page = 0; page < pages && !this.isComplete && !signal.aborted; page++) {
-      this.add(await call("inspect", this.operation, this.input));
+      this.add(await callLetters(this.operation, this.input));
       onPage();
       if (this.wait) await new Promise((resolve) => setTimeout(resolve, 250));
     }

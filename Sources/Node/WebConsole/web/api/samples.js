@@ -58,6 +58,18 @@ export async function findSample(bus, id) {
 }
 
 /**
+ * @param {string} text
+ * @param {string} id
+ * @param {string} [time]
+ */
+function excerptSample(text, id, time) {
+  const recorded = parseObject(text);
+  const missing = Object.entries({ id, time }).filter(([name, value]) => value && !recorded[name]);
+  const added = missing.map(([name, value]) => `"${name}":${JSON.stringify(value)},`).join("");
+  return toSample(`{${added}${text.slice(1)}`, "excerpt");
+}
+
+/**
  * The event of an arrival in a story.
  * @param {Fields} story
  * @param {number} index
@@ -68,9 +80,7 @@ export function sampleOf({ id, buses, excerpts }, index) {
   if (known) return known;
   // The history has no excerpt for a bus with a KMS key.
   if (!arrival?.event.source) return undefined;
-  const missing = Object.entries({ id, time: arrival.time }).filter(([name, value]) => value && !arrival.event[name]);
-  const added = missing.map(([name, value]) => `"${name}":${JSON.stringify(value)},`).join("");
-  return toSample(`{${added}${excerpts[index].slice(1)}`, "excerpt");
+  return excerptSample(excerpts[index], id, arrival.time);
 }
 
 /**
@@ -102,6 +112,22 @@ export function tail(bus, signal, pattern) {
 }
 
 /**
+ * The excerpts of the latest events of a bus, those of a rule first.
+ * @param {string} bus
+ * @param {string} [rule]
+ */
+export async function sampleHistory(bus, rule) {
+  const filters = rule ? [{ bus, rule }, { bus }] : [{ bus }];
+  const pages = await Promise.all(filters.map((filter) => call("inspect", "ListEvents", { ...filter, limit: 20 })));
+  /** @type {Map<string, Fields>} */
+  const rows = new Map(pages.flatMap((page) => page.events).map((row) => [row.reference, row]));
+  // The history has no excerpt for a bus with a KMS key.
+  return [...rows.values()]
+    .filter((row) => row.source && row.excerpt)
+    .map((row) => excerptSample(row.excerpt, row.id ?? row.reference, new Date(row.time).toISOString()));
+}
+
+/**
  * Reads recent events, and looks further back while there are few.
  * @param {string} archive
  */
@@ -114,6 +140,22 @@ export async function sampleArchive(archive) {
     if (events.length >= 20) break;
   }
   return events.map((text) => toSample(text, "archived"));
+}
+
+/**
+ * The excerpts that stand for no known event. Most have no ID, so their source, type and second must do.
+ * @param {Sample[]} excerpts
+ * @param {Sample[]} known
+ */
+export function withoutKnown(excerpts, known) {
+  /** @param {Sample} sample */
+  const key = ({ fields }) => JSON.stringify([fields.source, fields["detail-type"], String(fields.time).slice(0, 19)]);
+  const keys = known.filter(({ origin }) => origin !== "pasted").map(key);
+  return excerpts.filter((excerpt) => {
+    const index = keys.indexOf(key(excerpt));
+    if (index >= 0) keys.splice(index, 1);
+    return index < 0 && !known.some(({ id }) => id === excerpt.id);
+  });
 }
 
 /**

@@ -91,8 +91,9 @@ const readers = (archive, view) => [
 /** @param {View} view */
 const archiveList = (view) =>
   listCard("Archives", view, {
-    async load({ prefix, after }) {
-      const page = await call("events", "ListArchives", { NamePrefix: prefix, NextToken: after, Limit: pageSize });
+    nameOf: (row) => row.ArchiveName,
+    async load({ prefix, after, limit }) {
+      const page = await call("events", "ListArchives", { NamePrefix: prefix, NextToken: after, Limit: limit });
       return [page.Archives, page.NextToken];
     },
     columns: [

@@ -3,10 +3,10 @@ import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { relative } from "../ui/format.js";
 import { eventsCall, field, input, required } from "../ui/forms.js";
-import { lazy } from "../ui/live.js";
+import { aboutAll, aboutBus, healthPart, healthState } from "../ui/health.js";
 import { href, resource } from "../ui/names.js";
-import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
-import { badge, button, card, empty, heading, link, muted } from "../ui/widgets.js";
+import { listCard } from "../ui/resources.js";
+import { badge, button, heading, link, muted } from "../ui/widgets.js";
 import { policyCard } from "./policy.js";
 import { sharingCard } from "./sharing.js";
 import { allowedCard, subscribersCard } from "./subscribers.js";
@@ -32,16 +32,20 @@ export const createBus = (proposed, done) =>
 
 /** @param {View} view */
 export async function busesPage(view) {
-  const { prefix, after } = position(view);
-  const list = lazy(async () => {
-    const page = await call("events", "ListEventBuses", { NamePrefix: prefix, NextToken: after, Limit: pageSize });
-    const rows = table(page.EventBuses, [
+  const list = listCard("Buses", view, {
+    async load({ prefix, after, limit }) {
+      const page = await call("events", "ListEventBuses", { NamePrefix: prefix, NextToken: after, Limit: limit });
+      return [page.EventBuses, page.NextToken];
+    },
+    scope: (bus) => aboutBus(bus.Arn),
+    columns: [
       { title: "Name", cell: (bus) => resource(bus.Arn) },
+      { title: "Health", cell: (bus) => healthState(bus.health) },
       { title: "Description", cell: (bus) => muted(bus.Description ?? "–") },
       { title: "Access", cell: (bus) => (bus.Policy ? badge("info", "By policy") : badge("plain", "This account")) },
       { title: "Created", isNumber: true, cell: (bus) => relative(bus.CreationTime * 1000) },
-    ]);
-    return [rows ?? empty("No buses found", "No name begins like this."), pager(view, page.NextToken)];
+    ],
+    none: { title: "No buses found", text: "There are none on this page." },
   });
   return [
     heading(
@@ -49,7 +53,8 @@ export async function busesPage(view) {
       "A bus accepts events. Its rules send them to targets.",
       button("Create bus", () => createBus(), "primary"),
     ),
-    card("Buses", list, prefixFilter(view)),
+    healthPart(view.signal, aboutAll("Rule")),
+    list,
   ];
 }
 
@@ -57,22 +62,28 @@ export async function busesPage(view) {
  * @param {View} view
  * @param {string} bus
  */
-async function ruleList(view, bus) {
-  const { prefix, after } = position(view);
-  const page = await call("events", "ListRules", {
-    EventBusName: bus,
-    NamePrefix: prefix,
-    NextToken: after,
-    Limit: pageSize,
+const ruleList = (view, bus) =>
+  listCard("Rules", view, {
+    async load({ prefix, after, limit }) {
+      const page = await call("events", "ListRules", {
+        EventBusName: bus,
+        NamePrefix: prefix,
+        NextToken: after,
+        Limit: limit,
+      });
+      return [page.Rules, page.NextToken];
+    },
+    scope: (rule) => (record) => record.rule === rule.Arn,
+    columns: [
+      { title: "Name", cell: (rule) => [resource(rule.Arn), h("small", "muted clamp", rule.Description)] },
+      {
+        title: "State",
+        cell: (rule) => healthState(rule.health, rule.ManagedBy ? badge("info", "Managed") : stateBadge(rule.State)),
+      },
+      { title: "Matches", cell: (rule) => h("code", "muted clamp", rule.EventPattern ?? rule.ScheduleExpression) },
+    ],
+    none: { title: "No rules", text: "Without a rule, the events of this bus go nowhere." },
   });
-  const rows = table(page.Rules, [
-    { title: "Name", cell: (rule) => [resource(rule.Arn), h("small", "muted clamp", rule.Description)] },
-    { title: "State", cell: (rule) => (rule.ManagedBy ? badge("info", "Managed") : stateBadge(rule.State)) },
-    { title: "Matches", cell: (rule) => h("code", "muted clamp", rule.EventPattern ?? rule.ScheduleExpression) },
-  ]);
-  const hint = prefix ? "No name begins like this." : "Without a rule, the events of this bus go nowhere.";
-  return [rows ?? empty("No rules", hint), pager(view, page.NextToken)];
-}
 
 /**
  * @param {Fields} bus
@@ -108,6 +119,7 @@ export async function busPage(view) {
   const controls = [
     link(href([], { bus: name }), "Map", "button"),
     link(href(["events"], { bus: name }), "Tail", "button"),
+    link(href(["history"], { bus: name }), "Past events", "button"),
     button("Edit", () => editBus(bus, view.reload)),
     name !== "default" &&
       destructive(
@@ -120,11 +132,8 @@ export async function busPage(view) {
   ];
   return [
     heading(name, bus.Description || bus.Arn, controls, link("#/buses", "Buses")),
-    card(
-      "Rules",
-      lazy(() => ruleList(view, name)),
-      prefixFilter(view),
-    ),
+    healthPart(view.signal, aboutBus(bus.Arn)),
+    ruleList(view, name),
     sharingCard(bus, view.reload),
     allowedCard(bus, view.reload),
     subscribersCard(name),

@@ -105,8 +105,7 @@ export async function clusterPage({ signal }) {
     signal,
     async () => {
       const overview = await admin("/overview", {});
-      const account = { title: "Account", cell: (/** @type {Problem} */ row) => row.account };
-      return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets, [account])];
+      return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets)];
     },
     ratePauses,
   );

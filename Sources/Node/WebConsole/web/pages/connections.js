@@ -3,11 +3,11 @@ import { destructive } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { relative, sentence } from "../ui/format.js";
 import { eventsCall } from "../ui/forms.js";
+import { aboutAll, healthPart } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { href, resource } from "../ui/names.js";
 import { fromLists, parameterText } from "../ui/parameters.js";
 import { listCard } from "../ui/resources.js";
-import { pageSize } from "../ui/table.js";
 import { badge, button, card, facts, heading, link, padded } from "../ui/widgets.js";
 import { authorizationOf, authorizations, editConnection } from "./connection-form.js";
 import { destinationsHeading, pauseDeliveries, pausedBadge, pausedNotice } from "./destination-parts.js";
@@ -33,9 +33,10 @@ export async function connectionsPage(view) {
     );
   return [
     destinationsHeading("connections", "A connection has the credentials for one or more webhooks.", create()),
+    healthPart(view.signal, aboutAll("Webhook")),
     listCard("Connections", view, {
-      async load({ prefix, after }) {
-        const page = await call("events", "ListConnections", { NamePrefix: prefix, NextToken: after, Limit: pageSize });
+      async load({ prefix, after, limit }) {
+        const page = await call("events", "ListConnections", { NamePrefix: prefix, NextToken: after, Limit: limit });
         return [page.Connections, page.NextToken];
       },
       columns: [

@@ -1,19 +1,21 @@
 import { call } from "../api/client.js";
-import { parseObject } from "../api/http.js";
-import { LetterWalk } from "../api/letters.js";
-import { code } from "../ui/code.js";
+import { readHealth } from "../api/health.js";
+import { isSubscription, LetterWalk } from "../api/letters.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { bytes, count, duration, number, relative } from "../ui/format.js";
+import { field, form, input } from "../ui/forms.js";
+import { healthPart } from "../ui/health.js";
 import { lazy } from "../ui/live.js";
-import { describe, href, resource, ruleOf } from "../ui/names.js";
-import { pager, pageSize, position, table } from "../ui/table.js";
+import { describe, here, href, resource, subscriptionUrl } from "../ui/names.js";
+import { periodIn, periodInput, periodOf } from "../ui/period.js";
+import { isFound, searchBox, slice } from "../ui/search.js";
+import { pageSize, table } from "../ui/table.js";
 import {
   actions,
   badge,
   button,
   card,
-  disclosure,
   empty,
   facts,
   failure,
@@ -23,15 +25,12 @@ import {
   muted,
   padded,
 } from "../ui/widgets.js";
-import { queueCharts, queueTable } from "./queues.js";
-import { redriveDialog, sendDialog } from "./redrive.js";
-import { makeRuleButton } from "./rule-fields.js";
+import { letterList, originOf } from "./letter-list.js";
+import { queueCharts, sizeColumns } from "./queues.js";
+import { purgeDialog, redriveDialog, sendDialog } from "./redrive.js";
 
 /** Counting reads each letter, so a long queue is counted only on request. */
 const pagesCountedAtOnce = 5;
-
-/** @param {string} arn */
-const originOf = (arn) => (describe(arn).kind === "Function" ? "Asynchronous invocation" : resource(arn));
 
 /** @type {Record<string, string>} */
 const reasonsNotToKeep = {
@@ -65,19 +64,48 @@ async function keeping({ reload }) {
   );
 }
 
+/**
+ * The letters of the account's subscriptions, as one queue for each.
+ * @param {Health} health
+ */
+function subscriptionQueues({ records }) {
+  /** @type {Map<string, QueueSize>} */
+  const found = new Map();
+  for (const { queue, count, oldest } of records.flatMap(({ letters = [] }) => letters)) {
+    if (!isSubscription(queue)) continue;
+    const { messages = 0, oldest: earlier = oldest } = found.get(queue) ?? {};
+    found.set(queue, { queue, messages: messages + count, oldest: earlier && Math.min(earlier, oldest ?? earlier) });
+  }
+  return [...found.values()];
+}
+
+/** @param {Fields} row */
+function queueName({ queue }) {
+  const { name, account } = describe(queue);
+  if (!isSubscription(queue)) return link(href(["dead-letters", name]), name);
+  return [link(href(["dead-letters", queue]), name), h("small", "muted clamp", `Subscription to a bus of ${account}`)];
+}
+
 /** @param {View} view */
 export async function deadLetterQueuesPage(view) {
   const list = lazy(async () => {
-    /** @type {{ queues: QueueSize[], keptQueues?: QueueSize[], isCut: boolean, isKeptCut?: boolean }} */
-    const { queues, keptQueues = [], isCut, isKeptCut } = await call("inspect", "ListDeadLetterQueues");
-    queues.push(...keptQueues);
-    queues.sort((left, right) => (right.messages ?? 0) - (left.messages ?? 0));
-    const end = (Number(position(view).after) || 0) + pageSize;
+    /** @type {[{ queues: QueueSize[], keptQueues?: QueueSize[], isCut: boolean, isKeptCut?: boolean }, Health]} */
+    const [{ queues, keptQueues = [], isCut, isKeptCut }, health] = await Promise.all([
+      call("inspect", "ListDeadLetterQueues"),
+      readHealth(),
+    ]);
+    const all = [...queues, ...keptQueues, ...subscriptionQueues(health)];
+    const found = all.filter(({ queue }) => isFound(view, describe(queue).name));
+    found.sort((left, right) => (right.messages ?? 0) - (left.messages ?? 0));
+    const { rows, footer } = slice(view, found);
+    const none =
+      all.length > 0
+        ? empty("Nothing found", "No name contains this.")
+        : empty("No dead-letter queues", "No target has one, and there are no kept letters that you may read.");
     return [
-      queueTable(queues.slice(end - pageSize, end), "dead-letters") ??
-        empty("No dead-letter queues", "No target has one, and there are no kept letters that you may read."),
+      table(rows, [{ title: "Name", cell: queueName }, ...sizeColumns]) ?? none,
       (isCut || isKeptCut) && h("footer", "muted", "There are more queues than can be listed."),
-      pager(view, end < queues.length ? String(end) : undefined),
+      footer,
     ];
   });
   return [
@@ -86,7 +114,8 @@ export async function deadLetterQueuesPage(view) {
       "Events that could not be delivered. Fix the cause, then redrive them.",
       button("Refresh", view.reload),
     ),
-    card("Dead-letter queues", list),
+    healthPart(view.signal, ({ letters, discarded }) => letters?.length || discarded),
+    card("Dead-letter queues", list, searchBox(view)),
     card(
       "Letters that no dead-letter queue takes",
       lazy(() => keeping(view)),
@@ -95,11 +124,12 @@ export async function deadLetterQueuesPage(view) {
 }
 
 /**
- * @param {string} queue
+ * @param {Fields} choice
  * @param {View} view
  */
-async function causes(queue, { signal, reload }) {
-  const walk = new LetterWalk("GetDeadLetterCauses", { queue });
+async function causes(choice, { signal, reload }) {
+  const walk = new LetterWalk("GetDeadLetterCauses", choice);
+  const isOwn = !isSubscription(choice.queue);
   const part = h("div", "part");
   const countAll = button("Count all", () => {
     countAll.disabled = true;
@@ -108,8 +138,8 @@ async function causes(queue, { signal, reload }) {
   /** @param {LetterGroup} group */
   const remedies = ({ reason, rule, target }) =>
     actions(
-      button("Redrive…", () => redriveDialog({ queue, reason, rule, target }, reload)),
-      button("Send…", () => sendDialog({ queue, reason, rule, target }, reload)),
+      button("Redrive…", () => redriveDialog({ ...choice, reason, target, ...(isOwn && { rule }) }, reload)),
+      isOwn && button("Send…", () => sendDialog({ ...choice, reason, rule, target }, reload)),
     );
   function show() {
     const [groups, total] = [walk.groups, walk.count()];
@@ -134,62 +164,63 @@ async function causes(queue, { signal, reload }) {
   return part;
 }
 
-/** @param {Fields} letter */
-function letterRow({ time, reason, message, rule, target, retries, event, payload, deadLetterQueueError }) {
-  const { id } = parseObject(event);
-  return disclosure(
-    [relative(time), badge("bad", reason), h("span", "grow muted", message)],
-    () => [
-      facts({
-        Error: message,
-        "Dead-letter queue": deadLetterQueueError,
-        Rule: originOf(rule),
-        Target: target,
-        Retries: String(retries ?? 0),
-      }),
-      event && code(event),
-      payload && [muted("Input of the target"), code(payload)],
-      id &&
-        actions(
-          link(href(["events", id]), "Show its path", "button"),
-          makeRuleButton(event, describe(rule).kind === "Rule" ? ruleOf(rule).bus : undefined),
-        ),
-    ],
-    "row",
+/** @param {View} view */
+function filters({ query }) {
+  const rule = query.get("rule") ?? undefined;
+  const fields = h(
+    "div",
+    "filters",
+    h("div", "wide", field("Event ID", input("event", query.get("event") ?? ""))),
+    field("Failed from", periodInput(query, "from")),
+    field("To", periodInput(query, "to")),
+  );
+  const extra = [
+    String(query) && link(here({}), "Show all letters", "button quiet"),
+    rule && muted("Only those of ", originOf(rule)),
+  ];
+  return form(fields, { label: "Filter", style: "", extra }, async (values) =>
+    location.assign(here({ rule, event: values.event.trim(), ...periodOf(values) })),
   );
 }
 
 /** @param {View} view */
 export async function deadLettersPage(view) {
   const [queue] = view.params;
-  const isKept = queue.startsWith("kept:");
-  const letters = lazy(async () => {
-    const page = await call("inspect", "PeekDeadLetters", { queue, after: position(view).after, limit: 10 });
-    const isLast =
-      page.isLast || (await call("inspect", "PeekDeadLetters", { queue, after: page.cursor, limit: 1 })).isLast;
-    return [
-      h("div", "rows", page.letters?.map(letterRow)),
-      empty("No letters", "There are none on this page."),
-      pager(view, isLast ? undefined : page.cursor),
-    ];
-  });
+  const isOwn = !isSubscription(queue);
+  const isQueue = isOwn && !queue.startsWith("kept:");
+  const [rule, event] = ["rule", "event"].map((name) => view.query.get(name) || undefined);
+  const filter = { rule: isOwn ? rule : undefined, eventIds: event && [event], ...periodIn(view.query) };
+  const choice = { queue, ...filter };
+  const which = Object.values(filter).some((value) => value !== undefined) ? "these" : "all";
   const controls = [
-    !isKept && link(href(["queues", queue]), "Open queue", "button"),
-    button("Send elsewhere…", () => sendDialog({ queue }, view.reload)),
-    button("Redrive all…", () => redriveDialog({ queue }, view.reload), "primary"),
+    isQueue && link(href(["queues", queue]), "Open queue", "button"),
+    !isOwn && link(subscriptionUrl(queue), "Open subscription", "button"),
+    isOwn && button("Send elsewhere…", () => sendDialog(choice, view.reload)),
+    isOwn && button(`Purge ${which}…`, () => purgeDialog(choice, view.reload), "caution"),
+    button(`Redrive ${which}…`, () => redriveDialog(choice, view.reload), "primary"),
   ];
+  /** @type {import("../ui/health.js").Scope} */
+  const isHere = (record) =>
+    (!rule || record.rule === rule) &&
+    record.letters?.some((one) =>
+      isOwn ? !isSubscription(one.queue) && describe(one.queue).name === queue : one.queue === queue,
+    );
+  const { name, account } = describe(queue);
+  const subtitle = isOwn
+    ? "A redrive sends each letter to its own target again."
+    : `Events that did not get from the bus of ${account} to your account. A redrive sends them again.`;
   return [
-    heading(
-      queue,
-      "A redrive sends each letter to its own target again.",
-      controls,
-      link("#/dead-letters", "Dead letters"),
-    ),
+    heading(isOwn ? queue : `Subscription ${name}`, subtitle, controls, link("#/dead-letters", "Dead letters")),
+    healthPart(view.signal, isHere),
+    h("section", "card", padded(filters(view))),
     card(
       "By cause",
-      lazy(() => causes(queue, view)),
+      lazy(() => causes(choice, view)),
     ),
-    !isKept && queueCharts(queue, view),
-    card("Letters", letters),
+    card(
+      "Letters",
+      lazy(() => letterList(choice, view)),
+    ),
+    isQueue && queueCharts(queue, view),
   ];
 }

@@ -1,15 +1,17 @@
 // API destinations: the URLs of webhooks.
+
 import { listConnections } from "../api/catalog.js";
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { choice } from "../ui/choice.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { count, relative } from "../ui/format.js";
 import { eventsCall, field, input, pair, required, select } from "../ui/forms.js";
+import { about, aboutAll, healthPart, healthState } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
-import { pageSize } from "../ui/table.js";
 import { badge, button, card, facts, heading, link, padded } from "../ui/widgets.js";
 import { editConnection } from "./connection-form.js";
 import { destinationsHeading, pauseDeliveries, pausedBadge, pausedNotice } from "./destination-parts.js";
@@ -18,11 +20,18 @@ import { settingsCard } from "./destination-settings.js";
 const methods = ["POST", "PUT", "PATCH", "GET", "DELETE", "HEAD", "OPTIONS"];
 
 /** @param {Fields} destination */
-function state({ ApiDestinationState, Paused }) {
+function ownState({ ApiDestinationState, Paused }) {
   if (Paused) return pausedBadge();
-  if (ApiDestinationState === "ACTIVE") return badge("good", "Active");
-  return [badge("warn", "Inactive"), h("small", "muted clamp", "Its connection is paused, not authorized or deleted.")];
+  return ApiDestinationState === "ACTIVE" ? badge("good", "Active") : badge("warn", "Inactive");
 }
+
+/** @param {Fields} destination With its `health`. */
+const state = (destination) => [
+  healthState(destination.health, ownState(destination)),
+  !destination.Paused &&
+    destination.ApiDestinationState !== "ACTIVE" &&
+    h("small", "muted clamp", "Its connection is paused, not authorized or deleted."),
+];
 
 /** @param {Fields} destination */
 const endpoint = ({ HttpMethod, InvocationEndpoint }) => h("code", "", `${HttpMethod} ${InvocationEndpoint}`);
@@ -90,11 +99,12 @@ const createButton = (ConnectionArn) =>
  */
 export const destinationList = (view, ConnectionArn) =>
   listCard("Webhooks", view, {
-    async load({ prefix, after }) {
-      const filter = { ConnectionArn, NamePrefix: prefix, NextToken: after, Limit: pageSize };
+    async load({ prefix, after, limit }) {
+      const filter = { ConnectionArn, NamePrefix: prefix, NextToken: after, Limit: limit };
       const page = await call("events", "ListApiDestinations", filter);
       return [page.ApiDestinations, page.NextToken];
     },
+    scope: (row) => about(row.ApiDestinationArn),
     columns: [
       { title: "Name", cell: (row) => resource(row.ApiDestinationArn) },
       { title: "State", cell: state },
@@ -111,6 +121,7 @@ export const destinationList = (view, ConnectionArn) =>
 /** @param {View} view */
 export const destinationsPage = async (view) => [
   destinationsHeading("destinations", "A webhook, or API destination, is a URL that receives events.", createButton()),
+  healthPart(view.signal, aboutAll("Webhook")),
   destinationList(view),
 ];
 
@@ -119,7 +130,9 @@ export async function destinationPage(view) {
   const [Name] = view.params;
   const read = () => call("events", "DescribeApiDestination", { Name });
   let destination = await read();
+  const scope = about(destination.ApiDestinationArn);
   const controls = [
+    link(href(["history"], { target: destination.ApiDestinationArn }), "Past events", "button"),
     button("Edit", () => editDestination(destination, view.reload)),
     pauseDeliveries("ApiDestination", destination, view.reload),
     destructive(
@@ -130,10 +143,11 @@ export async function destinationPage(view) {
     ),
   ];
   const details = async () => {
-    destination = await read();
+    const [present, health] = await Promise.all([read(), readHealth()]);
+    destination = present;
     return padded(
       facts({
-        State: state(destination),
+        State: state({ ...destination, health: narrow(health, scope) }),
         Request: endpoint(destination),
         Connection: resource(destination.ConnectionArn),
         Rate: `At most ${count(destination.InvocationRateLimitPerSecond, "request")} a second`,
@@ -145,6 +159,7 @@ export async function destinationPage(view) {
   return [
     heading(Name, destination.Description || "API destination", controls, link("#/destinations", "Webhooks")),
     destination.Paused && pausedNotice(),
+    healthPart(view.signal, scope),
     card("Details", live(view.signal, details), link("#/buses", "Add it to a rule as a target")),
     settingsCard(Name, view),
   ];

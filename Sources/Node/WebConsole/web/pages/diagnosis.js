@@ -18,7 +18,7 @@ import { redriveDialog } from "./redrive.js";
 import { makeRule } from "./rule-fields.js";
 
 /** @typedef {{ kind: string, text: string, arn?: string }} Part */
-/** @typedef {{ action: string, resource: string, rule?: string, target?: string }} Remedy */
+/** @typedef {{ action: string, resource: string, rule?: string, target?: string, selection?: Fields }} Remedy */
 
 /**
  * @param {Part[]} parts
@@ -139,9 +139,9 @@ async function acceptSource(Name, done) {
  * @param {Remedy} remedy
  * @param {Fields} story
  * @param {() => void} reload
- * @returns {[string, string | ((done: () => void) => unknown)] | undefined} Nothing for an action of a later release.
+ * @returns {[string, string | ((done: () => void) => unknown)] | undefined} Nothing for an action of a later release, or one that lacks the whole event.
  */
-function step({ action, resource, rule = "", target }, story, reload) {
+function step({ action, resource, rule = "", target, selection }, story, reload) {
   const { id: event, buses } = story;
   const { name } = describe(resource);
   const place = Math.max(
@@ -161,7 +161,7 @@ function step({ action, resource, rule = "", target }, story, reload) {
     createBus: ["Create the bus", (done) => createBus(name, done)],
     acceptSource: ["Accept the source", (done) => acceptSource(name, done)],
     createRule: ["Make a rule", createRule],
-    sendAgain: [
+    sendAgain: story.wholeEvents[place] && [
       from === name ? "Send the event again" : "Send it to that bus",
       href(["events"], { bus: name, again: event, from: from === name ? undefined : from }),
     ],
@@ -174,7 +174,10 @@ function step({ action, resource, rule = "", target }, story, reload) {
       "Allow the rule",
       (done) => (resource.split(":")[2] === "sqs" ? allowOnQueue : allowOnFunction)(resource, rule, done),
     ],
-    redrive: ["Redrive…", () => redriveDialog({ queue: name, ...(rule && { rule }) }, reload)],
+    // A leader of an earlier release cannot select the letter of one event.
+    redrive: selection
+      ? ["Redrive…", () => redriveDialog({ queue: name, ...(rule && { rule }), ...selection }, reload)]
+      : ["Show the letters", href(["dead-letters", name], { rule })],
     moveBack: [
       "Move the messages back",
       (done) => ask("Move messages", "All messages of the dead-letter queue return to their sources.", move, done),

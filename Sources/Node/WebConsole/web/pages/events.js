@@ -1,12 +1,14 @@
 // Sends a test event, tails a bus, and finds an event by its ID.
+
 import { call } from "../api/client.js";
-import { findSample, maximumSamples, remember, samples, tail, toSample } from "../api/samples.js";
+import { maximumSamples, remember, samples, tail, toSample } from "../api/samples.js";
 import { now, tenant } from "../api/session.js";
+import { findWholeEvent } from "../api/whole-events.js";
 import { code, editor } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
 import { clock, count } from "../ui/format.js";
 import { callForm, eventsCall, field, form, input, required } from "../ui/forms.js";
-import { detailOf, parseField, pretty } from "../ui/json.js";
+import { compact, detailOf, parseField, pretty } from "../ui/json.js";
 import { lazy, repeat } from "../ui/live.js";
 import { href } from "../ui/names.js";
 import {
@@ -53,7 +55,7 @@ export const eventRow = (sample) =>
 
 /**
  * @param {string} bus
- * @param {Sample} [former] An event to send again.
+ * @param {Sample} [former] A whole event to send again.
  */
 function sendForm(bus, former) {
   const result = h("div", "part");
@@ -62,8 +64,6 @@ function sendForm(bus, former) {
   return callForm({
     label: "Send event",
     fields: [
-      former?.origin === "excerpt" &&
-        notice("info", "Check the detail", "The history keeps only the fields that rules read."),
       h(
         "div",
         "pair",
@@ -75,12 +75,16 @@ function sendForm(bus, former) {
     ],
     request({ source, type, detail }) {
       parseField("The detail", detail);
-      const entry = { EventBusName: bus, Source: source, DetailType: type, Detail: detail, Resources: resources };
+      // Indentation could take an event beyond the limit of its size.
+      const rest = former
+        ? { Detail: compact(detail), Time: Date.parse(former.fields.time) / 1000 }
+        : { Detail: detail };
+      const entry = { EventBusName: bus, Source: source, DetailType: type, Resources: resources, ...rest };
       return eventsCall("PutEvents", { Entries: [entry] });
     },
     done({ Entries: [{ EventId: id }] }, { source, type, detail }) {
       const { account, region } = tenant();
-      const time = new Date(now()).toISOString().replace(/\.\d+/, "");
+      const time = former?.fields.time ?? new Date(now()).toISOString().replace(/\.\d+/, "");
       const envelope = {
         version: "0",
         id,
@@ -187,13 +191,20 @@ export async function eventsPage({ query, signal }) {
     location.assign(href(["events", id.value.trim()])),
   );
   const send = lazy(async () => {
-    const former = again ? await findSample(query.get("from") || bus, again) : undefined;
-    const lack = again && !former && notice("warn", "Enter the event again", "The history does not have its fields.");
-    return [lack, sendForm(bus, former)];
+    const former = again ? await findWholeEvent(query.get("from") || bus, again) : undefined;
+    if (!again || former) return sendForm(bus, former);
+    const why = "Neither this tab nor an archive has the whole event. Its publisher must send it again.";
+    return notice(
+      "warn",
+      "This event cannot be sent again",
+      why,
+      link(href(["events"], { bus }), "New event", "button"),
+    );
   });
   return [
     heading("Events", "Watch a bus, send a test event, or find out what became of one.", [
       h("div", "inline", find),
+      link(href(["history"], { bus }), "Past events", "button"),
       link(href(["search"]), "Search archives", "button"),
     ]),
     busChooser(bus, pattern),

@@ -1,9 +1,11 @@
 import { call, signed } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { tenant } from "../api/session.js";
 import { canonicalQuery } from "../api/signing.js";
 import { code } from "../ui/code.js";
 import { h } from "../ui/dom.js";
 import { bytes, count, date, duration, number, relative } from "../ui/format.js";
+import { about, aboutAll, healthPart, healthState } from "../ui/health.js";
 import { lazy, live } from "../ui/live.js";
 import { href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
@@ -44,7 +46,10 @@ const modified = (version) => version.LastModified.replace("+0000", "Z");
 /** @param {View} view */
 export const functionsPage = async (view) => [
   heading("Functions", "Busbar holds their events, and workers on your hosts run them."),
+  healthPart(view.signal, aboutAll("Function")),
   listCard("Functions", view, {
+    nameOf: (row) => row.FunctionName,
+    scope: (row) => about(row.FunctionArn),
     async load({ after }) {
       const page = await lambda("functions", { Marker: after });
       return [page.Functions, page.NextMarker];
@@ -52,14 +57,18 @@ export const functionsPage = async (view) => [
     columns: [
       { title: "Name", cell: (row) => link(href(["functions", row.FunctionName]), row.FunctionName) },
       { title: "Runtime", cell: (row) => row.Runtime ?? muted("The worker's own program") },
-      { title: "State", cell: (row) => (row.StateReason ? badge("warn", "Not running") : badge("good", "Running")) },
+      {
+        title: "State",
+        cell: (row) =>
+          healthState(row.health, row.StateReason ? badge("warn", "Not running") : badge("good", "Running")),
+      },
       { title: "Changed", isNumber: true, cell: (row) => relative(modified(row)) },
     ],
     none: {
       title: "No functions",
       text: "Deploy a zip with aws lambda create-function, or start a program with busbar function run.",
     },
-    hasFilter: false,
+    hasPrefix: false,
   }),
 ];
 
@@ -99,13 +108,17 @@ async function failures(name) {
 async function mappings(arn) {
   const found = await all("event-source-mappings", "EventSourceMappings");
   const own = found.filter((row) => `${row.FunctionArn}:`.startsWith(`${arn}:`));
+  const health = narrow(await readHealth(), ({ kind }) => kind === "mapping");
   const rows = table(own, [
     { title: "Queue", cell: (row) => resource(row.EventSourceArn) },
     { title: "Version", cell: (row) => row.FunctionArn.slice(arn.length + 1) || "$LATEST" },
     {
       title: "State",
-      cell: ({ State, LastProcessingResult: problem }) => [
-        problem ? badge("bad", "Problem") : badge(State === "Enabled" ? "good" : "plain", State),
+      cell: ({ State, LastProcessingResult: problem, FunctionArn }) => [
+        healthState(
+          narrow(health, ({ target }) => target === FunctionArn),
+          problem ? badge("bad", "Problem") : badge(State === "Enabled" ? "good" : "plain", State),
+        ),
         problem && h("small", { class: "muted clamp", title: problem }, problem.replace("PROBLEM: ", "")),
       ],
     },
@@ -173,10 +186,11 @@ export async function functionPage({ params: [name], signal }) {
     heading(
       name,
       isDeployed ? `Deployed function, ${settings.Runtime}` : "Function",
-      undefined,
+      link(href(["history"], { target: settings.FunctionArn }), "Past events", "button"),
       link("#/functions", "Functions"),
     ),
     obstacle,
+    healthPart(signal, about(settings.FunctionArn)),
     card(
       "Workers",
       live(signal, () => workers(settings)),

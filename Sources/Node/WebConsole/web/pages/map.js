@@ -1,10 +1,13 @@
 // Draws accounts, buses, rules and targets. Each bus is a tree, so CSS lays it out and no lines cross.
+
 import { call } from "../api/client.js";
+import { narrow } from "../api/health.js";
 import { tenant } from "../api/session.js";
 import { code } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { count, number, sentence } from "../ui/format.js";
+import { aboutBus, amounts, severity, verdict, worst } from "../ui/health.js";
 import { icon } from "../ui/icons.js";
 import { lazy } from "../ui/live.js";
 import { describe, href } from "../ui/names.js";
@@ -78,26 +81,30 @@ async function linkPolicy(rule, target) {
 /**
  * @param {MapRule} rule
  * @param {TenantMap} map
+ * @param {Health} health
  * @param {Rates} rates
  */
-function ruleBranch(rule, map, rates) {
+function ruleBranch(rule, map, health, rates) {
   // The count restarts each minute.
   if ((rates.last.get(rule.arn)?.time ?? 0) < map.countedSince) rates.read(rule.arn, 0, map.countedSince - 1000);
   const rate = rates.read(rule.arn, rule.matched, map.time);
+  const own = narrow(health, (one) => one.rule === rule.arn);
   const targets = rule.targets.map((target) => {
     const place = describe(target.arn);
-    const problem = map.problems.find((one) => one.rule === rule.arn && one.target === target.arn);
+    const { records } = narrow(own, (one) => (one.id ? one.id === target.id : one.target === target.arn));
+    const record = worst({ records });
+    const isFailing = record?.state === "failing";
     const notes = [
-      problem?.isFailing ? problem.error?.split(":")[0] : place.kind,
+      isFailing ? (record.failure?.code ?? "Failing") : place.kind,
       place.account !== tenant().account && place.account,
-      problem?.waiting && `${number(problem.waiting)} waiting`,
+      ...amounts(records),
     ];
     return h(
       "li",
-      problem?.isFailing ? "broken" : rate ? "flowing" : "",
+      isFailing ? "broken" : rate ? "flowing" : "",
       place.account &&
         shield(`Policy from ${rule.name} to ${place.name}`, () => lazy(() => linkPolicy(rule, target.id))),
-      node(place, notes.filter(Boolean).join(" · "), problem?.isFailing && "bad"),
+      node(place, notes.filter(Boolean).join(" · "), record && verdict(record).tone),
     );
   });
   return h(
@@ -111,13 +118,14 @@ function ruleBranch(rule, map, rates) {
 /**
  * @param {MapBus} bus
  * @param {TenantMap} map
+ * @param {Health} health
  * @param {Rates} rates
  */
-function busTree(bus, map, rates) {
+function busTree(bus, map, health, rates) {
   /** @param {MapRule} rule */
-  const fails = (rule) => Number(map.problems.some((problem) => problem.isFailing && problem.rule === rule.arn));
+  const rank = (rule) => severity(narrow(health, (one) => one.rule === rule.arn));
   const rules = map.rules.filter((rule) => rule.bus === bus.name);
-  rules.sort((left, right) => fails(right) - fails(left) || left.name.localeCompare(right.name));
+  rules.sort((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name));
   const rest = bus.rules - rules.length;
   const rate = rates.read(bus.arn, bus.accepted, map.time);
   return h(
@@ -128,7 +136,7 @@ function busTree(bus, map, rates) {
     h(
       "ul",
       "branches rules",
-      rules.map((rule) => ruleBranch(rule, map, rates)),
+      rules.map((rule) => ruleBranch(rule, map, health, rates)),
       rest > 0 && h("li", "", link(href(["buses", bus.name]), count(rest, "more rule"), "node more")),
       bus.rules === 0 && h("li", "", link(href(["buses", bus.name, "new-rule"]), "Create a rule", "node more")),
     ),
@@ -137,17 +145,16 @@ function busTree(bus, map, rates) {
 
 /**
  * @param {TenantMap} map
+ * @param {Health} health
  * @param {Rates} rates
  */
-export function drawMap(map, rates) {
+export function drawMap(map, health, rates) {
   if (map.buses.length === 0) return empty("No buses to show", "The map needs events:ListRules on a bus.");
-  const failing = new Set(map.problems.filter((problem) => problem.isFailing).map((problem) => problem.rule));
   /**
    * An order that does not change with the rates.
    * @param {MapBus} bus
    */
-  const rank = (bus) =>
-    map.rules.some((rule) => rule.bus === bus.name && failing.has(rule.arn)) ? 0 : bus.rules ? 1 : 2;
+  const rank = (bus) => 2 * severity(narrow(health, aboutBus(bus.arn))) + (bus.rules ? 0 : 1);
   const buses = [...map.buses].sort((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name));
   const legend = h(
     "div",
@@ -158,6 +165,6 @@ export function drawMap(map, rates) {
     "div",
     "map",
     legend,
-    buses.map((bus) => busTree(bus, map, rates)),
+    buses.map((bus) => busTree(bus, map, health, rates)),
   );
 }

@@ -1,13 +1,14 @@
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { brokerChanges, brokerFacts, brokerFields } from "../ui/broker-fields.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { number, relative } from "../ui/format.js";
 import { checkbox, field, input, pair, required, select } from "../ui/forms.js";
+import { about, aboutAll, healthPart, healthState } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
-import { pageSize } from "../ui/table.js";
 import { badge, button, card, facts, heading, link, notice, padded } from "../ui/widgets.js";
 import { destinationsHeading, pauseDeliveries, pausedBadge, pausedNotice } from "./destination-parts.js";
 
@@ -78,14 +79,19 @@ export async function mqttDestinationsPage(view) {
     );
   return [
     destinationsHeading("mqtt-destinations", "An MQTT destination is a topic at a broker.", create()),
+    healthPart(view.signal, aboutAll("MQTT destination")),
     listCard("MQTT destinations", view, {
-      async load({ after }) {
-        const page = await call("sources", "ListDestinations", { NextToken: after, Limit: pageSize });
+      async load({ after, limit }) {
+        const page = await call("sources", "ListDestinations", { NextToken: after, Limit: limit });
         return [page.Destinations, page.NextToken];
       },
+      scope: (row) => about(row.Arn),
       columns: [
         { title: "Name", cell: (row) => resource(row.Arn) },
-        { title: "State", cell: (row) => [state(row), h("small", "muted clamp", row.Problems[0])] },
+        {
+          title: "State",
+          cell: (row) => [healthState(row.health, state(row)), h("small", "muted clamp", row.Problems[0])],
+        },
         { title: "Topic", cell: (row) => [h("code", "", row.Topic), h("small", "muted clamp", row.Url)] },
         { title: "Published", isNumber: true, cell: (row) => number(row.Published) },
       ],
@@ -94,17 +100,20 @@ export async function mqttDestinationsPage(view) {
         text: "Create one, and make it the target of a rule, a schedule or a pipe.",
         control: create,
       },
-      hasFilter: false,
+      hasPrefix: false,
     }),
   ];
 }
 
-/** @param {Fields} destination */
-const details = (destination) =>
+/**
+ * @param {Fields} destination
+ * @param {Health} health
+ */
+const details = (destination, health) =>
   padded(
     destination.Problems.map((/** @type {string} */ text) => notice("bad", "The connection has a problem", text)),
     facts({
-      State: state(destination),
+      State: healthState(narrow(health, about(destination.Arn)), state(destination)),
       Broker: destination.Url,
       Topic: [h("code", "", destination.Topic), destination.Retain && ", retained"],
       Payload: payloadFormats[destination.PayloadFormat ?? "json"],
@@ -124,6 +133,7 @@ export async function mqttDestinationPage(view) {
   const read = () => call("sources", "DescribeDestination", { Name });
   let destination = await read();
   const controls = [
+    link(href(["history"], { target: destination.Arn }), "Past events", "button"),
     button("Edit", () => editMqttDestination(destination, view.reload)),
     pauseDeliveries("Destination", destination, view.reload),
     destructive(
@@ -135,13 +145,14 @@ export async function mqttDestinationPage(view) {
   ];
   const refresh = async () => {
     destination = await read();
-    return details(destination);
+    return details(destination, await readHealth());
   };
   return [
     heading(Name, "MQTT destination", controls, link("#/mqtt-destinations", "MQTT destinations")),
     destination.Paused && pausedNotice(),
     destination.ManagedBy &&
       notice("info", "A fleet template manages this destination", "Its next rollout undoes an edit or a deletion."),
+    healthPart(view.signal, about(destination.Arn)),
     card("Details", live(view.signal, refresh, [1, 2, 5])),
   ];
 }

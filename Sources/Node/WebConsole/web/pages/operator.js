@@ -1,10 +1,12 @@
 // The operator's lists: tenants, edges, certificates and findings.
+
 import { admin } from "../api/client.js";
 import { now, settings } from "../api/session.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { bytes, count, date, number, relative, sentence } from "../ui/format.js";
 import { lazy, live } from "../ui/live.js";
-import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
+import { isFound, searchBox, slice } from "../ui/search.js";
+import { table } from "../ui/table.js";
 import { actions, badge, button, card, empty, heading, meter, muted, notice } from "../ui/widgets.js";
 import { cpuUse, Rates } from "./workload.js";
 
@@ -30,31 +32,75 @@ function refusals(tenant) {
   return badges.length > 0 ? actions(badges) : muted("None");
 }
 
+/**
+ * The names and suspensions of the tenants, by account.
+ * @returns {Promise<Map<string, Fields>>}
+ */
+async function readTenants() {
+  /** @type {{ tenants: Fields[] }} */
+  const { tenants } = await admin("/tenants");
+  return new Map(tenants.map((one) => [one.account, one]));
+}
+
 /** @param {View} view */
-export async function tenantsPage({ signal }) {
+export async function tenantsPage(view) {
   const rates = new Rates();
+  const extent = muted();
+  /** @type {Map<string, Fields> | undefined} */
+  let tenants;
   /** @param {Fields} tenant */
   function cpu(tenant) {
     const { share, total } = cpuUse(tenant.account, tenant.usage, rates, now());
     return [share, h("small", "muted clamp", `${total} in total`)];
   }
-  const content = live(signal, async () => {
-    const { accounts, hosted } = await admin("/quotas");
-    const rows = table(accounts, [
-      { title: "Account", cell: (row) => h("strong", "", row.account) },
-      { title: "CPU", isNumber: true, cell: cpu },
-      { title: "Memory", isNumber: true, cell: (row) => bytes(row.usage.memoryBytes) },
-      { title: "Stored", cell: (row) => usage(row.storedBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
-      { title: "Archived", cell: (row) => usage(row.archivedBytes, row.limits.archivedMegabytes * 2 ** 20, bytes) },
-      { title: "Kept", isNumber: true, cell: (row) => bytes(row.keptBytes ?? 0) },
-      { title: "Queues", cell: (row) => usage(row.queues, row.limits.queues) },
-      { title: "Connections", cell: (row) => usage(row.connections, row.limits.connections) },
-      { title: "Refusals", cell: refusals },
-    ]);
-    const none = empty("No usage yet", "An account appears once it stores something or makes a call.");
-    return card("Usage", rows ?? none, muted(`${accounts.length} of ${count(hosted, "account")}`));
+  /** @param {Fields} row */
+  function name({ account }) {
+    const { name, organization, suspension } = tenants?.get(account) ?? {};
+    const notes = [name, organization].filter(Boolean).join(" · ");
+    return [h("strong", "", account), suspension && [" ", badge("bad", "Suspended")], h("small", "muted clamp", notes)];
+  }
+  /** @type {Column<Fields>[]} */
+  const figures = [
+    { title: "CPU", isNumber: true, cell: cpu },
+    { title: "Memory", isNumber: true, cell: (row) => bytes(row.usage.memoryBytes) },
+    { title: "Stored", cell: (row) => usage(row.storedBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
+    { title: "Archived", cell: (row) => usage(row.archivedBytes, row.limits.archivedMegabytes * 2 ** 20, bytes) },
+    { title: "Kept", isNumber: true, cell: (row) => bytes(row.keptBytes ?? 0) },
+    { title: "Queues", cell: (row) => usage(row.queues, row.limits.queues) },
+    { title: "Connections", cell: (row) => usage(row.connections, row.limits.connections) },
+    { title: "Refusals", cell: refusals },
+  ];
+  /** @type {Column<Fields>[]} */
+  const columns = [
+    { title: "Account", cell: name },
+    ...figures.map((one) => ({
+      ...one,
+      cell: (/** @type {Fields} */ row) => (row.usage ? one.cell(row) : muted("–")),
+    })),
+  ];
+  const list = live(view.signal, async () => {
+    tenants ??= await readTenants();
+    /** @type {[{ accounts: Fields[] }, { accounts: string[] }]} */
+    const [{ accounts: ranked }, { accounts: hosted }] = await Promise.all([admin("/quotas"), admin("/accounts")]);
+    const found = [...new Set([...ranked.map((row) => row.account), ...hosted])].filter((account) =>
+      isFound(view, account, tenants?.get(account)?.name, tenants?.get(account)?.organization),
+    );
+    const { rows: shown, footer } = slice(view, found);
+    const known = new Map(ranked.map((row) => [row.account, row]));
+    const missing = shown.filter((account) => !known.has(account));
+    if (missing.length > 0)
+      for (const row of (await admin(`/quotas?accounts=${missing}`)).accounts) known.set(row.account, row);
+    fill(extent, found.length < hosted.length && `${number(found.length)} of `, count(hosted.length, "account"));
+    const rows = table(
+      shown.map((account) => known.get(account) ?? { account }),
+      columns,
+    );
+    return [rows ?? empty("No tenants found", "No ID, name or organization of this cell contains this."), footer];
   }, [1, 15]);
-  return [heading("Tenants", "The accounts of this cell against their quotas, those with refusals first."), content];
+  return [
+    heading("Tenants", "The accounts of this cell against their quotas, those with refusals first."),
+    card("Usage", list, [extent, searchBox(view, "Search tenants")]),
+  ];
 }
 
 /** @param {Fields} problem */
@@ -63,17 +109,16 @@ const edgeProblem = ({ kind, detail }) =>
 
 /** @param {View} view */
 export async function edgesPage(view) {
-  const { prefix = "", after } = position(view);
   const list = live(
     view.signal,
     async () => {
       /** @type {Fields[]} */
       const all = settings.hasCluster ? (await admin("/edges")).edges : [];
-      const edges = all.filter((edge) => edge.name.startsWith(prefix));
+      const edges = all.filter((edge) => isFound(view, edge.name));
       for (const edge of edges) if (edge.unrouted) edge.problems.push(edge.unrouted);
       edges.sort((left, right) => Number(!left.problems?.length) - Number(!right.problems?.length));
-      const end = (Number(after) || 0) + pageSize;
-      const rows = table(edges.slice(end - pageSize, end), [
+      const page = slice(view, edges);
+      const rows = table(page.rows, [
         { title: "Edge", cell: (row) => [h("strong", "", row.name), h("small", "muted clamp", row.version)] },
         { title: "State", cell: (row) => badge(row.state === "connected" ? "good" : "bad", sentence(row.state)) },
         { title: "Problems", cell: (row) => (row.problems?.length ? row.problems.map(edgeProblem) : "–") },
@@ -84,13 +129,13 @@ export async function edgesPage(view) {
         { title: "Certificate expires", isNumber: true, cell: (row) => relative(row.expires) },
       ]);
       const none = empty("No edges found", "The command busbar edge invite enrolls one.");
-      return [rows ?? none, pager(view, end < edges.length ? String(end) : undefined)];
+      return [rows ?? none, page.footer];
     },
     30,
   );
   return [
     heading("Edges", "Nodes at remote sites that connect to this cell, those with problems first."),
-    card("Edges", list, prefixFilter(view)),
+    card("Edges", list, searchBox(view)),
   ];
 }
 

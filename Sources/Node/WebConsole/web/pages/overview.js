@@ -1,36 +1,62 @@
+import { ownArn } from "../api/catalog.js";
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { tenant } from "../api/session.js";
+import { number } from "../ui/format.js";
+import { aboutBus, attention } from "../ui/health.js";
 import { live } from "../ui/live.js";
-import { href } from "../ui/names.js";
-import { badge, card, heading, link, muted } from "../ui/widgets.js";
+import { href, resource } from "../ui/names.js";
+import { table } from "../ui/table.js";
+import { badge, card, heading, link, muted, stat } from "../ui/widgets.js";
 import { drawMap } from "./map.js";
 import { failingPollersCard } from "./pollers.js";
-import { problemsCard, Rates, ratePauses, workloadStats } from "./workload.js";
+import { Rates, ratePauses, recordsOf, usageStat, workloadStats } from "./workload.js";
+
+/** @param {number} [letters] Unknown to a leader of an earlier release. */
+const keptStat = (letters) =>
+  stat("Kept letters", number(letters), link("#/dead-letters", "Dead letters"), Boolean(letters) && "warn");
+
+/** @param {TenantMap["paused"]} paused What waits for a KMS key. */
+function pausedCard(paused = []) {
+  const rows = table(paused, [
+    { title: "Paused", cell: (row) => resource(row.resource) },
+    { title: "Cause", cell: (row) => `KMS key ${row.key} ${row.reason}` },
+  ]);
+  return rows && card(["Needs attention", badge("bad", `${paused.length} paused`)], rows);
+}
 
 /** @param {View} view */
 export async function overviewPage({ query, signal }) {
   const bus = query.get("bus") || undefined;
   const rates = new Rates();
+  /**
+   * @param {TenantMap} map
+   * @param {Health} health
+   */
+  function show(map, health) {
+    const problems = [attention(health), pausedCard(map.paused), failingPollersCard(map.pollers ?? [], health)];
+    const isFine = !problems.some(Boolean) && !map.hasMoreProblems && !map.keptLetters;
+    const hint = map.hasMoreBuses
+      ? link("#/buses", "Only 100 buses count here. List all")
+      : muted("Each shield shows the policy of its link");
+    return [
+      workloadStats(map.buses, rates, map.time, [
+        keptStat(map.keptLetters),
+        !bus && map.usage && usageStat(map.usage, rates, map.time),
+      ]),
+      problems,
+      card(["Map", isFine && badge("good", "No target is failing")], drawMap(map, health, rates), hint),
+    ];
+  }
   const content = live(
     signal,
     async () => {
-      /** @type {TenantMap} */
-      const map = await call("inspect", "GetMap", { bus, limit: 30 }, signal);
-      const problems = problemsCard(map.problems, [], map.paused);
-      const pollers = failingPollersCard(map.pollers ?? []);
-      const hint = map.hasMoreBuses
-        ? link("#/buses", "Only 100 buses count here. List all")
-        : muted("Each shield shows the policy of its link");
-      return [
-        workloadStats(map.buses, rates, map.time, bus ? undefined : map.usage),
-        problems,
-        pollers,
-        card(
-          ["Map", !problems && !pollers && !map.hasMoreProblems && badge("good", "No target is failing")],
-          drawMap(map, rates),
-          hint,
-        ),
-      ];
+      /** @type {[TenantMap, Health]} */
+      const [map, all] = await Promise.all([call("inspect", "GetMap", { bus, limit: 30 }, signal), readHealth()]);
+      const health = bus ? narrow(all, aboutBus(ownArn("events", `event-bus/${bus}`))) : all;
+      // What the map knows is better than nothing.
+      if (health.gap && health.records.length === 0) return show(map, { ...health, records: recordsOf(map.problems) });
+      return show(map, health);
     },
     ratePauses,
   );

@@ -1,9 +1,11 @@
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { advice, onPattern } from "../ui/advice.js";
 import { code } from "../ui/code.js";
 import { destructive } from "../ui/dialog.js";
 import { fill, h, refill } from "../ui/dom.js";
 import { count, number, sentence } from "../ui/format.js";
+import { about, healthPart, healthState } from "../ui/health.js";
 import { live, repeat } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
 import { listCard, pauseButton } from "../ui/resources.js";
@@ -23,13 +25,17 @@ export const createPipeButton = () =>
 /** @param {View} view */
 export const pipeList = (view) =>
   listCard("Pipes", view, {
-    async load({ prefix, after }) {
-      const page = await call("pipes", "ListPipes", { NamePrefix: prefix, NextToken: after, Limit: 20 });
+    async load({ prefix, after, limit }) {
+      const page = await call("pipes", "ListPipes", { NamePrefix: prefix, NextToken: after, Limit: limit });
       return [page.Pipes, page.NextToken];
     },
+    scope: (row) => about(row.Arn),
     columns: [
       { title: "Name", cell: (row) => resource(row.Arn) },
-      { title: "State", cell: (row) => [stateBadge(row), h("small", "muted clamp", row.StateReason)] },
+      {
+        title: "State",
+        cell: (row) => [healthState(row.health, stateBadge(row)), h("small", "muted clamp", row.StateReason)],
+      },
       { title: "Source", cell: (row) => resource(row.Source) },
       { title: "Target", cell: (row) => resource(row.Target) },
     ],
@@ -126,12 +132,17 @@ export async function pipePage(view) {
   const first = await load();
   const [top, definition] = [h("div", "part"), h("div", "columns")];
   let shown = "";
-  /** @param {Fields} pipe */
-  function show(pipe) {
+  const state = h("span", "inline-state");
+  /**
+   * @param {Fields} pipe
+   * @param {Health} health
+   */
+  function show(pipe, health) {
+    fill(state, healthState(narrow(health, about(pipe.Arn)), stateBadge(pipe)));
     // Rebuilding an unchanged page would lose the selection and the position in long texts.
     if (shown === JSON.stringify(pipe)) return;
     shown = JSON.stringify(pipe);
-    const subtitle = [stateBadge(pipe), " ", pipe.Description || pipe.Arn];
+    const subtitle = [state, " ", pipe.Description || pipe.Arn];
     refill(
       top,
       heading(Name, subtitle, controls(pipe, view.reload), link("#/pollers", "Pipes and mappings")),
@@ -139,8 +150,14 @@ export async function pipePage(view) {
     );
     fill(definition, stages(pipe));
   }
-  show(first);
+  show(first, await readHealth());
   const pauses = [1, 1, 5];
-  const problem = repeat(view.signal, pauses, async () => show(await load()));
-  return [top, problem, live(view.signal, () => counts(first.Arn), pauses), definition];
+  const problem = repeat(view.signal, pauses, async () => show(await load(), await readHealth()));
+  return [
+    top,
+    problem,
+    healthPart(view.signal, about(first.Arn)),
+    live(view.signal, () => counts(first.Arn), pauses),
+    definition,
+  ];
 }

@@ -1,6 +1,8 @@
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { h } from "../ui/dom.js";
 import { number, sentence } from "../ui/format.js";
+import { healthPart, healthState } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { resource } from "../ui/names.js";
 import { pager, pageSize, table } from "../ui/table.js";
@@ -13,8 +15,19 @@ const tones = { blocked: "bad", failing: "warn", active: "good", idle: "good" };
 /** @param {string} [text] */
 const below = (text) => text && h("small", { class: "muted clamp", title: text }, text);
 
-/** @type {Column<Fields>[]} */
-const columns = [
+/**
+ * @param {Fields} poller
+ * @returns {import("../ui/health.js").Scope}
+ */
+const aboutPoller = (poller) => (record) =>
+  record.rule === poller.arn ||
+  (record.kind === "mapping" && poller.kind !== "pipe" && record.target === poller.target);
+
+/**
+ * @param {Health} health
+ * @returns {Column<Fields>[]}
+ */
+const columns = (health) => [
   {
     title: "Route",
     cell: (row) => [
@@ -26,7 +39,10 @@ const columns = [
   {
     title: "State",
     cell: (row) => [
-      row.state === "stopped" ? badge("warn", "Paused") : badge(tones[row.state] ?? "plain", sentence(row.state)),
+      healthState(
+        narrow(health, aboutPoller(row)),
+        row.state === "stopped" ? badge("warn", "Paused") : badge(tones[row.state] ?? "plain", sentence(row.state)),
+      ),
       below(row.error),
     ],
   },
@@ -36,9 +52,14 @@ const columns = [
   { title: "Filtered", isNumber: true, cell: (row) => number(row.filtered) },
 ];
 
-/** @param {Fields[]} pollers */
-export function failingPollersCard(pollers) {
-  const rows = table(pollers.filter((row) => row.error).slice(0, 5), columns);
+/**
+ * Those whose error is in no health record.
+ * @param {Fields[]} pollers
+ * @param {Health} health
+ */
+export function failingPollersCard(pollers, health) {
+  const failing = pollers.filter((row) => row.error && !health.records.some(aboutPoller(row)));
+  const rows = table(failing.slice(0, 5), columns(health));
   return rows && card("Failing pipes and mappings", rows);
 }
 
@@ -50,7 +71,7 @@ export async function pollersPage(view) {
       limit: pageSize,
     });
     const none = empty("No pipes or mappings to show", "A mapping invokes a function with the messages of a queue.");
-    return [table(page.pollers, columns) ?? none, pager(view, page.next, "consumers")];
+    return [table(page.pollers, columns(await readHealth())) ?? none, pager(view, page.next, "consumers")];
   });
   return [
     heading(
@@ -58,6 +79,7 @@ export async function pollersPage(view) {
       "Both read a queue. Counts begin at the last restart or failover.",
       createPipeButton(),
     ),
+    healthPart(view.signal, ({ kind }) => kind === "pipe" || kind === "mapping"),
     pipeList(view),
     card("Activity", list),
   ];

@@ -7,9 +7,11 @@ import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { bytes, duration, number, relative } from "../ui/format.js";
 import { field, input, queueCall, required } from "../ui/forms.js";
+import { about, aboutAll, healthPart, healthState } from "../ui/health.js";
 import { lazy, live } from "../ui/live.js";
-import { describe, here, href } from "../ui/names.js";
-import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
+import { describe, here, href, resource } from "../ui/names.js";
+import { listCard } from "../ui/resources.js";
+import { pager, position } from "../ui/table.js";
 import { actions, badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
 import { summary } from "./events.js";
 import { policyCard } from "./policy.js";
@@ -17,17 +19,12 @@ import { makeRuleButton } from "./rule-fields.js";
 
 const ranges = [1, 6, 24];
 
-/**
- * @param {QueueSize[]} queues
- * @param {string} section Where the names lead.
- */
-export const queueTable = (queues, section) =>
-  table(queues, [
-    { title: "Name", cell: ({ queue }) => link(href([section, describe(queue).name]), describe(queue).name) },
-    { title: "Messages", isNumber: true, cell: (row) => number(row.messages) },
-    { title: "Size", isNumber: true, cell: (row) => bytes(row.bytes) },
-    { title: "Oldest", isNumber: true, cell: (row) => relative(row.oldest) },
-  ]);
+/** @type {Column<Fields>[]} */
+export const sizeColumns = [
+  { title: "Messages", isNumber: true, cell: (row) => number(row.messages) },
+  { title: "Size", isNumber: true, cell: (row) => bytes(row.bytes) },
+  { title: "Oldest", isNumber: true, cell: (row) => relative(row.oldest) },
+];
 
 /**
  * @param {string} [proposed]
@@ -48,12 +45,29 @@ export const createQueue = (proposed, done) =>
     done: done ?? ((_, { name }) => location.assign(href(["queues", name]))),
   });
 
+/**
+ * The targets that send to a queue, or whose letters are in it.
+ * @param {string} arn
+ * @returns {import("../ui/health.js").Scope}
+ */
+const aboutQueue = (arn) => (record) => about(arn)(record) || record.letters?.some(({ queue }) => queue === arn);
+
 /** @param {View} view */
 export async function queuesPage(view) {
-  const list = live(view.signal, async () => {
-    const page = await call("inspect", "ListQueueSizes", { ...position(view), limit: pageSize });
-    const none = empty("No queues found", "Create a queue, and make it the target of a rule.");
-    return [queueTable(page.queues, "queues") ?? none, pager(view, page.cursor)];
+  const list = listCard("Queues", view, {
+    async load(range) {
+      const page = await call("inspect", "ListQueueSizes", range);
+      return [page.queues, page.cursor];
+    },
+    nameOf: (row) => describe(row.queue).name,
+    scope: (row) => aboutQueue(row.queue),
+    columns: [
+      { title: "Name", cell: (row) => resource(row.queue) },
+      { title: "Deliveries", cell: (row) => healthState(row.health) },
+      ...sizeColumns,
+    ],
+    none: { title: "No queues found", text: "Create a queue, and make it the target of a rule." },
+    seconds: 5,
   });
   return [
     heading(
@@ -61,7 +75,8 @@ export async function queuesPage(view) {
       "Messages wait here until a consumer deletes them.",
       button("Create queue", () => createQueue(), "primary"),
     ),
-    card("Queues", list, prefixFilter(view)),
+    healthPart(view.signal, aboutAll("Queue")),
+    list,
   ];
 }
 
@@ -152,6 +167,7 @@ export async function queuePage(view) {
   const QueueUrl = queueUrl(name);
   const { QueueArn, Policy } = await readAttributes(name);
   const controls = [
+    link(href(["history"], { target: QueueArn }), "Past events", "button"),
     button("Refresh", view.reload),
     destructive(
       "Purge queue",
@@ -182,6 +198,7 @@ export async function queuePage(view) {
   const put = (text) => queueCall("SetQueueAttributes", { QueueUrl, Attributes: { Policy: text } });
   return [
     heading(name, QueueArn, controls, link("#/queues", "Queues")),
+    healthPart(view.signal, aboutQueue(QueueArn)),
     stats,
     queueCharts(name, view),
     card(

@@ -23,8 +23,7 @@ async function matching(rule, events) {
  */
 export async function changeReport(saved, draft, events) {
   const [before, after] = await Promise.all([matching(saved, events), matching(draft, events)]);
-  if (events.length === 0)
-    return notice("info", "The effect is unknown", "There are no archived or tailed events to compare.");
+  if (events.length === 0) return notice("info", "The effect is unknown", "There are no recent events to compare.");
   const gained = after.filter((event) => !before.includes(event));
   const lost = before.filter((event) => !after.includes(event));
   /**
@@ -43,6 +42,8 @@ export async function changeReport(saved, draft, events) {
     );
   return [
     muted(`Compared on a sample of ${count(events.length, "recent event")}.`),
+    events.some(({ origin }) => origin === "excerpt") &&
+      muted("Some are excerpts from the history, which fail the test of a field that no rule read then."),
     h(
       "div",
       "stats",

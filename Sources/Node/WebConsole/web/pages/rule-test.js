@@ -1,14 +1,19 @@
 // Tests the pattern in the editor on recent events while it is typed.
+
 import { call } from "../api/client.js";
+import { isUnknownOperation } from "../api/health.js";
+import { isDenied } from "../api/http.js";
 import {
   findSample,
   maximumSamples,
   remember,
   sampleArchive,
+  sampleHistory,
   samples,
   tail,
   testPattern,
   toSample,
+  withoutKnown,
 } from "../api/samples.js";
 import { warningNotices } from "../ui/advice.js";
 import { code, editor } from "../ui/code.js";
@@ -23,6 +28,8 @@ import { fieldsDialog } from "./rule-fields.js";
 
 /** @typedef {ReturnType<typeof editor>} Editor */
 
+const excerptNote = "The history has only the fields that rules read then, so a test of any other field fails.";
+
 export class PatternTest {
   /**
    * @param {string} bus
@@ -36,6 +43,8 @@ export class PatternTest {
      * @type {Sample | undefined}
      */
     this.selected = undefined;
+    /** @type {Sample[]} */
+    this.past = [];
     this.verdict = h("div", "part");
     this.summary = h("span");
     this.detail = h("div", "part");
@@ -47,9 +56,9 @@ export class PatternTest {
   get events() {
     const { selected } = this;
     const recent = samples(this.bus);
-    return !selected || recent.some(({ id }) => id === selected.id)
-      ? recent
-      : [selected, ...recent].slice(0, maximumSamples);
+    const isListed = !selected || [...recent, ...this.past].some(({ id }) => id === selected.id);
+    const known = isListed ? recent : [selected, ...recent];
+    return [...known, ...withoutKnown(this.past, known)].slice(0, maximumSamples);
   }
 
   /** @param {Sample | undefined} sample */
@@ -84,7 +93,12 @@ export class PatternTest {
     fill(this.summary, result && badge(matching ? "good" : "plain", `${matching} of ${events.length} match`));
     fill(
       this.detail,
-      this.selected && padded(code(this.selected.text, result?.path), actions(this.fieldsButton(this.selected))),
+      this.selected &&
+        padded(
+          code(this.selected.text, result?.path),
+          this.selected.origin === "excerpt" && h("small", "muted", excerptNote),
+          actions(this.fieldsButton(this.selected)),
+        ),
     );
     if (events.length === 0)
       return empty("No recent events", "Events appear as the bus accepts them. You can also paste one.");
@@ -139,16 +153,30 @@ export class PatternTest {
     return undefined;
   }
 
+  /** @param {string} [rule] */
+  async loadPast(rule) {
+    try {
+      this.past = await sampleHistory(this.bus, rule);
+    } catch (error) {
+      if (!isDenied(error) && !isUnknownOperation(error)) throw error;
+      return h("footer", "muted", "Past events are not shown: that needs busbar:ListEvents, and a node that has it.");
+    }
+    this.update();
+    return undefined;
+  }
+
   /**
    * @param {string | null} event The ID of the event to select.
    * @param {AbortSignal} signal
+   * @param {string} [rule] Its name, unless it is new.
    */
-  card(event, signal) {
+  card(event, signal, rule) {
     const next = tail(this.bus, signal);
     let tailed = 0;
     const sources = [
       event && lazy(async () => void this.select(await findSample(this.bus, event))),
       lazy(() => this.loadArchived()),
+      lazy(() => this.loadPast(rule)),
       repeat(signal, 2, async () => {
         const { events } = await next();
         if (events.length > 0) this.update();

@@ -1,9 +1,12 @@
 // Creates or edits a rule.
+
 import { call } from "../api/client.js";
+import { findWholeEvent } from "../api/whole-events.js";
 import { editor } from "../ui/code.js";
 import { confirm, destructive } from "../ui/dialog.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { callForm, eventsCall, field, input, required, select } from "../ui/forms.js";
+import { healthPart } from "../ui/health.js";
 import { compact, parseField, pretty } from "../ui/json.js";
 import { here, href } from "../ui/names.js";
 import { card, failure, heading, link, notice, padded, toast } from "../ui/widgets.js";
@@ -77,6 +80,22 @@ function ruleForm({ params: [bus, name], query, reload }, rule, test) {
   });
 }
 
+/**
+ * Nothing unless the whole event is at hand.
+ * @param {string} bus
+ * @param {string} id
+ */
+function againLink(bus, id) {
+  const part = h("div", "part");
+  const show = () => fill(part, link(href(["events"], { bus, again: id }), "Send the event again", "button"));
+  // The card of recent events shows why the event cannot be read.
+  findWholeEvent(bus, id).then(
+    (event) => event && show(),
+    () => part.remove(),
+  );
+  return part;
+}
+
 /** @param {View} view */
 export async function rulePage(view) {
   const [bus, name] = view.params;
@@ -89,7 +108,8 @@ export async function rulePage(view) {
   // Saving the rule reloads the page, which must not open the editor of the target again.
   if (opened !== null && !view.signal.aborted) history.replaceState(null, "", here({ event: event ?? undefined }));
   const controls = [
-    name && event && link(href(["events"], { bus, again: event }), "Send the event again", "button"),
+    name && event && againLink(bus, event),
+    name && link(href(["history"], { bus, rule: name }), "Past events", "button"),
     name &&
       destructive(
         "Delete rule",
@@ -102,7 +122,8 @@ export async function rulePage(view) {
   return [
     heading(name ?? "New rule", rule.Arn ?? "Add targets after saving.", controls, parents),
     rule.ManagedBy && notice("info", "A service manages this rule", "Change the archive that it belongs to instead."),
-    h("div", "columns", card("Definition", padded(ruleForm(view, rule, test))), test.card(event, view.signal)),
-    name && targetsCard(bus, name, () => test.selected, opened),
+    name && healthPart(view.signal, () => true, rule.Arn),
+    h("div", "columns", card("Definition", padded(ruleForm(view, rule, test))), test.card(event, view.signal, name)),
+    name && targetsCard(view, rule.Arn, () => test.selected, opened),
   ];
 }

@@ -1,8 +1,11 @@
+import { ownArn } from "../api/catalog.js";
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { code } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { count, date, duration, relative } from "../ui/format.js";
+import { about, healthPart, healthState, liveState } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
@@ -27,6 +30,19 @@ const below = (text) => h("small", "muted clamp", text);
 const stateBadge = (state) => (state === "DISABLED" ? badge("warn", "Paused") : badge("good", "Enabled"));
 
 /** @param {string} name */
+const aboutGroup = (name) => about(ownArn("scheduler", `schedule-group/${name}`));
+
+/**
+ * The schedules of a group that have the same target share their record.
+ * @param {Fields} schedule
+ * @returns {import("../ui/health.js").Scope}
+ */
+const aboutSchedule =
+  ({ GroupName, Target }) =>
+  (record) =>
+    aboutGroup(GroupName)(record) && record.target === Target.Arn;
+
+/** @param {string} name */
 const groupLink = (name) => link(href(["schedules", name]), name);
 
 /** @param {string} [GroupName] */
@@ -43,14 +59,18 @@ const createButton = (GroupName = "default") =>
  */
 const scheduleList = (view, GroupName) =>
   listCard("Schedules", view, {
-    async load({ prefix, after }) {
-      const selection = { GroupName, NamePrefix: prefix, NextToken: after, MaxResults: 20 };
+    async load({ prefix, after, limit }) {
+      // Each row that is shown costs a call.
+      const MaxResults = view.query.has("search") ? limit : 20;
+      const selection = { GroupName, NamePrefix: prefix, NextToken: after, MaxResults };
       const page = await call("scheduler", "ListSchedules", selection);
-      return [await Promise.all(page.Schedules.map(withTimes)), page.NextToken];
+      return [page.Schedules, page.NextToken];
     },
+    complete: withTimes,
+    scope: aboutSchedule,
     columns: [
       { title: "Name", cell: (row) => [resource(row.Arn), below(`Group ${row.GroupName}`)] },
-      { title: "State", cell: (row) => stateBadge(row.State) },
+      { title: "State", cell: (row) => healthState(row.health, stateBadge(row.State)) },
       { title: "Expression", cell: (row) => [h("code", "", row.expression), below(row.zone ?? row.problem)] },
       { title: "Target", cell: (row) => resource(row.Target.Arn) },
       { title: "Next", cell: ({ times: [next] }) => (next < 8e15 ? [relative(next), below(date(next))] : muted("–")) },
@@ -66,9 +86,12 @@ const scheduleList = (view, GroupName) =>
 /** @param {View} view */
 async function groupList(view) {
   const page = await call("scheduler", "ListScheduleGroups", { NextToken: view.query.get("groups"), MaxResults: 20 });
+  const health = await readHealth();
+  /** @param {Fields} row */
+  const state = (row) => (row.State === "ACTIVE" ? badge("good", "Active") : badge("plain", "Deleting"));
   const rows = table(page.ScheduleGroups, [
     { title: "Name", cell: (row) => groupLink(row.Name) },
-    { title: "State", cell: (row) => (row.State === "ACTIVE" ? badge("good", "Active") : badge("plain", "Deleting")) },
+    { title: "State", cell: (row) => healthState(narrow(health, aboutGroup(row.Name)), state(row)) },
     { title: "Created", isNumber: true, cell: (row) => relative(row.CreationDate * 1000) },
   ]);
   return [rows, pager(view, page.NextToken, "groups")];
@@ -77,6 +100,7 @@ async function groupList(view) {
 /** @param {View} view */
 export const schedulesPage = async (view) => [
   heading("Schedules", `Times are shown in your time zone, ${ownZone}.`, createButton()),
+  healthPart(view.signal, ({ kind }) => kind === "schedule"),
   scheduleList(view),
   card(
     "Groups",
@@ -95,7 +119,11 @@ export async function scheduleGroupPage(view) {
     () => location.assign("#/schedules"),
   );
   const controls = [Name !== "default" && remove, createButton(Name)];
-  return [heading(Name, "A group of schedules.", controls, link("#/schedules", "Schedules")), scheduleList(view, Name)];
+  return [
+    heading(Name, "A group of schedules.", controls, link("#/schedules", "Schedules")),
+    healthPart(view.signal, aboutGroup(Name)),
+    scheduleList(view, Name),
+  ];
 }
 
 /**
@@ -120,10 +148,13 @@ function pauseButton(schedule, done) {
   );
 }
 
-/** @param {Fields} schedule */
-const timingFacts = ({ StartDate: start, EndDate: end, FlexibleTimeWindow: window, ...schedule }) =>
+/**
+ * @param {Fields} schedule
+ * @param {AbortSignal} signal
+ */
+const timingFacts = ({ StartDate: start, EndDate: end, FlexibleTimeWindow: window, ...schedule }, signal) =>
   facts({
-    State: stateBadge(schedule.State),
+    State: liveState(signal, aboutSchedule(schedule), () => stateBadge(schedule.State)),
     Expression: h("code", "", schedule.ScheduleExpression),
     "Time zone": schedule.ScheduleExpressionTimezone,
     "Not before": start && `${date(start * 1000)} ${ownZone}`,
@@ -169,10 +200,11 @@ export async function schedulePage(view) {
       link("#/schedules", "Schedules"),
       groupLink(GroupName),
     ]),
+    healthPart(view.signal, aboutSchedule(schedule)),
     h(
       "div",
       "columns",
-      card("Timing", padded(timingFacts(schedule))),
+      card("Timing", padded(timingFacts(schedule, view.signal))),
       card("Next runs", padded(live(view.signal, times, 15))),
     ),
     card("Target", padded(targetFacts(schedule), Input && code(Input))),

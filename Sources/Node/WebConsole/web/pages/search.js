@@ -1,4 +1,5 @@
 // Finds events in an archive. The search is part of the URL, so it survives a visit to an event's path.
+
 import { call } from "../api/client.js";
 import { toSample } from "../api/samples.js";
 import { now } from "../api/session.js";
@@ -7,21 +8,13 @@ import { fill, h, refill } from "../ui/dom.js";
 import { count, date, number } from "../ui/format.js";
 import { field, form, input, required, select } from "../ui/forms.js";
 import { describe, href } from "../ui/names.js";
+import { periodIn, periodInput, periodOf, timeInput } from "../ui/period.js";
 import { button, card, empty, failure, heading, link, muted, notice, padded } from "../ui/widgets.js";
 import { eventRow } from "./events.js";
 
 /** A search pauses after so many matches or characters, so that a broad one cannot fill the tab's memory. */
 const batch = { events: 50, characters: 4 << 20 };
 const days = new Intl.DateTimeFormat("en", { dateStyle: "full" });
-
-/**
- * @param {string} name
- * @param {number} time NaN leaves the field empty.
- */
-function timeInput(name, time) {
-  const local = new Date(time - new Date(time).getTimezoneOffset() * 60000);
-  return input(name, local.toJSON()?.slice(0, 16), { type: "datetime-local" });
-}
 
 /**
  * @param {View} view
@@ -39,11 +32,10 @@ function searchForm({ query, reload }, archives) {
       "One FIELD=VALUE in each line, such as correlation_id=7f3a or source=shop. Or an event pattern in JSON.",
     ),
     field("From", timeInput("from", from)),
-    field("To", timeInput("to", Date.parse(query.get("to") ?? "")), "In your time zone. An empty time is no limit."),
+    field("To", periodInput(query, "to"), "In your time zone. An empty time is no limit."),
   ];
   return form(fields, { label: "Search" }, async (values) => {
-    const [from, to] = [values.from, values.to].map((time) => new Date(time).toJSON());
-    const url = href(["search"], { ...values, from, to, run: "1" });
+    const url = href(["search"], { ...values, ...periodOf(values), run: "1" });
     if (url === location.hash) await reload();
     else location.assign(url);
   });
@@ -52,13 +44,11 @@ function searchForm({ query, reload }, archives) {
 /** @param {URLSearchParams} query */
 function request(query) {
   const match = query.get("match")?.trim() ?? "";
-  const [from, before] = ["from", "to"].map((name) => Date.parse(query.get(name) ?? "") / 1000);
   const lines = match.split("\n").map((line) => line.trim().replace(/\s*=\s*/, "="));
   return {
     archive: query.get("archive"),
     ...(match.startsWith("{") ? { pattern: match } : { fields: lines.filter(Boolean) }),
-    from: Number.isNaN(from) ? undefined : from,
-    before: Number.isNaN(before) ? undefined : before,
+    ...periodIn(query),
   };
 }
 

@@ -4,8 +4,9 @@ import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { date, number, relative, sentence } from "../ui/format.js";
 import { eventsCall } from "../ui/forms.js";
+import { healthPart, healthState } from "../ui/health.js";
 import { lazy, live } from "../ui/live.js";
-import { href } from "../ui/names.js";
+import { describe, href } from "../ui/names.js";
 import { listCard, pauseButton } from "../ui/resources.js";
 import { pager, pageSize, table } from "../ui/table.js";
 import { badge, button, card, empty, facts, heading, link, notice, padded, stat } from "../ui/widgets.js";
@@ -28,6 +29,12 @@ const effects = {
 
 /** @param {Fields} source */
 const effectsOn = (source) => effects[source.Kind === "mqtt" ? "mqtt" : "webhook"];
+
+/**
+ * @param {string} name
+ * @returns {import("../ui/health.js").Scope}
+ */
+const aboutSource = (name) => (record) => record.kind === "source" && describe(record.rule).name === name;
 
 /** @param {Fields} source */
 function state({ Paused, Problems, State }) {
@@ -80,19 +87,20 @@ async function partners(view) {
 export async function sourcesPage(view) {
   const create = (style = "") => button("Create source", () => createSource(view), style);
   const list = listCard("Webhooks and MQTT", view, {
-    async load({ after }) {
-      const page = await call("sources", "ListSources", { NextToken: after, Limit: pageSize });
+    async load({ after, limit }) {
+      const page = await call("sources", "ListSources", { NextToken: after, Limit: limit });
       return [page.Sources, page.NextToken];
     },
+    scope: (row) => aboutSource(row.Name),
     columns: [
       { title: "Name", cell: (row) => link(href(["sources", row.Name]), row.Name) },
       { title: "Kind", cell: (row) => badge("plain", row.Kind) },
       { title: "Bus", cell: (row) => link(href(["buses", row.EventBusName]), row.EventBusName) },
       { title: "URL", cell: (row) => h("code", "muted", row.Url) },
-      { title: "State", cell: state },
+      { title: "State", cell: (row) => healthState(row.health, state(row)) },
     ],
     none: { title: "No sources", text: "A source turns webhooks or MQTT messages into events.", control: create },
-    hasFilter: false,
+    hasPrefix: false,
   });
   return [
     heading("Sources", "Where events come in from outside.", create("primary")),
@@ -164,8 +172,8 @@ function details(source) {
 
 /** @param {View} view */
 export async function sourcePage({ params: [Name], signal, reload }) {
-  const describe = () => call("sources", "DescribeSource", { Name });
-  let source = await describe();
+  const read = () => call("sources", "DescribeSource", { Name });
+  let source = await read();
   const { paused, risk, resume, deleted } = effectsOn(source);
   const consequences = { pause: `${Name} takes no events until you resume it. ${paused} ${risk}`, resume };
   const pause = () =>
@@ -178,7 +186,7 @@ export async function sourcePage({ params: [Name], signal, reload }) {
   const toggle = h("div", "part", pause());
   const content = live(signal, async () => {
     const wasPaused = source.Paused;
-    source = await describe();
+    source = await read();
     if (source.Paused !== wasPaused) fill(toggle, pause());
     return details(source);
   });
@@ -193,5 +201,9 @@ export async function sourcePage({ params: [Name], signal, reload }) {
       () => location.assign("#/sources"),
     ),
   ];
-  return [heading(Name, kinds[source.Kind]?.label ?? source.Kind, controls, link("#/sources", "Sources")), content];
+  return [
+    heading(Name, kinds[source.Kind]?.label ?? source.Kind, controls, link("#/sources", "Sources")),
+    healthPart(signal, aboutSource(Name)),
+    content,
+  ];
 }

@@ -1,10 +1,13 @@
 // Who may subscribe to a bus, and the rules and targets that other accounts keep on it.
+
 import { call } from "../api/client.js";
+import { readHealth } from "../api/health.js";
 import { changesDialog } from "../subscriptions/dialog.js";
 import { membersOf, setAllowed } from "../subscriptions/grants.js";
 import { h } from "../ui/dom.js";
 import { count, date, number, sentence } from "../ui/format.js";
 import { field, input, required } from "../ui/forms.js";
+import { healthState, severity } from "../ui/health.js";
 import { lazy } from "../ui/live.js";
 import { resource } from "../ui/names.js";
 import { table } from "../ui/table.js";
@@ -24,10 +27,26 @@ const missingEvents = (period) => [
   h("small", "muted clamp", `From ${date(period.from)} until ${date(period.until)}`),
 ];
 
-/** @param {Fields} target As the inspection API describes it. */
-export const targetState = ({ state, reason, failure, missing = [] }) => [
-  badge(tones[state] ?? "plain", sentence(state)),
-  h("small", "muted clamp", reason ?? failure?.message),
+/**
+ * The record of a subscriber's target, if it has one. A cell of an earlier release tells only its last failure.
+ * @param {string} rule
+ * @param {Fields} target
+ * @returns {HealthRecord[]}
+ */
+export function recordsOfTarget(rule, { health, failure, target, waiting }) {
+  if (health || !failure) return health ? [health] : [];
+  return [
+    { kind: "subscription", rule, target, waiting, state: "failing", failure: { ...failure, code: failure.reason } },
+  ];
+}
+
+/**
+ * @param {Fields} target As the inspection API describes it.
+ * @param {Health} [health]
+ */
+export const targetState = ({ state, reason, missing = [] }, health = { records: [] }) => [
+  healthState(health, badge(tones[state] ?? "plain", sentence(state))),
+  h("small", "muted clamp", reason ?? health.records.find((one) => one.state === "failing")?.failure?.message),
   missing.flatMap(missingEvents),
 ];
 
@@ -35,7 +54,7 @@ export const targetState = ({ state, reason, failure, missing = [] }) => [
 const columns = [
   { title: "Account", cell: (row) => row.account },
   { title: "Rule", cell: (row) => [resource(row.rule), h("small", "muted clamp", row.target)] },
-  { title: "State", cell: targetState },
+  { title: "State", cell: (row) => targetState(row, row.health) },
   { title: "When full", cell: (row) => whenFull[row.whenFull] ?? muted("–") },
   { title: "Waiting", isNumber: true, cell: (row) => number(row.waiting) },
 ];
@@ -46,14 +65,18 @@ async function subscriberTable(bus) {
   const rows = [];
   /** @type {string | undefined} */
   let after;
+  const { gap } = await readHealth();
   do {
     const page = await call("inspect", "ListSubscribers", { bus, after });
     for (const { rule, createdBy, targets } of page.rules) {
-      if (!targets.length) rows.push({ rule, account: createdBy, state: "no targets", waiting: 0 });
-      for (const target of targets) rows.push({ rule, ...target });
+      if (!targets.length)
+        rows.push({ rule, account: createdBy, state: "no targets", waiting: 0, health: { records: [] } });
+      for (const target of targets)
+        rows.push({ rule, ...target, health: { records: recordsOfTarget(rule, target), gap } });
     }
     after = page.cursor;
   } while (after);
+  rows.sort((left, right) => severity(left.health) - severity(right.health));
   return table(rows, columns) ?? empty("No subscribers", "No other account has a rule or a target here.");
 }
 

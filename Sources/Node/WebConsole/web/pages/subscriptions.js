@@ -1,26 +1,33 @@
 // The account's subscriptions to buses of other accounts.
+
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
+import { isDenied } from "../api/http.js";
 import { tenant } from "../api/session.js";
 import { isDeniedByResource } from "../subscriptions/calls.js";
 import { changesDialog } from "../subscriptions/dialog.js";
-import { letterQueueOf, partsOf, partsOfInbox, prefix, readLocal, readRule, regionOf } from "../subscriptions/parts.js";
+import { letterQueueOf, partsOf, partsOfInbox, prefix, readLocal, readRule } from "../subscriptions/parts.js";
 import { unsubscribe } from "../subscriptions/removal.js";
 import { subscribe } from "../subscriptions/setup.js";
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { patternField } from "../ui/editing.js";
+import { number } from "../ui/format.js";
 import { field, input, pair, required, select, variants } from "../ui/forms.js";
+import { attention, healthPart, severity } from "../ui/health.js";
 import { compact, parseField } from "../ui/json.js";
-import { lazy } from "../ui/live.js";
-import { describe, resource } from "../ui/names.js";
-import { pager, pageSize, position, table } from "../ui/table.js";
-import { actions, button, card, empty, failure, heading, muted, notice } from "../ui/widgets.js";
+import { lazy, live } from "../ui/live.js";
+import { describe, href, resource, ruleOf, subscriptionUrl } from "../ui/names.js";
+import { isFound, searchBox, slice } from "../ui/search.js";
+import { table } from "../ui/table.js";
+import { actions, button, card, empty, facts, failure, heading, link, muted, notice, padded } from "../ui/widgets.js";
 import { newSigningSecret as newSecret } from "./connection-form.js";
 import { copyable } from "./source-forms.js";
-import { targetState } from "./subscribers.js";
+import { recordsOfTarget, targetState } from "./subscribers.js";
 
 /** @typedef {import("../subscriptions/parts.js").Parts} Parts */
 /** @typedef {import("../ui/forms.js").Values} Values */
+/** @typedef {{ rule: string, parts?: Parts, bus?: string }} Subscription One that was made by hand has no parts. */
 
 /** @param {string} secret */
 const showSecret = (secret) =>
@@ -36,6 +43,19 @@ const showSecret = (secret) =>
  */
 const shaped = (pattern, title) => ({ pattern, title });
 
+/**
+ * @param {string} [url]
+ * @param {string} [connection]
+ */
+export const webhookFields = (url, connection) =>
+  pair(
+    field("URL", input("url", url, { type: "url", placeholder: "https://", ...required })),
+    field("Connection", input("connection", connection), "Without a name, a generated secret signs the requests."),
+  );
+
+/** @param {Partial<Values>} values */
+export const webhookReceiver = ({ url, connection }) => ({ url, connection, newSecret, showSecret });
+
 /** @param {Partial<Values>} present */
 function receiverFields({ queue, function: name, url, connection }) {
   const kinds = { queue: "Queue", webhook: "Webhook", function: "Function" };
@@ -45,10 +65,7 @@ function receiverFields({ queue, function: name, url, connection }) {
   const parts = variants(menu, {
     queue: field("Queue", input("queue", queue, { ...queueName, ...required }), "It is created if it does not exist."),
     function: field("Function", input("function", name, { ...functionName, ...required })),
-    webhook: pair(
-      field("URL", input("url", url, { type: "url", placeholder: "https://", ...required })),
-      field("Connection", input("connection", connection), "Without a name, a generated secret signs the requests."),
-    ),
+    webhook: webhookFields(url, connection),
   });
   return [field("Deliver to", menu), parts];
 }
@@ -79,7 +96,7 @@ function editSubscription(present, done) {
       if (describe(bus).account === tenant().account)
         throw new Error("This is your own bus. Add a rule to it instead.");
       if (letters === queue) throw new Error("The dead-letter queue must be another queue.");
-      const receiver = { queue, function: target, url, connection, newSecret, showSecret };
+      const receiver = { queue, function: target, ...webhookReceiver({ url, connection }) };
       await subscribe(changes, partsOf(name, bus), { pattern: compact(pattern), receiver, letters });
     },
     done,
@@ -111,8 +128,9 @@ async function presentValues(parts) {
 /**
  * @param {Parts} parts
  * @param {() => void} done
+ * @param {() => void} [removed]
  */
-function controls(parts, done) {
+function controls(parts, done, removed = done) {
   const edit = () =>
     presentValues(parts).then(
       (present) => editSubscription(present, done),
@@ -124,42 +142,110 @@ function controls(parts, done) {
       style: "danger",
       fields: h("p", "", "No more events will arrive. Your queues, functions and dead letters stay."),
       run: (changes) => unsubscribe(changes, parts),
-      done,
+      done: removed,
     });
   return actions(button("Edit", edit), button("Unsubscribe", remove, "caution"));
 }
 
-/** @param {Parts} parts */
-async function stateOf({ rule, outer }) {
+/**
+ * The records of both legs: from the owner's bus to the account, and from there to the receiver.
+ * @param {Subscription} subscription
+ * @returns {import("../ui/health.js").Scope}
+ */
+const aboutSubscription =
+  ({ rule, parts }) =>
+  (record) =>
+    record.rule === rule || (parts && record.rule.includes(":rule/") && ruleOf(record.rule).busArn === parts.inbox);
+
+/**
+ * Asks the cell of the bus, which may also be in another region than the records of this one.
+ * @param {Subscription} subscription
+ * @param {Health} all
+ */
+async function readState(subscription, all) {
+  const { rule } = subscription;
+  const { records, gap } = narrow(all, aboutSubscription(subscription));
   try {
-    const { targets } = await call("inspect", "DescribeSubscription", { rule }, undefined, regionOf(outer));
-    return targetState(targets[0] ?? { state: "unfinished", reason: "Edit and save it again." });
+    /** @type {{ targets: Fields[] }} */
+    const { targets } = await call("inspect", "DescribeSubscription", { rule }, undefined, rule.split(":")[3]);
+    const told = targets.flatMap((target) => recordsOfTarget(rule, target));
+    const health = { gap, records: [...told, ...records.filter((one) => one.rule !== rule || told.length === 0)] };
+    const target = targets.find(({ state }) => state !== "active") ?? targets[0];
+    return { target: target ?? { state: "unfinished", reason: "Edit and save it again." }, health };
   } catch (error) {
-    if (isDeniedByResource(error)) return targetState({ state: "withdrawn", reason: "The owner does not allow it." });
-    return targetState({ state: "unknown", reason: /** @type {Error} */ (error).message });
+    const target = isDeniedByResource(error)
+      ? { state: "withdrawn", reason: "The owner does not allow it." }
+      : { state: "unknown", reason: /** @type {Error} */ (error).message };
+    return { target: /** @type {Fields} */ (target), health: { records, gap } };
   }
 }
 
-/** @param {Parts} parts */
-async function receiverOf({ inner }) {
-  const arn = (await readRule(inner))?.target?.Arn;
+/** @param {Subscription} subscription */
+async function receiverOf({ parts, bus }) {
+  const arn = parts ? (await readRule(parts.inner))?.target?.Arn : bus;
   return arn ? [resource(arn), h("small", "muted clamp", describe(arn).kind)] : muted("–");
+}
+
+/**
+ * Those that the console or the command has made, and those that were made by hand and have a role binding or a health record.
+ * @param {Health} health
+ * @returns {Promise<Subscription[]>}
+ */
+async function readSubscriptions(health) {
+  /** @type {Map<string, Subscription>} */
+  const found = new Map();
+  for (const { kind, rule, target } of health.records)
+    if (kind === "subscription" && describe(rule).account !== tenant().account) found.set(rule, { rule, bus: target });
+  /** @type {string | undefined} */
+  let after;
+  do {
+    const page = await call("inspect", "ListRoleBindings", { after, limit: 100 }).catch((error) => {
+      if (!isDenied(error)) throw error;
+      return { bindings: [] };
+    });
+    for (const { rule, bus } of page.bindings) if (describe(bus).url) found.set(rule, { rule, bus });
+    after = page.cursor;
+  } while (after);
+  do {
+    const page = await call("events", "ListEventBuses", { NamePrefix: prefix, NextToken: after, Limit: 100 });
+    for (const parts of page.EventBuses.map(partsOfInbox))
+      if (parts) found.set(parts.rule, { rule: parts.rule, parts });
+    after = page.NextToken;
+  } while (after);
+  return [...found.values()];
 }
 
 /** @param {View} view */
 export async function subscriptionsPage(view) {
   const list = lazy(async () => {
-    const input = { NamePrefix: prefix, NextToken: position(view).after, Limit: pageSize };
-    const page = await call("events", "ListEventBuses", input);
-    /** @type {Parts[]} */
-    const all = page.EventBuses.flatMap((/** @type {Fields} */ bus) => partsOfInbox(bus) ?? []);
-    const rows = table(all, [
-      { title: "Name", cell: ({ outer }) => [outer.Name, h("small", "muted clamp", outer.EventBusName)] },
-      { title: "Delivers to", cell: (parts) => lazy(() => receiverOf(parts)) },
-      { title: "State", cell: (parts) => lazy(() => stateOf(parts)) },
-      { title: "", cell: (parts) => controls(parts, view.reload) },
+    const health = await readHealth();
+    const all = await readSubscriptions(health);
+    /** @param {Subscription} one */
+    const rank = (one) => severity(narrow(health, aboutSubscription(one)));
+    const found = all.filter(({ rule }) => isFound(view, rule));
+    found.sort(
+      (left, right) => rank(left) - rank(right) || ruleOf(left.rule).name.localeCompare(ruleOf(right.rule).name),
+    );
+    const page = slice(view, found);
+    /** @param {Subscription} one */
+    const state = (one) => readState(one, health).then((known) => targetState(known.target, known.health));
+    const rows = table(page.rows, [
+      {
+        title: "Name",
+        cell: ({ rule }) => [
+          link(subscriptionUrl(rule), ruleOf(rule).name),
+          h("small", "muted clamp", ruleOf(rule).busArn),
+        ],
+      },
+      { title: "Delivers to", cell: (one) => lazy(() => receiverOf(one)) },
+      { title: "State", cell: (one) => lazy(() => state(one)) },
+      { title: "", cell: ({ parts }) => (parts ? controls(parts, view.reload) : muted("Made by hand")) },
     ]);
-    return [rows ?? empty("No subscriptions", "The owner of a bus must allow you first."), pager(view, page.NextToken)];
+    const none =
+      all.length > 0
+        ? empty("Nothing found", "No name or bus contains this.")
+        : empty("No subscriptions", "The owner of a bus must allow you first.");
+    return [rows ?? none, page.footer];
   });
   return [
     heading(
@@ -167,6 +253,37 @@ export async function subscriptionsPage(view) {
       "Receive events from the bus of another account.",
       button("Subscribe", () => editSubscription({}, view.reload), "primary"),
     ),
-    card("Subscriptions", list),
+    healthPart(view.signal, ({ kind, rule }) =>
+      kind === "subscription" ? describe(rule).account !== tenant().account : ruleOf(rule).bus.startsWith(prefix),
+    ),
+    card("Subscriptions", list, searchBox(view)),
   ];
+}
+
+/** @param {View} view */
+export async function subscriptionPage({ params: [rule], signal, reload }) {
+  const { name, busArn } = ruleOf(rule);
+  const { EventBuses } = await call("events", "ListEventBuses", { NamePrefix: prefix + name, Limit: 1 });
+  const made = EventBuses[0] && partsOfInbox(EventBuses[0]);
+  /** @type {Subscription} */
+  const subscription = { rule, parts: made?.rule === rule ? made : undefined };
+  const { parts } = subscription;
+  const content = live(signal, async () => {
+    const { target, health } = await readState(subscription, await readHealth());
+    const details = facts({
+      State: targetState(target, health),
+      "Owner's bus": busArn,
+      "Arrives on": target.target && resource(target.target),
+      "Delivers to": parts && (await receiverOf(subscription)),
+      "Waiting at the owner": number(target.waiting),
+      "Dead-letter queue": target.deadLetterQueue && resource(target.deadLetterQueue),
+    });
+    return [attention(health), card("Details", padded(details))];
+  });
+  const buttons = [
+    link(href(["dead-letters", rule]), "Letters at the owner", "button"),
+    parts && link(href(["history"], { bus: parts.Name }), "Past events", "button"),
+    parts && controls(parts, reload, () => location.assign("#/subscriptions")),
+  ];
+  return [heading(name, "Subscription", buttons, link("#/subscriptions", "Subscriptions")), content];
 }

@@ -1,16 +1,19 @@
 // The targets of a rule, and their editor with a preview of the input.
+
 import { call } from "../api/client.js";
+import { narrow, readHealth } from "../api/health.js";
 import { code, editor } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { advanced, eventsCall, field, input, pair, required, select, valuesOf, variants } from "../ui/forms.js";
+import { healthState } from "../ui/health.js";
 import { parseField, pretty } from "../ui/json.js";
-import { debounced, lazy } from "../ui/live.js";
-import { describe, resource } from "../ui/names.js";
+import { debounced, lazy, repeat } from "../ui/live.js";
+import { describe, href, resource } from "../ui/names.js";
 import { parameterEditor } from "../ui/parameters.js";
 import { table } from "../ui/table.js";
 import { targetPicker } from "../ui/target-picker.js";
-import { actions, button, card, empty, muted, notice } from "../ui/widgets.js";
+import { actions, button, card, empty, link, muted, notice } from "../ui/widgets.js";
 import { editDestination } from "./destinations.js";
 import { editMqttDestination } from "./mqtt-destinations.js";
 
@@ -161,14 +164,20 @@ function editTarget({ bus, rule, sample, usedIds, done }, target) {
 
 /**
  * Refreshes by itself, so that a draft of the rule survives.
- * @param {string} bus
- * @param {string} rule
+ * @param {View} view Of the rule's page.
+ * @param {string} arn
  * @param {() => Sample | undefined} sample
  * @param {string | null} opened The ID of a target whose editor opens at once. Empty for a new one.
  */
-export function targetsCard(bus, rule, sample, opened) {
+export function targetsCard({ params: [bus, rule], signal }, arn, sample, opened) {
   const part = h("div", "part");
   const done = () => fill(part, lazy(load));
+  /** @type {Map<string, HTMLElement>} */
+  const states = new Map();
+  async function showStates() {
+    const health = await readHealth(arn);
+    for (const [id, cell] of states) fill(cell, healthState(narrow(health, (record) => record.id === id)));
+  }
   /** @returns {Promise<Content>} */
   async function load() {
     /** @type {{ Targets: Fields[] }} */
@@ -187,8 +196,12 @@ export function targetsCard(bus, rule, sample, opened) {
         eventsCall("RemoveTargets", { EventBusName: bus, Rule: rule, Ids: [Id] }),
         done,
       );
+    states.clear();
+    for (const { Id } of Targets) states.set(Id, h("div"));
+    await showStates();
     const rows = table(Targets, [
       { title: "Target", cell: ({ Arn }) => [resource(Arn), h("small", "muted clamp", describe(Arn).kind)] },
+      { title: "Health", cell: ({ Id }) => states.get(Id) },
       { title: "ID", cell: ({ Id }) => muted(Id) },
       { title: "Input", cell: (target) => inputKinds[inputKind(target)] },
       {
@@ -199,6 +212,7 @@ export function targetsCard(bus, rule, sample, opened) {
         title: "",
         cell: (target) =>
           actions(
+            link(href(["history"], { bus, rule, target: target.Arn }), "Past events", "button"),
             button("Edit target", () => edit(target)),
             remove(target),
           ),
@@ -211,5 +225,5 @@ export function targetsCard(bus, rule, sample, opened) {
     );
   }
   done();
-  return part;
+  return [part, repeat(signal, 5, showStates)];
 }

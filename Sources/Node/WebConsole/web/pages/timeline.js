@@ -1,7 +1,9 @@
 // The path of one event through buses, rules, attempts and other cells.
+
 import { call } from "../api/client.js";
 import { sampleOf } from "../api/samples.js";
 import { tenant } from "../api/session.js";
+import { wholeEventOf } from "../api/whole-events.js";
 import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
 import { clock, count, date, sentence } from "../ui/format.js";
@@ -26,10 +28,11 @@ import { makeRuleButton } from "./rule-fields.js";
 
 const arrived = ["consumed", "received", "inQueue", "delivered"];
 const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem", "keyUnavailable", "ordered"];
-const shownRules = 8;
+/** The nearest misses that are not folded away. Up to two more are shown rather than folded. */
+const shownMisses = 3;
 
 /** @type {Record<string, [Tone, string]>} */
-const outcomes = {
+export const outcomes = {
   matched: ["good", "Matched"],
   unmatched: ["plain", "Did not match"],
   disabled: ["warn", "Disabled"],
@@ -38,6 +41,7 @@ const outcomes = {
   deadLettered: ["bad", "Dead-lettered"],
   kept: ["warn", "Kept"],
   keptGone: ["bad", "No longer kept"],
+  letterGone: ["plain", "Letter removed"],
   dropped: ["bad", "Lost"],
   discarded: ["warn", "Discarded"],
   unknown: ["plain", "No outcome yet"],
@@ -118,10 +122,12 @@ function arrivalStep(arrival, story) {
   const names = textParts?.filter((/** @type {Fields} */ part) => part.arn && describe(part.arn).kind === "Rule");
   // A leader of an earlier release does not mark the names.
   const blamed = names ? names[0]?.text : text.match(/rule (\S+)/i)?.[1];
+  // The leader has put the nearest miss first.
   /** @param {Fields} rule */
   const rank = (rule) => (rule.name === blamed ? 0 : rule.outcome === "matched" ? 1 : 2);
   const rules = [...arrival.rules].sort((left, right) => rank(left) - rank(right));
-  const rest = rules.splice(Math.max(shownRules, rules.filter((rule) => rank(rule) < 2).length));
+  const shown = rules.filter((rule) => rule.outcome === "matched").length + shownMisses;
+  const rest = rules.length > shown + 2 ? rules.splice(shown) : [];
   /** @param {Fields[]} some */
   const list = (some) =>
     h(
@@ -151,7 +157,10 @@ function storyView(story, reload) {
   const tone = arrived.includes(kind) ? "good" : pending.includes(kind) ? "warn" : isOpen ? "info" : "bad";
   const [first] = story.buses;
   const bus = first && describe(first.bus);
-  const again = bus?.url && link(href(["events"], { bus: bus.name, again: story.id }), "Send again", "button");
+  const again =
+    bus?.url &&
+    story.wholeEvents[0] &&
+    link(href(["events"], { bus: bus.name, again: story.id }), "Send again", "button");
   const sample = first && sampleOf(story, 0);
   const steps = story.buses.map((/** @type {Fields} */ arrival) => arrivalStep(arrival, story));
   return [
@@ -176,6 +185,13 @@ function storyView(story, reload) {
               "muted",
               "The history keeps only the fields that rules read, and none if the bus has a KMS key.",
             ),
+            bus.url &&
+              !again &&
+              h(
+                "small",
+                "muted",
+                "It cannot be sent again from here, because the whole event was found neither in this tab nor in an archive.",
+              ),
             sample && actions(makeRuleButton(sample, bus.url && bus.name)),
           ),
           again,
@@ -186,7 +202,21 @@ function storyView(story, reload) {
 
 /** @param {View} view */
 export async function timelinePage({ params: [id], signal, reload }) {
-  const load = () => call("inspect", "ExplainEvent", { id }, signal);
+  async function load() {
+    const told = await call("inspect", "ExplainEvent", { id }, signal);
+    /** @type {Fields[]} */
+    const remedies = told.cause.remedies ?? [];
+    const wanted = remedies.filter(({ action }) => action === "sendAgain").map(({ resource }) => resource);
+    /** @type {Fields[]} */
+    const buses = told.buses;
+    // The story is worth showing even if an archive cannot be searched.
+    const wholeEvents = await Promise.all(
+      buses.map(
+        ({ bus }, index) => (index === 0 || wanted.includes(bus)) && wholeEventOf(told, index).catch(() => undefined),
+      ),
+    );
+    return { ...told, wholeEvents };
+  }
   let story = await load();
   const content = h("div", "part", storyView(story, reload));
   // A search of the history is costly, so only a delivery under way is followed, and only briefly.
@@ -198,7 +228,7 @@ export async function timelinePage({ params: [id], signal, reload }) {
     return true;
   });
   return [
-    heading("Path of an event", h("code", "", id), button("Refresh", reload), link("#/events", "Events")),
+    heading("Path of an event", h("code", "", id), button("Refresh", reload), link("#/history", "Past events")),
     problem,
     content,
   ];

@@ -1,11 +1,14 @@
 // What each account has used of this cell in a month, for chargeback.
+
 import { admin } from "../api/client.js";
+import { now } from "../api/session.js";
 import { chart } from "../ui/chart.js";
 import { h } from "../ui/dom.js";
 import { bytes, count, number } from "../ui/format.js";
 import { lazy } from "../ui/live.js";
 import { here } from "../ui/names.js";
-import { pager, pageSize, position, table } from "../ui/table.js";
+import { isFound, searchBox, slice } from "../ui/search.js";
+import { table } from "../ui/table.js";
 import { actions, card, empty, heading, link, muted, notice, stat } from "../ui/widgets.js";
 
 /** @type {{ key: string, title: string, format: (value: number) => string }[]} */
@@ -65,7 +68,8 @@ function monthChoice(view, usage) {
  */
 function accountsCard(view, accounts, key) {
   accounts.sort((left, right) => right[key] - left[key]);
-  const end = (Number(position(view).after) || 0) + pageSize;
+  const found = accounts.filter((row) => isFound(view, row.account, row.name));
+  const page = slice(view, found);
   /** @type {Column<Fields>[]} */
   const columns = [
     { title: "Account", cell: (row) => link(choosing(view, { account: row.account }), row.account) },
@@ -74,10 +78,13 @@ function accountsCard(view, accounts, key) {
   for (const figure of figures) {
     columns.push({ title: figure.title, isNumber: true, cell: (row) => figure.format(row[figure.key]) });
   }
-  const rows = table(accounts.slice(end - pageSize, end), columns);
-  const none = empty("No usage", "This cell has recorded none in this month.");
-  const more = pager(view, end < accounts.length ? String(end) : undefined);
-  return card("Accounts", [rows ?? none, more], muted(count(accounts.length, "account")));
+  const rows = table(page.rows, columns);
+  const none =
+    accounts.length > 0
+      ? empty("Nothing found", "No ID or name contains this.")
+      : empty("No usage", "This cell has recorded none in this month.");
+  const controls = [muted(count(found.length, "account")), searchBox(view, "Search tenants")];
+  return card("Accounts", [rows ?? none, page.footer], controls);
 }
 
 /** @param {View} view */
@@ -86,10 +93,13 @@ export async function usagePage(view) {
   const shown = figures.find(({ key }) => key === view.query.get("figure")) ?? figures[0];
   const content = lazy(async () => {
     const usage = await readUsage(view);
+    const today = new Date(now()).toISOString().slice(0, 10);
     /** @type {Fields[]} */
-    const days = usage.days;
+    const all = usage.days;
+    // A month that has not begun keeps its first day, so that there is something to plot.
+    const days = all.filter(({ day }, index) => day <= today || index === 0);
     /** @param {string} key */
-    const total = (key) => days.reduce((sum, day) => sum + day[key], 0);
+    const total = (key) => all.reduce((sum, day) => sum + day[key], 0);
     const totals = figures.map(({ key, title, format }) =>
       stat(
         title,
@@ -103,13 +113,17 @@ export async function usagePage(view) {
       shown.format,
       `${shown.title} per day: ${shown.format(total(shown.key))} in ${usage.month}`,
     );
-    const all = account && link(choosing(view, { account: undefined }), "All accounts", "button");
+    const everyone = account && link(choosing(view, { account: undefined }), "All accounts", "button");
     return [
       usage.unreadable.length > 0 &&
         notice("bad", "Usage is missing", `It is corrupt for ${usage.unreadable.join(", ")}.`),
       !usage.isSaved && notice("warn", "The latest figures are not saved", "A crash would lose them."),
       h("div", "stats", totals),
-      card(`${shown.title} per day${account ? ` of ${account}` : ""}`, plot, actions(all, monthChoice(view, usage))),
+      card(
+        `${shown.title} per day${account ? ` of ${account}` : ""}`,
+        plot,
+        actions(everyone, monthChoice(view, usage)),
+      ),
       accountsCard(view, usage.accounts, shown.key),
     ];
   });

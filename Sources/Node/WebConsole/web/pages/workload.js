@@ -1,10 +1,10 @@
 // Rates and failing targets, which tenants and operators see alike.
+
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
-import { bytes, duration, number, relative } from "../ui/format.js";
-import { resource } from "../ui/names.js";
-import { table } from "../ui/table.js";
-import { badge, button, card, stat } from "../ui/widgets.js";
+import { bytes, duration, number } from "../ui/format.js";
+import { healthTable, tally } from "../ui/health.js";
+import { button, card, stat } from "../ui/widgets.js";
 
 /** A rate needs two readings, so the second comes soon. */
 export const ratePauses = [1, 5];
@@ -48,7 +48,7 @@ export function cpuUse(account, { cpuMicroseconds }, rates, time) {
  * @param {Rates} rates
  * @param {number} time
  */
-function usageStat(usage, rates, time) {
+export function usageStat(usage, rates, time) {
   return stat("CPU", cpuUse("", usage, rates, time).share, `${bytes(usage.memoryBytes)} of memory`);
 }
 
@@ -56,9 +56,9 @@ function usageStat(usage, rates, time) {
  * @param {(Workload & { name?: string })[]} parts
  * @param {Rates} rates
  * @param {number} time
- * @param {Usage} [usage] Of the tenant's whole account.
+ * @param {Content} [further] More figures.
  */
-export function workloadStats(parts, rates, time, usage) {
+export function workloadStats(parts, rates, time, further) {
   /** @param {keyof Workload} name */
   const total = (name) => parts.reduce((sum, part) => sum + (part[name] ?? 0), 0);
   /**
@@ -73,47 +73,41 @@ export function workloadStats(parts, rates, time, usage) {
   }
   // The counter `lost` includes `kept`, which a leader of an earlier release lacks.
   const lost = total("lost") - total("kept");
-  const given = `${number(total("deadLettered"))} dead-lettered, ${number(total("kept"))} kept, ${number(lost)} lost`;
+  const given = Object.entries({ "dead-lettered": total("deadLettered"), kept: total("kept"), lost })
+    .filter(([, value]) => value > 0)
+    .map(([name, value]) => `${number(value)} ${name}`)
+    .join(", ");
   return h(
     "div",
     "stats",
     flow("Events in", "accepted"),
     flow("Delivered", "delivered"),
     flow("Failed attempts", "failed"),
-    stat("Waiting", number(total("waiting")), given),
-    usage && usageStat(usage, rates, time),
+    stat("Waiting", number(total("waiting")), given && `${given} since the node started`),
+    further,
   );
 }
 
 /**
+ * A leader of an earlier release has no health records, and knows only the failures since its start.
  * @param {Problem[]} problems
- * @param {Column<Problem>[]} [leading] Further columns.
- * @param {TenantMap["paused"]} [paused] What waits for a KMS key.
+ * @returns {HealthRecord[]}
  */
-export function problemsCard(problems, leading = [], paused = []) {
-  const failing = problems.filter((problem) => problem.isFailing);
-  /** @type {Column<Problem>[]} */
-  const columns = [
-    ...leading,
-    { title: "Rule", cell: (row) => resource(row.rule) },
-    { title: "Target", cell: (row) => resource(row.target) },
-    { title: "Last error", cell: (row) => h("span", { class: "clamp", title: row.error }, row.error) },
-    { title: "Failures", isNumber: true, cell: (row) => number(row.failures) },
-    { title: "When", isNumber: true, cell: (row) => relative(row.failedAt) },
-  ];
-  const all = failing.length > 5 && button("Show all", () => dialog("Failing targets", table(failing, columns)));
-  const title = [
-    "Needs attention",
-    failing.length > 0 && badge("bad", `${failing.length} failing`),
-    paused.length > 0 && badge("bad", `${paused.length} paused`),
-  ];
-  const tables = [
-    paused.length > 0 &&
-      table(paused, [
-        { title: "Paused", cell: (row) => resource(row.resource) },
-        { title: "Cause", cell: (row) => `KMS key ${row.key} ${row.reason}` },
-      ]),
-    failing.length > 0 && table(failing.slice(0, 5), columns),
-  ];
-  return tables.some(Boolean) && card(title, tables, all);
+export const recordsOf = (problems) =>
+  problems.flatMap(({ health, isFailing, rule, target, waiting, error, failures, failedAt }) => {
+    const failure = { message: error, code: error?.split(":")[0], count: failures, time: failedAt };
+    const kind = rule.includes(":rule/") ? "rule" : "schedule";
+    return health ?? (isFailing ? { kind, rule, target, waiting, failure, state: "failing" } : []);
+  });
+
+/**
+ * The targets of all accounts, for the operator.
+ * @param {Problem[]} problems
+ */
+export function problemsCard(problems) {
+  const records = problems.flatMap((one) => recordsOf([one]).map((record) => ({ ...record, account: one.account })));
+  /** @param {HealthRecord[]} some */
+  const rows = (some) => healthTable(some, [{ title: "Account", cell: (row) => row.account }]);
+  const all = records.length > 5 && button("Show all", () => dialog("Needs attention", rows(records)));
+  return records.length > 0 && card(["Needs attention", tally(records)], rows(records.slice(0, 5)), all);
 }

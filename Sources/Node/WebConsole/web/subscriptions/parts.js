@@ -28,6 +28,7 @@ export function partsOf(name, bus) {
     rule,
     inbox,
     mark,
+    policyName: ownName,
     role: ownArn("iam", `role/${Name}`),
     outer: { Name: name, EventBusName: bus },
     inner: { Name, EventBusName: inbox },
@@ -56,16 +57,28 @@ export const regionOf = ({ EventBusName }) => EventBusName.split(":")[3];
 /**
  * The fields of a rule, with the subscription's `target`.
  * @param {RuleName} rule
+ * @param {string} [id] Of the target.
  * @returns {Promise<Fields | undefined>}
  */
-export async function readRule(rule) {
+export async function readRule(rule, id = ownName) {
   const fields = await read("events", "DescribeRule", rule, regionOf(rule));
   if (!fields) return undefined;
   const input = { Rule: rule.Name, EventBusName: rule.EventBusName };
   /** @type {Fields[]} */
   const targets = (await read("events", "ListTargetsByRule", input, regionOf(rule)))?.Targets ?? [];
-  const target = targets.find(({ Id }) => Id === ownName);
+  const target = targets.find(({ Id }) => Id === id);
   return { ...fields, target, hasOtherTargets: targets.some((one) => one !== target) };
+}
+
+/**
+ * @param {string} RoleName
+ * @returns {Promise<Fields | undefined>}
+ */
+export async function readRole(RoleName) {
+  const role = await read("iam", "GetRole", { RoleName });
+  if (!role) return undefined;
+  const trust = decodeURIComponent(xmlText(role.xml, "AssumeRolePolicyDocument"));
+  return { Description: xmlText(role.xml, "Description"), trust };
 }
 
 /**
@@ -76,22 +89,18 @@ export async function readLocal({ Name, inner }) {
   const [inbox, rule, role, connection, destination] = await Promise.all([
     read("events", "DescribeEventBus", { Name }),
     readRule(inner),
-    read("iam", "GetRole", { RoleName: Name }),
+    readRole(Name),
     read("events", "DescribeConnection", { Name }),
     read("events", "DescribeApiDestination", { Name }),
   ]);
-  const described = role && {
-    Description: xmlText(role.xml, "Description"),
-    trust: decodeURIComponent(xmlText(role.xml, "AssumeRolePolicyDocument")),
-  };
-  return { inbox, rule, role: described, connection, destination };
+  return { inbox, rule, role, connection, destination };
 }
 
 /**
  * Deletes the connection that was made for the webhook, unless other API destinations use it.
  * @param {Changes} changes
- * @param {Parts} parts
- * @param {Local} local
+ * @param {Pick<Parts, "Name" | "isOwn">} parts
+ * @param {Pick<Local, "connection">} local
  */
 export async function deleteConnection(changes, { Name, isOwn }, { connection }) {
   if (!connection || !isOwn(connection)) return;

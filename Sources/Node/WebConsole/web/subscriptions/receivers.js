@@ -5,8 +5,8 @@ import { queueAttributes } from "./parts.js";
 import { allowing } from "./policies.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
-/** @typedef {import("./parts.js").Parts} Parts */
-/** @typedef {import("./parts.js").Local} Local */
+/** @typedef {Pick<import("./parts.js").Parts, "Name" | "mark" | "outer">} Parts */
+/** @typedef {Pick<import("./parts.js").Local, "connection" | "destination">} Local */
 
 /**
  * It has one of `queue`, `function` and `url`.

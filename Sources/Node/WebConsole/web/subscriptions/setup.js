@@ -22,6 +22,7 @@ import { checkReceiver, ensureQueue, prepareReceiver } from "./receivers.js";
 /** @typedef {import("./parts.js").Parts} Parts */
 /** @typedef {import("./parts.js").Local} Local */
 /** @typedef {import("./receivers.js").Receiver} Receiver */
+/** @typedef {Pick<Parts, "Name" | "mark" | "fromItsRules" | "policyName">} Role */
 
 const everyEvent = '{"source":[{"exists":true}]}';
 
@@ -75,43 +76,50 @@ function checkOwnership({ Name, isOwn }, { inbox, rule, role, destination, conne
       throw new Error(`Your ${noun} ${Name} does not belong to this subscription. Choose another name.`);
 }
 
-/** @param {Changes} changes */
-async function warnOfFirstRole(changes) {
+/** Undefined if the caller may not know. */
+export async function hasRoles() {
   const roles = await read("iam", "ListRoles", { MaxItems: "1" }).catch((error) => {
     if (!isDenied(error)) throw error;
   });
-  if (roles?.xml.includes("<Arn>")) return;
+  return roles?.xml.includes("<Arn>");
+}
+
+/** @param {Changes} changes */
+export async function warnOfFirstRole(changes) {
+  const isPresent = await hasRoles();
+  if (isPresent) return;
   changes.warnings.push(
-    `This ${roles ? "creates" : "may create"} the account's first role. After that, new targets, schedules, pipes and functions need roles that exist. Placeholder roles that are in use keep working.`,
+    `This ${isPresent === false ? "creates" : "may create"} the account's first role. After that, new targets, schedules, pipes and functions need roles that exist. Placeholder roles that are in use keep working.`,
   );
 }
 
 /**
  * @param {Changes} changes
- * @param {string} RoleName
+ * @param {Role} role
  * @param {Fields[]} statements
  */
-const putRolePolicy = (changes, RoleName, statements) =>
-  changes.make("iam", "PutRolePolicy", { RoleName, PolicyName: ownName, PolicyDocument: policyOf(statements) });
+export const putRolePolicy = (changes, { Name: RoleName, policyName }, statements) =>
+  changes.make("iam", "PutRolePolicy", { RoleName, PolicyName: policyName, PolicyDocument: policyOf(statements) });
 
 /**
  * Returns the statements that the role now has. It keeps the former ones, which a former target needs until it is replaced.
  * @param {Changes} changes
- * @param {Parts} parts
+ * @param {Role} role
  * @param {Local["role"]} present
  * @param {Fields[]} grants
  */
-async function putRole(changes, { Name: RoleName, mark, fromItsRules }, present, grants) {
+export async function putRole(changes, role, present, grants) {
+  const { Name: RoleName, mark, fromItsRules, policyName } = role;
   const trust = { ...allowRules, Action: "sts:AssumeRole", Condition: fromItsRules };
   const document = policyOf([trust]);
   if (!present)
     await changes.make("iam", "CreateRole", { RoleName, Description: mark, AssumeRolePolicyDocument: document });
   else if (!new EditedPolicy(present.trust).has(trust))
     await changes.make("iam", "UpdateAssumeRolePolicy", { RoleName, PolicyDocument: document });
-  const stored = present && (await read("iam", "GetRolePolicy", { RoleName, PolicyName: ownName }));
+  const stored = present && (await read("iam", "GetRolePolicy", { RoleName, PolicyName: policyName }));
   const policy = new EditedPolicy(stored && decodeURIComponent(xmlText(stored.xml, "PolicyDocument")));
   const held = [...policy.statements, ...grants.filter((grant) => !policy.has(grant))];
-  if (held.length > policy.statements.length) await putRolePolicy(changes, RoleName, held);
+  if (held.length > policy.statements.length) await putRolePolicy(changes, role, held);
   return held;
 }
 
@@ -165,7 +173,7 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
     await onOwnersBus(parts, putRule(outer, { EventPattern, State: rule.State }));
   // Always, because this also repairs a role binding that is void or missing.
   await onOwnersBus(parts, putTarget(outer, targetWith(outer, { Arn: parts.inbox }, rule?.target)));
-  if (!isEquivalent(held, grants)) await putRolePolicy(changes, Name, grants);
+  if (!isEquivalent(held, grants)) await putRolePolicy(changes, parts, grants);
   if (!receiver.url) await deleteWebhook(changes, parts, local);
   else if (receiver.connection && receiver.connection !== Name) await deleteConnection(changes, parts, local);
 }

@@ -34,14 +34,23 @@ export async function maximumChart(metric, hours, present, format = number) {
  * @param {string} summary Begins the description for screen readers.
  */
 export function chart(values, time, format, summary) {
-  const last = values.length - 1;
+  // A single value is a level line.
+  const last = Math.max(1, values.length - 1);
   const peak = Math.max(...values);
   const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, peak / 2)));
   const top = (Math.floor(peak / unit) + 1) * unit;
-  const line = values.map((value, step) => `${step},${100 - (100 * value) / top}`).join(" ");
+  const line = (values.length > 1 ? values : [values[0], values[0]])
+    .map((value, step) => `${step},${100 - (100 * value) / top}`)
+    .join(" ");
   const label = `${summary}, at most ${format(peak)}`;
+  // Few values each have their label, so that none is repeated or misplaced.
+  const marks = values.length <= 8 ? [...values.keys()] : [0, 1, 2, 3, 4].map((part) => Math.round((part * last) / 4));
   const hints = values.map((value, step) =>
-    svg("rect", { x: step - 0.5, width: 1, height: 100 }, svg("title", {}, `${time(step)}: ${format(value)}`)),
+    svg(
+      "rect",
+      { x: values.length > 1 ? step - 0.5 : 0, width: 1, height: 100 },
+      svg("title", {}, `${time(step)}: ${format(value)}`),
+    ),
   );
   return h(
     "div",
@@ -62,7 +71,7 @@ export function chart(values, time, format, summary) {
     h(
       "div",
       "x",
-      [0, 1, 2, 3, 4].map((quarter) => h("span", "", time(Math.round((quarter * last) / 4)))),
+      marks.map((step) => h("span", "", time(step))),
     ),
   );
 }

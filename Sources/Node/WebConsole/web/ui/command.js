@@ -25,10 +25,17 @@ export function command({ service, operation, input }) {
 
 /**
  * AWS has no redrive for the dead letters of rules.
- * @param {Record<string, string>} choice
+ * @param {"redrive" | "purge"} verb
+ * @param {Fields} choice
  */
-export function redriveCommand({ queue, ...filters }) {
-  const options = Object.entries({ endpoint: location.origin, region: tenant().region, ...filters });
+export function lettersCommand(verb, { queue, ids = [], eventIds = [], from, before, ...filters }) {
+  const [start, end] = [from, before].map((time) => (time === undefined ? time : new Date(time * 1000).toISOString()));
+  const named = { endpoint: location.origin, region: tenant().region, ...filters, from: start, before: end };
+  const options = [
+    ...Object.entries(named).filter(([, value]) => value !== undefined),
+    ...ids.map((/** @type {string} */ id) => ["id", id]),
+    ...eventIds.map((/** @type {string} */ id) => ["event", id]),
+  ];
   const words = options.map(([name, value]) => `--${kebab(name)} ${quote(value)}`);
-  return [`busbar dlq redrive ${quote(queue)}`, ...words].join(" \\\n  ");
+  return [`busbar dlq ${verb} ${quote(queue)}`, ...words].join(" \\\n  ");
 }

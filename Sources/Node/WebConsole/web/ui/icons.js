@@ -9,6 +9,7 @@ const paths = {
   clock: `${circle}M12 7v5l3 2`,
   function: "M8 7l-5 5 5 5M16 7l5 5-5 5M13.5 5l-3 14",
   good: `${circle}M8 12l3 3 5-6`,
+  history: "M4 5h.1M8 5h12M4 12h.1M8 12h12M4 19h.1M8 19h12",
   info: `${circle}M12 11v5M12 8v.1`,
   leave: "M10 4H4v16h6M10 12h11M17 8l4 4-4 4",
   letter: "M3 5h18v14H3zM3 7l9 6 9-6",

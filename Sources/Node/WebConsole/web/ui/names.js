@@ -48,6 +48,10 @@ export function describe(arn) {
   }
   if (type === "schedule" && service === "scheduler")
     return { name: path[1] ?? name, account, kind: "Schedule", icon: "clock", url: page("schedules", ...path) };
+  if (type === "schedule-group")
+    return { name, account, kind: "Schedule group", icon: "clock", url: page("schedules", name) };
+  if (type === "mqtt-source")
+    return { name: path[0] ?? name, account, kind: "Source", icon: "source", url: page("sources", path[0] ?? name) };
   if (service === "pipes") return { name, account, kind: "Pipe", icon: "target", url: page("pipes", name) };
   if (type === "archive") return { name, account, kind: "Archive", icon: "archive", url: page("archives", name) };
   if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
@@ -71,5 +75,19 @@ export function resource(arn) {
 export function ruleOf(arn) {
   const [, ...path] = arn.split("/");
   const name = path.pop() ?? "";
-  return { name, bus: path.join("/") || "default" };
+  const bus = path.join("/") || "default";
+  return { name, bus, busArn: `${arn.split(":").slice(0, 5).join(":")}:event-bus/${bus}` };
+}
+
+/** @param {string} rule The ARN of a rule on another account's bus. */
+export const subscriptionUrl = (rule) => href(["subscriptions", rule]);
+
+/**
+ * The page with the letters of a queue. Nothing for a queue of another account or region.
+ * @param {string} queue Its ARN, or that of a subscription's rule.
+ * @param {string} [rule] Only the letters of this one.
+ */
+export function lettersUrl(queue, rule) {
+  const { kind, name, url } = describe(queue);
+  return kind === "Rule" ? href(["dead-letters", queue]) : url && href(["dead-letters", name], { rule });
 }

@@ -1,16 +1,23 @@
 // What the pages of resources share: their lists, and pausing.
+
+import { narrow, readHealth } from "../api/health.js";
 import { formDialog } from "./dialog.js";
 import { h } from "./dom.js";
+import { severity } from "./health.js";
 import { live } from "./live.js";
-import { pager, position, prefixFilter, table } from "./table.js";
+import { searchBox, searchPages } from "./search.js";
+import { table } from "./table.js";
 import { button, card, empty } from "./widgets.js";
 
 /**
  * @typedef {object} List
- * @property {(position: { prefix?: string, after?: string }) => Promise<[rows: Fields[], next?: string]>} load
+ * @property {import("./search.js").Loader} load
+ * @property {(row: Fields) => string} [nameOf] By default, its `Name`.
+ * @property {(row: Fields) => Promise<Fields>} [complete] Reads more about a row that is shown.
+ * @property {(row: Fields) => import("./health.js").Scope} [scope] Gives each row its `health`, and puts the worst first.
  * @property {Column<Fields>[]} columns
  * @property {{ title: string, text: string, control?: () => Content }} none What an account without any sees.
- * @property {boolean} [hasFilter] False if the API cannot filter by prefix.
+ * @property {boolean} [hasPrefix] False if the API cannot filter by prefix.
  * @property {number} [seconds] Between refreshes.
  */
 
@@ -20,15 +27,18 @@ import { button, card, empty } from "./widgets.js";
  * @param {View} view
  * @param {List} list
  */
-export function listCard(title, view, { load, columns, none, hasFilter = true, seconds = 10 }) {
+export function listCard(title, view, list) {
+  const { load, columns, none, nameOf = (row) => row.Name, complete, scope, hasPrefix, seconds = 10 } = list;
   const body = async () => {
-    const [rows, next] = await load(position(view));
-    const nothing = position(view).prefix
-      ? empty("Nothing found", "No name begins like this.")
-      : empty(none.title, none.text, none.control?.());
-    return [table(rows, columns) ?? nothing, pager(view, next)];
+    const [page, health] = await Promise.all([searchPages(view, load, nameOf, hasPrefix), scope && readHealth()]);
+    const rows = complete ? await Promise.all(page.rows.map(complete)) : page.rows;
+    if (scope && health) {
+      for (const row of rows) row.health = narrow(health, scope(row));
+      rows.sort((left, right) => severity(left.health) - severity(right.health));
+    }
+    return [table(rows, columns) ?? page.none ?? empty(none.title, none.text, none.control?.()), page.footer];
   };
-  return card(title, live(view.signal, body, seconds), hasFilter && prefixFilter(view));
+  return card(title, live(view.signal, body, seconds), searchBox(view));
 }
 
 /**

@@ -37,19 +37,6 @@ export const position = ({ query }) => ({
   after: query.get("after") || undefined,
 });
 
-/** @param {View} view */
-export function prefixFilter(view) {
-  const label = "Name begins with…";
-  const input = h("input", { type: "search", placeholder: label, "aria-label": label, value: position(view).prefix });
-  Object.assign(input, { pattern: "[\\w.\\-\\/]*", title: "Letters, digits, dots, hyphens and underscores" });
-  /** @param {Event} event */
-  const onsubmit = (event) => {
-    event.preventDefault();
-    location.hash = here({ prefix: input.value });
-  };
-  return h("form", { role: "search", onsubmit }, input);
-}
-
 /**
  * @param {View} view
  * @param {string} [next] The cursor of the next page.

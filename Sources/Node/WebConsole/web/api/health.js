@@ -1,0 +1,65 @@
+// The health records of the account's targets. A target without a record is fine only if the whole list is known.
+import { call } from "./client.js";
+import { APIError, isDenied } from "./http.js";
+
+const mostPages = 10;
+/** Each refusal is written to the audit log, so pages that refresh do not repeat it sooner than this. */
+const refusalMilliseconds = 60000;
+/** @type {Map<string | undefined, Promise<Health>>} */
+const readings = new Map();
+
+/** @param {string} [rule] */
+async function readPages(rule) {
+  /** @type {HealthRecord[]} */
+  const records = [];
+  /** @type {string | undefined} */
+  let after;
+  for (let count = 0; count < mostPages; count++) {
+    const page = await call("inspect", "ListTargetHealth", { rule, after, limit: 100 });
+    records.push(...page.targets);
+    after = page.cursor;
+    if (!after) return { records };
+  }
+  return { records, gap: `More than ${records.length} targets need attention, and only the worst are listed.` };
+}
+
+/**
+ * Never fails: what cannot be read is a `gap`. The parts of a page that ask at the same time share one reading.
+ * @param {string} [rule] The ARN of the only rule to read.
+ * @returns {Promise<Health>}
+ */
+export function readHealth(rule) {
+  const forget = () => readings.delete(rule);
+  const reading =
+    readings.get(rule) ??
+    readPages(rule).then(
+      (health) => {
+        forget();
+        return health;
+      },
+      (error) => {
+        if (isDenied(error)) setTimeout(forget, refusalMilliseconds);
+        else forget();
+        return {
+          records: [],
+          gap: isUnknownOperation(error) ? "This node's version does not report it." : error.message,
+        };
+      },
+    );
+  readings.set(rule, reading);
+  return reading;
+}
+
+/** @param {unknown} error */
+export const isUnknownOperation = (error) =>
+  error instanceof APIError && /UnknownOperation|InvalidAction/.test(error.code);
+
+/**
+ * @param {Health} health
+ * @param {(record: HealthRecord) => unknown} isMeant
+ * @returns {Health}
+ */
+export const narrow = ({ records, gap }, isMeant) => ({ records: records.filter(isMeant), gap });
+
+/** @param {HealthRecord} record */
+export const letterCount = ({ letters = [] }) => letters.reduce((sum, { count }) => sum + count, 0);
