@@ -41,6 +41,15 @@ def explain(event, kind):
     browser.go(f"events/{event}")
 
 
+def watched(source, bus="default"):
+    """Puts an event that the tab sees, so that it has the whole of it."""
+    browser.go(f"events?bus={bus}")
+    browser.see("Live")
+    event = a.put(source, bus=bus, mark="watched")
+    browser.see("watched")
+    return event
+
+
 def open_row():
     browser.wait("[...document.querySelectorAll('details.row')].some(e => e.open = true)")
 
@@ -100,7 +109,7 @@ a.await_depth("gone", 1)
 
 part("a disabled rule is enabled, and the event is sent again")
 a("events:DisableRule", Name="broken")
-disabled = a.put("billing")
+disabled = watched("billing")
 explain(disabled, "ruleDisabled")
 press("Enable the rule", "Enable rule")
 browser.see("Enable the rule: done")
@@ -157,14 +166,15 @@ explain(event, "receivedTooOften")
 press("Move the messages back", "Move messages")
 a.await_depth("retry", 1)
 
-part("an event for a misspelled bus goes to the right one, or the bus is created")
+part("an event for a misspelled bus is not sent again as an excerpt, and the bus is created")
 a("events:CreateEventBus", Name="orders")
 a.rule("all", {"source": ["shop"]}, a.queue("all"), bus="orders")
 event = a.put("shop", bus="orderz")
 explain(event, "busMissing")
-press("Send it to that bus", "Send event")
+browser.see("It cannot be sent again from here")
+equal(texts(".diagnosis .actions .button"), ["Create the bus"])
+a.put("shop", bus="orders")
 a.await_depth("all", 1)
-browser.go(f"events/{event}")
 press("Create the bus", "Create bus")
 browser.see("Create the bus: done")
 a("events:DescribeEventBus", Name="orderz")

@@ -43,3 +43,15 @@ def test_chromium_applies_remedies_makes_rules_and_shares_a_bus(workspace):
 @pytest.mark.long
 def test_chromium_plots_usage(workspace):
     workspace.script("console_usage.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_tells_a_subscriber_who_repairs_and_redrives_through_a_failover(workspace):
+    workspace.script("console_subscriber.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_shows_health_past_events_and_letters_among_many_rules(workspace):
+    workspace.script("console_health.py", nodes=ANY_ACCOUNT)

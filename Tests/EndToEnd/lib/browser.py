@@ -119,6 +119,23 @@ class Browser:
                 ".some(e => (e.selected = true, e.parentNode.dispatchEvent(new Event('input', {bubbles: true})), true))"
             )
 
+    def search(self, text):
+        self.type(search=text)
+        self.evaluate("document.querySelector('main').classList.add('stale'); document.querySelector('[name=search]').form.requestSubmit()")
+        self.settle()
+
+    def texts(self, selector):
+        return self.evaluate(f"[...{SCOPE}.querySelectorAll({json.dumps(selector)})].map(e => e.innerText.trim())")
+
+    def look(self, name):
+        """The view must fit a phone and a desktop. With BUSBAR_SCREENSHOTS=DIRECTORY, both are saved."""
+        self.settle()
+        for width, height in ((360, 1_800), (1440, 1_100)):
+            self.resize(width, height)
+            harness.check(self.evaluate(f"{SCOPE}.scrollWidth <= {SCOPE}.clientWidth"), name, "overflows at", width)
+            if directory := os.environ.get("BUSBAR_SCREENSHOTS"):
+                self.screenshot(f"{directory}/{name}-{width}.png")
+
     def sign_in(self, origin, **fields):
         self.open(f"{origin}/console/")
         self.type(**fields)

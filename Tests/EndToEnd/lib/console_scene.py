@@ -2,8 +2,10 @@
 
 import json
 import re
+import threading
 import urllib.error
 import urllib.request
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import boto3
@@ -50,6 +52,33 @@ def fetch(url, body=None, headers=None, method=None):
 
 def policy(*statements):
     return json.dumps({"Version": "2012-10-17", "Statement": statements})
+
+
+class Webhook:
+    """Responds to each path with its status, by default 200, and keeps the events that it has accepted."""
+
+    def __init__(self):
+        self.statuses, self.accepted = {}, []
+        webhook = self
+
+        class Receiver(BaseHTTPRequestHandler):
+            def do_POST(self):
+                event, status = json.loads(self.rfile.read(int(self.headers["Content-Length"]))), webhook.statuses.get(self.path, 200)
+                if status == 200:
+                    webhook.accepted.append((self.path, event))
+                self.send_response(status)
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+            def log_message(self, *_):
+                pass
+
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.url = f"http://127.0.0.1:{server.server_port}"
+
+    def events(self, path):
+        return [event for place, event in list(self.accepted) if place == path]
 
 
 class Tenant:

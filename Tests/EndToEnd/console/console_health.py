@@ -1,0 +1,203 @@
+"""Health on each page, past events, and actions on letters, in an account with 200 rules."""
+
+import by_hand  # noqa: F401
+
+# isort: split
+import json
+import urllib.parse
+
+from browser import Browser
+from console_scene import Tenant, Webhook, policy, start_node
+from harness import A, bus_arn, check, equal, part, queue_arn, until
+
+ROLE = f"arn:aws:iam::{A}:role/events"
+ROWS = "main section:last-of-type tbody tr"
+
+
+def finish(label):
+    browser.click(label)
+    browser.wait("!document.querySelector('dialog')")
+    browser.settle()
+
+
+def destination(name):
+    fields = {"Name": name, "ConnectionArn": connection, "InvocationEndpoint": f"{webhook.url}/{name}", "HttpMethod": "POST"}
+    return a("events:CreateApiDestination", **fields)["ApiDestinationArn"]
+
+
+def rule_name(number):
+    return f"fulfilment-notifications-for-the-warehouse-{number:03}"
+
+
+def await_letters(count):
+    browser.wait(f"document.querySelectorAll('.letter').length === {count}")
+
+
+def await_rows(count):
+    browser.wait(f"document.querySelectorAll('{ROWS}').length === {count}")
+
+
+webhook, node = Webhook(), start_node(endpoints={"allowedNetworks": ["127.0.0.1/32"]})
+a, browser = Tenant(node, A), Browser()
+key = {"ApiKeyAuthParameters": {"ApiKeyName": "key", "ApiKeyValue": "value"}}
+connection = a("events:CreateConnection", Name="partners", AuthorizationType="API_KEY", AuthParameters=key)["ConnectionArn"]
+webhook.statuses = {"/shipping": 503, "/billing": 422}
+stock = a.queue("stock")
+for number in range(198):
+    a.rule(rule_name(number), {"source": ["stock"], "detail": {"warehouse": [number], "kind": [f"kind-{number}"]}}, stock)
+a.rule("ship-orders", {"source": ["shop"], "detail": {"order": [{"exists": True}]}}, destination("shipping"), RoleArn=ROLE)
+a.rule("write-invoices", {"source": ["billing"]}, destination("billing"), RoleArn=ROLE)
+orders = [a.put("shop", "Order placed", order=number) for number in range(60)]
+invoices = [a.put("billing", "Invoice due", total=number) for number in range(8)]
+a.schedule("report", "rate(1 minute)", queue_arn(A, "gone"))
+sender = {"Source": a.queue("inbox"), "Target": queue_arn(A, "gone"), "RoleArn": ROLE}
+a.client("pipes").create_pipe(Name="relay", **sender)
+a("sqs:SendMessage", QueueUrl="inbox", MessageBody="{}")
+until("all four are reported", lambda: a("ListTargetHealth")["total"] == 4, 180)
+
+part("no page shows a failing target as fine")
+a.sign_in(browser)
+browser.see("8 letters")
+check("No target is failing" not in browser.text() and "0 kept" not in browser.text())
+equal(set(browser.texts(".rules > li > .node strong")[:2]), {"ship-orders", "write-invoices"})
+browser.look("overview")
+for width in (360, 800, 1440):
+    browser.resize(width)
+    check(browser.evaluate("[...document.querySelectorAll('.node strong')].every(e => e.scrollWidth <= e.clientWidth)"), "a name is cut")
+for path in (
+    "health", "buses", "buses/default", "buses/default/rules/ship-orders", "destinations", "destinations/shipping", "connections/partners",
+    "schedules", "schedules/default/report", "pollers", "pipes/relay", "dead-letters",
+):
+    browser.go(path)
+    browser.see("Failing")
+    green = browser.texts(".badge.good")
+    check(path in ("buses/default", "connections/partners", "buses/default/rules/ship-orders") or not green, path, green)
+    browser.look(path.replace("/", "-"))
+
+part("failures come first, and a search matches inside names")
+browser.go("buses/default")
+check("ship-orders" in browser.texts("table")[0] and "write-invoices" in browser.texts("table")[0])
+browser.search("HOUSE-19")
+equal([name for name in browser.texts("td a") if "warehouse" in name], [rule_name(number) for number in range(190, 198)])
+browser.search("nowhere")
+browser.see("No name contains this")
+
+part("the nearest miss comes first, and an excerpt is not sent again")
+missed = a.put("stock", warehouse=150, kind="other", note="unread")
+until("it is recorded", lambda: a("ExplainEvent", id=missed)["buses"], 30)
+browser.go(f"events/{missed}")
+browser.see("197 more rules did not match")
+equal(browser.texts(".timeline .timeline a")[0], rule_name(150))
+check("Send again" not in browser.text())
+browser.look("nearest-miss")
+browser.go(f"events?again={missed}")
+browser.see("This event cannot be sent again")
+
+part("an archived event is sent again whole")
+a("events:CreateArchive", ArchiveName="all", EventSourceArn=bus_arn(A, "default"), EventPattern='{"source": ["stock"]}')
+detail = {"warehouse": 7, "kind": "kind-7", "note": "unread", "large": 2**53 + 1}
+archived = a.put("stock", **detail)
+until("it is archived", lambda: a("SampleArchive", archive="all")["events"], 30)
+browser.go(f"events/{archived}")
+browser.click("Send again")
+browser.click("Send event")
+a.await_depth("stock", 2)
+equal([json.loads(message["body"])["detail"] for message in a("PeekMessages", queue="stock")["messages"]], [detail, detail])
+
+part("past events are filtered and paged")
+browser.go("buses/default/rules/ship-orders")
+browser.wait("[...document.querySelectorAll('.samples strong')].some(e => e.innerText === 'Order placed')")
+browser.click("Past events")
+browser.see("the newest first")
+await_rows(50)
+browser.look("past-events")
+browser.click("Next page")
+await_rows(10)
+browser.type(fields="source=shop; order=17")
+browser.click("Search")
+await_rows(1)
+browser.click("Order placed")
+browser.see('"order": 17')
+browser.go("history?outcome=deadLettered&target=" + urllib.parse.quote(a("events:DescribeApiDestination", Name="billing")["ApiDestinationArn"]))
+await_rows(8)
+browser.look("past-letters")
+
+part("the page of an event redrives only that event")
+del webhook.statuses["/billing"]
+browser.go(f"events/{invoices[0]}")
+browser.click("Redrive…")
+browser.click("Redrive 1 letter")
+browser.see("1 letter sent")
+equal([event["id"] for event in until("it arrives", lambda: webhook.events("/billing"), 30)], invoices[:1])
+
+part("one letter, a selection and a period")
+browser.go("dead-letters/kept:bus%2Fdefault")
+await_letters(7)
+listed = browser.texts(".letter .subject code")
+browser.evaluate("[...document.querySelectorAll('.letter input')].slice(0, 2).forEach(e => e.click())")
+browser.see("2 selected")
+browser.look("letters")
+browser.click("Purge selected…")
+browser.see("2 letters would be deleted for good")
+browser.look("purge")
+browser.click("Purge 2 letters")
+browser.see("2 letters purged")
+finish("Close")
+await_letters(5)
+equal(browser.texts(".letter .subject code"), listed[2:])
+browser.type(event=listed[4])
+browser.click("Filter")
+await_letters(1)
+browser.go("dead-letters/kept:bus%2Fdefault?to=2001-01-01T00:00:00Z")
+browser.click("Purge these…")
+browser.see("No such letters")
+browser.go("dead-letters/kept:bus%2Fdefault?to=never")
+browser.see("invalid time")
+browser.go("dead-letters/kept:bus%2Fdefault?from=2001-01-01T00:00:00Z")
+browser.click("Redrive these…")
+browser.click("Redrive 5 letters")
+until("the rest arrives", lambda: {event["id"] for event in webhook.events("/billing")} == {invoices[0], *listed[2:]}, 60)
+
+part("what waits for a former target is shown, and can be redirected")
+a.rule("ship-orders", {"source": ["shop"]}, destination("carrier"), RoleArn=ROLE)
+for path in ("destinations/carrier", "destinations/shipping", "buses/default/rules/ship-orders"):
+    browser.go(path)
+    browser.see("60 events still go to the former target shipping")
+browser.look("former-target")
+browser.go("destinations/shipping")
+browser.click("Edit")
+browser.type(url=f"{webhook.url}/carrier")
+finish("Save webhook")
+until("they arrive", lambda: {event["id"] for event in webhook.events("/carrier")} == set(orders), 400)
+equal(browser.errors, [])
+
+part("notices need no first role")
+browser.go("health")
+browser.click("Send notices to a webhook")
+browser.type(url=f"{webhook.url}/notices", connection="partners")
+finish("Send notices")
+browser.see(f"{webhook.url}/notices")
+equal(a.client("iam").list_roles()["Roles"], [])
+
+part("a node without the records, or a caller who may not read them, gets unknown")
+browser.evaluate("""void (window.fetch = (send => async (url, options) =>
+    /ListTargetHealth|ListEvents$/.test(options.headers?.["x-amz-target"])
+        ? Response.json({ __type: "UnknownOperationException" }, { status: 400 }) : send(url, options)
+)(window.fetch.bind(window)))""")
+browser.go("history")
+browser.see("cannot list past events")
+allow = {"Effect": "Allow", "Action": "*", "Resource": "*"}
+denied = a.user("denied", policy(allow, allow | {"Effect": "Deny", "Action": "busbar:ListTargetHealth"}))
+for user in (None, denied):
+    if user:
+        browser.sign_out()
+        user.sign_in(browser)
+    for path in ("health", "buses/default", "destinations", "destinations/carrier", "queues", ""):
+        browser.go(path)
+        browser.wait("/Health unknown|list is not complete/.test(document.body.innerText)")
+        equal(browser.texts(".badge.good"), [], path)
+        check("All is well" not in browser.text())
+browser.go("destinations")
+browser.look("unknown")
+browser.close()
+node.stop()
