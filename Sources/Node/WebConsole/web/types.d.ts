@@ -92,6 +92,8 @@ interface HealthRecord {
   letters?: { queue: string; count: number; oldest?: number; expires?: number }[];
   discarded?: number;
   pendingNotices?: string[];
+  /** When the cell of a subscription's bus has reported this. */
+  reportedAt?: number;
   /** Only in the operator's view. */
   account?: string;
 }

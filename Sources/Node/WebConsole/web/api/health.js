@@ -14,11 +14,15 @@ async function readPages(rule) {
   const records = [];
   /** @type {string | undefined} */
   let after;
+  /** @type {string | undefined} */
+  let gap;
   for (let count = 0; count < mostPages; count++) {
     const page = await call("inspect", "ListTargetHealth", { rule, after, limit: 100 });
     records.push(...page.targets);
     after = page.cursor;
-    if (!after) return { records };
+    if (page.isCut) gap = "The account has more failing targets than the node keeps records for.";
+    if (page.withheld) gap = "Your policies hide some targets that need attention.";
+    if (!after) return { records, gap };
   }
   return { records, gap: `More than ${records.length} targets need attention, and only the worst are listed.` };
 }

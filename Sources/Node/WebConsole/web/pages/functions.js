@@ -108,15 +108,15 @@ async function failures(name) {
 async function mappings(arn) {
   const found = await all("event-source-mappings", "EventSourceMappings");
   const own = found.filter((row) => `${row.FunctionArn}:`.startsWith(`${arn}:`));
-  const health = narrow(await readHealth(), ({ kind }) => kind === "mapping");
+  const health = await readHealth();
   const rows = table(own, [
     { title: "Queue", cell: (row) => resource(row.EventSourceArn) },
     { title: "Version", cell: (row) => row.FunctionArn.slice(arn.length + 1) || "$LATEST" },
     {
       title: "State",
-      cell: ({ State, LastProcessingResult: problem, FunctionArn }) => [
+      cell: ({ State, LastProcessingResult: problem, UUID }) => [
         healthState(
-          narrow(health, ({ target }) => target === FunctionArn),
+          narrow(health, ({ rule }) => rule.endsWith(UUID)),
           problem ? badge("bad", "Problem") : badge(State === "Enabled" ? "good" : "plain", State),
         ),
         problem && h("small", { class: "muted clamp", title: problem }, problem.replace("PROBLEM: ", "")),

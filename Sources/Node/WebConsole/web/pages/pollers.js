@@ -19,9 +19,7 @@ const below = (text) => text && h("small", { class: "muted clamp", title: text }
  * @param {Fields} poller
  * @returns {import("../ui/health.js").Scope}
  */
-const aboutPoller = (poller) => (record) =>
-  record.rule === poller.arn ||
-  (record.kind === "mapping" && poller.kind !== "pipe" && record.target === poller.target);
+const aboutPoller = (poller) => (record) => record.rule === poller.arn;
 
 /**
  * @param {Health} health

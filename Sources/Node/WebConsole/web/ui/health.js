@@ -116,6 +116,7 @@ function stateCell(record) {
   return [
     badge(tone, label),
     record.since && h("small", "muted line", "Began ", relative(record.since)),
+    record.reportedAt && h("small", "muted line", "Reported ", relative(record.reportedAt)),
     pending && below(`Notice not sent yet: ${pending}`),
   ];
 }

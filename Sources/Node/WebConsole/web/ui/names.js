@@ -57,6 +57,7 @@ export function describe(arn) {
   if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
   const [kind, section] = endpoints.get(type) ?? [];
   if (kind && path[0]) return { name: path[0], account, kind, icon: "send", url: page(section, path[0]) };
+  if (type === "event-source-mapping") return { name, account, kind: "Mapping", icon: "target", url: page("pollers") };
   if (service === "lambda")
     return { name, account, kind: "Function", icon: "function", url: page("functions", path[0] ?? name) };
   return { name, account, kind: service, icon: "target" };
