@@ -16,6 +16,19 @@ const states = ["failing", "recovering", "letters"];
 /** @type {Record<string, string>} */
 const kinds = { schedule: "Schedules of", source: "MQTT source" };
 
+const byDeleting = "they then become dead letters, or are lost if keeping is off and they have no dead-letter queue.";
+
+/**
+ * How events get away from a former target, by its kind.
+ * @type {Record<string, string>}
+ */
+const redirections = {
+  Webhook: `To redirect them, edit the URL of the former webhook. Or delete it: ${byDeleting}`,
+  Queue: `Repair the former queue, or delete it with its messages if nothing else needs it: ${byDeleting}`,
+  Bus: `Repair the former bus, or delete it if nothing else needs it: ${byDeleting}`,
+  Function: "To get them, start a worker under the former name. Deleting the function does not help.",
+};
+
 /**
  * The worst is 0, and what is fine comes last.
  * @param {Health} health
@@ -200,16 +213,15 @@ export const gapNotice = ({ gap, records }) =>
  */
 const formerNotices = ({ target, former = [] }) =>
   former.map((one) => {
-    const title = `${count(one.waiting, "event")} still ${one.waiting === 1 ? "goes" : "go"} to`;
-    const why = "An event keeps the target, input and role that it had when it was accepted. ";
-    const wait =
-      "Those that are not delivered become dead letters at their retry limit, and a redrive sends them to the present target.";
-    if (one.target === target) return notice("warn", [title, " the former settings of ", resource(target)], why + wait);
-    const way =
-      describe(one.target).kind === "Webhook"
-        ? "To redirect them, edit the URL of the former webhook. Or delete it: they then become dead letters, and a redrive sends them to the present target."
-        : wait;
-    return notice("warn", [title, " the former target ", resource(one.target)], why + way);
+    const isSame = one.target === target;
+    const title = `${count(one.waiting, "event")} still ${one.waiting === 1 ? "goes" : "go"} to the former`;
+    const lines = [
+      "An event keeps the target, input and role that it had when it was accepted.",
+      !isSame && redirections[describe(one.target).kind],
+      "At their maximum age, they become dead letters by themselves. A redrive sends letters to the present target.",
+    ];
+    const name = [title, isSame ? " settings of " : " target ", resource(one.target)];
+    return notice("warn", name, lines.filter(Boolean).join(" "));
   });
 
 /**
