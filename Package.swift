@@ -293,7 +293,7 @@ let testTargets: [Target] = [
     tests(.services, "ExplainTests", ["Explain", "Functions", "RouterTestSupport"]),
     tests(.services, "FunctionsTests", ["Explain", "Functions", "RouterTestSupport"]),
     tests(.drivers, "GatewayTests", ["Simulation", "TestSupport"]),
-    tests(.drivers, "HealthTests", ["RouterTestSupport", "Simulation"]),
+    tests(.drivers, "HealthTests", ["RouterTestSupport"]),
     tests(.services, "HTTPTargetsTests", ["HTTPTargets", "RouterTestSupport"]),
     tests(.cores, "JSONRecordsTests", ["JSONRecords"]),
     tests(.cores, "MQTTTests", ["MQTT", "TestSupport"]),

@@ -44,7 +44,7 @@ struct ServiceFixture: Sendable {
         "webhook-source-settings": webhookSourceSettings,
         "role-binding": roleBindings, "subscribed-targets": subscribedTargets, "suspension": suspensions,
         "subscriber-letters": subscriberLetters, "missing-periods": missingPeriods,
-        "stack": stacks, "account": accountRecords,
+        "stack": stacks, "account": accountRecords, "target-health": health,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000

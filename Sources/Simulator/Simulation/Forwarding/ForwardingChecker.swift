@@ -117,6 +117,6 @@ extension Scenario {
             isGossiping: isGossiping,
             hasTunnels: hasTunnels
         )
-        return Scenario(workload: workload, checkers: [ForwardingChecker(workload)])
+        return Scenario(workload: workload, checkers: [ForwardingChecker(workload), HealthChecker(workload)])
     }
 }

@@ -35,6 +35,7 @@ public final class ForwardingWorkload: Workload {
     var policyChanges = 0
     /// How often a relay has tampered with a tunnel.
     var lies: Int = 0
+    var onFailedAttempt: (_ site: Int, _ rule: String, _ target: String) -> Void = { _, _, _ in }
     var accountMoves: Int { moveTimes.count }
     /// When the wanderer moved.
     private var moveTimes: [Int64] = []
@@ -276,6 +277,7 @@ extension ForwardingWorkload {
         case .dropped(_, let rule, let sequence, let failure, let reason):
             record.found("node \(name) dropped \(sequence) of \(rule): \(failure.code), \(reason)")
         case .expired(_, let rule, let count): record.found("node \(name) let \(count) events of \(rule) expire")
+        case .attemptFailed(let target, let rule, _, true): onFailedAttempt(index, rule, target)
         default: break
         }
     }

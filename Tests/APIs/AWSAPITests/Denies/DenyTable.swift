@@ -265,8 +265,9 @@ struct DenyTable {
         let table: [(String, Resource, String, String?)] = [
             ("GetMap ExplainEvent TestPattern TestPolicy TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers GetLetterKeeping SetLetterKeeping", none, "", nil),
-            ("ListRoleBindings", none, "", nil), ("DeleteRoleBindings", none, "'rule':'\(rule.arn)'", nil),
             ("ListEvents", none, "", "busbar:ExplainEvent"), ("ListEvents", bus, "'bus':'b'", "events:ListRules"),
+            ("ListRoleBindings ListTargetHealth", none, "", nil),
+            ("DeleteRoleBindings", none, "'rule':'\(rule.arn)'", nil),
             ("ListSubscribers", bus, "'bus':'b'", "events:ListRules"),
             (
                 "DescribeSubscription GetSubscriptionLetterCauses PeekSubscriptionLetters ExportSubscriptionLetters "

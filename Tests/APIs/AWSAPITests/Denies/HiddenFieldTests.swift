@@ -59,7 +59,9 @@ import Testing
         pipes.create("'Target':'\(scene.destination)'")
         pipes.send("m")
         hide(byBus: byBus)
-        for operation in ["inspect:GetMap", "inspect:ListPollers", "pipes:ListPipes"] { try expectHidden(operation) }
+        for operation in ["inspect:GetMap", "inspect:ListPollers", "inspect:ListTargetHealth", "pipes:ListPipes"] {
+            try expectHidden(operation)
+        }
         try expectHidden("pipes:DescribePipe", "'Name':'x'")
     }
 

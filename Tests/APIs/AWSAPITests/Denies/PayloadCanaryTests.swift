@@ -26,6 +26,7 @@ import Testing
         "inspect:GetMap", "inspect:ListPollers", "inspect:ExplainEvent", "inspect:PeekFunctionFailures",
         "pipes:DescribePipe", "pipes:ListPipes", "lambda:GetEventSourceMapping", "lambda:ListEventSourceMappings",
         "inspect:ListEvents",
+        "inspect:ListTargetHealth",
     ]
 
     @Test func aHiddenFieldIsInNoResponse() {

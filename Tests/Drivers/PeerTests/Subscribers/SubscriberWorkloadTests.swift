@@ -144,7 +144,9 @@ private final class SubscriberWorkload {
         peers.run(.seconds(600))
         #expect(first.keptCount("own") == 1, comment)
         for subscriber in subscribers {
+            let shown = try subscriber.scene.letterCount()
             let redriven = try subscriber.scene.redrive()
+            #expect(shown == redriven, comment)
             peers.run(.seconds(5))
             let lost = try subscriber.scene.expectNoSilentLoss(
                 of: publisher,

@@ -1,0 +1,213 @@
+import AWSWire
+import Delivery
+import EventModel
+import MemoryPorts
+import Queues
+import Router
+import SansIO
+import Testing
+
+@testable import RouterTestSupport
+
+@Suite struct HealthRecordTests {
+    private let health = HealthScene(listens: false)
+    private let kept = "'queue':'kept:bus/default'"
+
+    @Test func aTargetThatWorksHasNoRecord() throws {
+        health.put(3)
+        health.wait(120)
+        #expect(try health.summary() == [] && health.rows() == [])
+    }
+
+    @Test func aFailureOutlastsARestartAndEndsWithTheBacklog() throws {
+        health.script.always(Script.unavailable)
+        health.put(40)
+        let first = try #require(try health.targets().first)
+        #expect(first["state"] == "failing" && first["waiting"]?.integer == 40 && first["id"] == "t0")
+        #expect(first["failure"]?.object?["code"] == "ERROR_FROM_TARGET" && first["oldest"] == first["since"])
+        health.wait(30)
+        health.scene.restart()
+        #expect(try health.summary() == ["failing 40 []"])
+        #expect(try health.targets().first?["since"] == first["since"])
+
+        health.script.always(.delivered)
+        health.wait(700)
+        #expect(try health.summary() == [] && health.rows() == [])
+    }
+
+    @Test func aShortFailureIsNotStored() throws {
+        health.script.always(Script.unavailable)
+        health.put()
+        health.script.always(.delivered)
+        for _ in 0..<30 {
+            health.wait(1)
+            #expect(health.rows() == [])
+        }
+        #expect(try health.summary() == [])
+    }
+
+    @Test func aRecordIsWrittenForChangesOfStateAndNotForEvents() throws {
+        health.script.always(Script.refused)
+        var writes: Set<UInt64> = []
+        for _ in 0..<240 {
+            health.put()
+            health.wait(1)
+            writes.formUnion(health.rows())
+        }
+        #expect(try health.summary() == ["failing 0 [240]"] && writes.count == 2)
+        health.scene.restart()
+        health.wait(1)
+        #expect(try health.summary() == ["failing 0 [240]"], "the letters are counted again")
+    }
+
+    @Test func theLettersOfEachTargetFollowRedrivesAndPurges() throws {
+        health.route("s", #"{"source":["news"]}"#, to: HealthScene.hook)
+        health.script.always(Script.refused)
+        health.put(3)
+        health.put(2, source: "news")
+        #expect(try health.summary() == ["failing 0 [3]", "failing 0 [2]"])
+        try health.call("inspect:PurgeDeadLetters", "\(kept),'rule':'r','limit':1")
+        health.wait(2)
+        #expect(try health.summary() == ["failing 0 [2]", "failing 0 [2]"])
+
+        health.script.always(.delivered)
+        try health.call("inspect:RedriveDeadLetters", "\(kept),'rule':'r','limit':1")
+        health.wait(3)
+        #expect(try health.summary() == ["failing 0 [2]", "letters 0 [1]"], "the worst comes first")
+        try health.call("inspect:RedriveDeadLetters", kept)
+        #expect(try health.summary() == [])
+        health.wait(5)
+        #expect(health.rows() == [])
+    }
+
+    @Test(arguments: [false, true]) func lettersFromBeforeAnUpgradeAreFound(hasQueue: Bool) throws {
+        let queue = health.scene.createQueue("dead")
+        if hasQueue { health.route("r", to: HealthScene.hook, ["DeadLetterConfig": .object(["Arn": .string(queue)])]) }
+        health.scene.router.context.observer = nil
+        health.script.always(Script.refused)
+        health.put(250)
+        #expect(try health.summary() == [])
+        health.scene.restart()
+        health.wait(2)
+        #expect(try health.summary() == ["letters 0 [250]"])
+        let letters = try health.targets().first?["letters"]?.array?.first?.object
+        #expect(letters?["queue"]?.string == (hasQueue ? queue : health.queue("kept:bus/default")))
+        let lifetime = (letters?["expires"]?.integer ?? 0) - (letters?["oldest"]?.integer ?? 0)
+        #expect(lifetime == (hasQueue ? 4 : 14) * 86_400_000)
+    }
+
+    @Test func aDeadLetterQueueThatItsConsumerEmptiesLeavesNoLetters() throws {
+        let queue = health.scene.createQueue("dead")
+        health.route("r", to: HealthScene.hook, ["DeadLetterConfig": .object(["Arn": .string(queue)])])
+        health.script.always(Script.refused)
+        health.put(2)
+        health.script.always(.delivered)
+        health.put()
+        #expect(try health.summary() == ["letters 0 [2]"])
+        try health.call("sqs:PurgeQueue", "'QueueUrl':'dead'")
+        #expect(try health.summary() == [])
+    }
+
+    @Test func aCorrectedTargetShowsWhatWaitsForItsFormerDefinition() throws {
+        health.script.outcome = { arn, _ in arn == HealthScene.hook ? Script.unavailable : .delivered }
+        health.put(5)
+        health.route("r", to: HealthScene.hook + "2")
+        health.put()
+        for _ in 0..<2 {
+            let target = try #require(try health.targets("'target':'\(HealthScene.hook)'").first)
+            #expect(target["state"] == "failing" && target["target"]?.string == HealthScene.hook + "2")
+            #expect(
+                target["former"] == .array([.object(["target": .string(HealthScene.hook), "waiting": .integer(5)])])
+            )
+            health.wait(30)
+            health.scene.restart()
+        }
+    }
+
+    @Test func aRemovedTargetIsShownOnlyWhileItHasLetters() throws {
+        health.script.always(Script.refused)
+        health.put()
+        try health.call("events:RemoveTargets", "'Rule':'r','Ids':['t0']")
+        health.wait(61)
+        #expect(try health.summary() == ["letters 0 [1]"])
+        try health.call("inspect:PurgeDeadLetters", kept)
+        #expect(try health.summary() == [])
+    }
+
+    @Test func aFailureWithNothingLeftIsShownForADay() throws {
+        health.script.always(Script.refused)
+        health.put()
+        try health.call("inspect:PurgeDeadLetters", kept)
+        health.wait(86_000)
+        #expect(try health.summary() == ["failing 0 []"])
+        health.wait(600)
+        #expect(try health.summary() == [] && health.rows() == [])
+    }
+
+    @Test func aFunctionWithoutAWorkerFailsOnceThatLasts() throws {
+        health.route("r", to: "arn:aws:lambda:us-east-1:\(HealthScene.account):function:f")
+        health.put(2)
+        health.wait(5)
+        health.scene.restart()
+        health.wait(30)
+        #expect(try health.summary() == ["failing 2 []"])
+    }
+
+    @Test func aScheduleHasARecord() throws {
+        let target = "'Arn':'\(health.queue("missing"))','RoleArn':'arn:aws:iam::\(HealthScene.account):role/r'"
+        try health.call(
+            "scheduler:CreateSchedule",
+            "'Name':'s','ScheduleExpression':'rate(1 hour)','FlexibleTimeWindow':{'Mode':'OFF'},'Target':{\(target)}"
+        )
+        health.wait(3_700)
+        let letters = try health.summary()
+        health.scene.restart()
+        try health.call("inspect:PurgeDeadLetters", "'queue':'kept:schedule-group/default','limit':1")
+        health.wait(5)
+        #expect(try letters == ["failing 0 [2]"] && health.summary() == ["failing 0 [1]"])
+        #expect(try health.targets().first?["kind"] == "schedule")
+    }
+
+    @Test func aPipeHasARecordUntilItIsDeleted() throws {
+        let source = health.scene.createQueue("source")
+        let role = "'RoleArn':'arn:aws:iam::\(HealthScene.account):role/r'"
+        try health.call(
+            "pipes:CreatePipe",
+            "'Name':'p','Source':'\(source)','Target':'\(health.queue("missing"))',\(role)"
+        )
+        try health.call("sqs:SendMessage", "'QueueUrl':'source','MessageBody':'m'")
+        health.wait(28)
+        health.scene.restart()
+        #expect(try health.summary() == ["failing 1 []"] && health.targets().first?["kind"] == "pipe")
+        #expect(try health.call("inspect:ListPollers")["pollers"]?.array?.first?.object?["state"] == "failing")
+        try health.call("pipes:DeletePipe", "'Name':'p'")
+        health.wait(5)
+        #expect(try health.summary() == [])
+    }
+
+    @Test func aStoreThatFailsDelaysTheRecord() throws {
+        health.script.always(Script.unavailable)
+        health.put()
+        health.wait(5)
+        health.scene.store.faults.isFailing = true
+        health.wait(30)
+        health.scene.store.faults.isFailing = false
+        #expect(try health.summary() == ["failing 1 []"] && health.rows() == [])
+        health.wait(61)
+        #expect(health.rows().count == 1)
+    }
+
+    @Test func theListHasPagesAndRefusesBadInput() throws {
+        for number in 0..<4 { health.route("r\(number)", to: HealthScene.hook) }
+        health.script.always(Script.refused)
+        health.put()
+        let first = try health.call("inspect:ListTargetHealth", "'limit':3")
+        let rest = try health.call("inspect:ListTargetHealth", "'after':'\(first["cursor"]?.string ?? "")'")
+        let rules = [first, rest].flatMap { $0["targets"]?.array ?? [] }.compactMap { $0.object?["rule"]?.string }
+        #expect(Set(rules).count == 5 && rules.count == 5 && first["total"]?.integer == 5 && rest["cursor"] == nil)
+        #expect(try health.targets("'rule':'\(health.scene.bus().ruleARN("r2"))'").count == 1)
+        for fields in ["'rule':'r2'", "'after':'-1'", "'after':'x'", "'limit':0", "'rules':'x'"] {
+            #expect(throws: AWSError.self, "\(fields)") { try health.targets(fields) }
+        }
+    }
+}
