@@ -81,6 +81,9 @@ extension InspectionService {
                         "targets": .array(targets),
                     ]
                     if next < statuses.count { output["cursor"] = .string(String(next)) }
+                    // With a filter, this would tell which of the hidden targets is not fine.
+                    let isFiltered: Bool = request.call.input["rule"] != nil || request.call.input["target"] != nil
+                    if hidden > 0, !isFiltered { output["withheld"] = .integer(hidden) }
                     if health.isFull(request.address) { output["isCut"] = .bool(true) }
                     respond(.success(output))
                 }
