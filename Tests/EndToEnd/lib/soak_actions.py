@@ -218,6 +218,14 @@ def recreate(operator, step):
     flow.create()
 
 
+def await_health(flow):
+    def has_letters():
+        records = [problem.get("health", {}) for problem in flow.command("map")["problems"]]
+        return any(record.get("letters") and record["rule"].endswith(f"/{flow.name}") for record in records)
+
+    wait(f"the health record of {flow.name} shows its letters", has_letters)
+
+
 def await_letter(operator, flow):
     """A slip lasts until `busbar dlq` shows an event that it has hit."""
     began = time.monotonic()
@@ -230,6 +238,7 @@ def await_letter(operator, flow):
         return operator.load.ledger.has_letter(flow, began)
 
     wait(f"{flow.name} has a kept letter", is_shown)
+    await_health(flow)
     findings = json.loads(operator.host_of(flow.origin).ask("doctor", "--json").stdout)["findings"]
     check(any(finding["check"] == "keptLetters" for finding in findings), "doctor does not report the kept letters:", findings)
 
@@ -241,6 +250,7 @@ def mistype_queue(operator, _):
     flow.put_target(Arn=f"{flow.target()}x")
     await_letter(operator, flow)
     operator.move(flow.origin, other(operator.world.hosts[flow.origin]))
+    await_health(flow)
     flow.put_target()
 
 
