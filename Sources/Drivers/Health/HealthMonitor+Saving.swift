@@ -63,8 +63,11 @@ extension HealthMonitor {
         guard former != present else {
             return stored != entry.record && entry.writtenAt?.isOlder(than: HealthPace.refresh, at: now) ?? true
         }
-        // Within an outage, successes and different failures can alternate with every attempt.
-        if let outage = present.condition.outage {
+        // Successes and different failures can alternate with every attempt.
+        if former.condition.outage?.isLasting != true, present.condition.outage?.isLasting != true {
+            former.condition.outage = present.condition.outage
+            former.condition.hasRecovered = present.condition.hasRecovered
+        } else if let outage = present.condition.outage {
             former.condition.outage?.isOver = outage.isOver
             former.condition.outage?.code = outage.code
         }

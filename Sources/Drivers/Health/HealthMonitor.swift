@@ -92,9 +92,10 @@ package final class HealthMonitor {
         context.isServing && !context.isPaused(health.account) && accounts[health.account] === health
     }
 
-    /// Makes sure that a review of the account begins within this time.
-    func review(_ account: AccountID, within delay: Duration) {
+    /// Makes sure that a review of the account begins within this time, or as soon as the number of its entries allows.
+    func review(_ account: AccountID, within wanted: Duration) {
         guard let health = accounts[account], isActive(health) else { return }
+        let delay: Duration = max(wanted, .seconds(health.entries.count / HealthPace.reviewedPerSecond))
         guard !health.isReviewing else {
             health.nextDelay = min(health.nextDelay, delay)
             return

@@ -22,6 +22,7 @@ enum HealthPace {
     /// A subscriber forgets a report that its owner has not repeated for this long.
     static let reportLifetime: Duration = .seconds(14 * 86_400)
 
+    static let reviewedPerSecond: Int = 500
     static let noticesPerMinute: Int = 100
     /// For an account's own targets, for those of its subscribers, and for its subscriptions, each.
     static let maximumRecords: Int = 5_000

@@ -60,6 +60,17 @@ import Testing
         #expect(try health.summary() == ["failing 0 [240]"], "the letters are counted again")
     }
 
+    @Test func aTargetThatRefusesEveryOtherEventIsWrittenTwiceAMinute() throws {
+        var writes: Set<UInt64> = []
+        for number in 0..<60 {
+            health.script.always(number.isMultiple(of: 2) ? Script.refused : .delivered)
+            health.put()
+            health.wait(2)
+            writes.formUnion(health.rows())
+        }
+        #expect(try health.summary() == ["letters 0 [30]"] && (1...4).contains(writes.count))
+    }
+
     @Test func theLettersOfEachTargetFollowRedrivesAndPurges() throws {
         health.route("s", #"{"source":["news"]}"#, to: HealthScene.hook)
         health.script.always(Script.refused)
