@@ -98,9 +98,12 @@ import Testing
         health.script.always(Script.refused)
         health.put(250)
         #expect(try health.summary() == [])
+        // This fsyncs the letters, so that no delivery is repeated.
+        health.scene.createQueue("other")
         health.scene.restart()
         health.wait(2)
-        #expect(try health.summary() == ["letters 0 [250]"])
+        let found = try health.summary()
+        #expect(found == ["letters 0 [250]"])
         let letters = try health.targets().first?["letters"]?.array?.first?.object
         #expect(letters?["queue"]?.string == (hasQueue ? queue : health.queue("kept:bus/default")))
         let lifetime = (letters?["expires"]?.integer ?? 0) - (letters?["oldest"]?.integer ?? 0)
