@@ -196,10 +196,11 @@ def dead_letters_go_to_the_other_account_and_back():
     equal(simulated("late"), ["failed", "kept"])
     put(events, entry(1, source="late", text="x" * 900_000))
     until("the letter", lambda: "NO_RESOURCE" in west.run("dlq", "peek", "dlq"))
+    event = json.loads(west.run("dlq", "peek", "dlq", "--json"))["eventId"]
     check("dlq" in west.run("dlq", "list") and "NO_RESOURCE" in east.run("dlq", "list"))
     their_sqs.send_message(QueueUrl=url, MessageBody="no letter")
     late = queue("late", allow(EVENTS))
-    west.run("dlq", "redrive", arn)
+    west.run("dlq", "redrive", arn, "--event", event)
     equal(len(json.loads(receive(their_sqs, late)["Body"])["text"]), 900_000)
     equal(harness.drain(their_sqs, url, wait=0), ["no letter"])
 

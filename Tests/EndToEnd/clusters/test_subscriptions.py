@@ -60,8 +60,15 @@ def test_a_subscriber_in_another_cell_finds_and_repairs_its_failures(cluster):
     assert "Only the owner" in command(team, "dlq", "purge", RULE, status=64)
     assert "2 letters written" in command(team, "dlq", "export", RULE, f"{harness.WORK}/letters.jsonl")
     assert "only that account can redrive" in command(owner, "dlq", "redrive", "kept:bus/central", status=1)
-    assert "2 letters sent" in command(team, "dlq", "redrive", RULE)
-    assert {arrived(), arrived()} == missed
+    until("the list", lambda: f"{RULE}: 2 letters" in command(team, "dlq", "list"))
+    assert command(team, "dlq", "list", "--json") == ""
+    assert json.loads(command(team, "dlq", "list", "--json", "--subscriptions"))["queue"] == RULE
+    first, second = sorted(missed)
+    assert "1 letter sent" in command(team, "dlq", "redrive", RULE, "--event", second)
+    assert arrived() == second
+    assert f"has the event {second}" in command(team, "dlq", "redrive", RULE, "--event", second, status=1)
+    assert "1 letter sent" in command(team, "dlq", "redrive", RULE)
+    assert arrived() == first
 
     events.remove_targets(Rule="orders", EventBusName=CENTRAL, Ids=["t"])
     events.delete_rule(Name="orders", EventBusName=CENTRAL)

@@ -40,6 +40,28 @@ def serve(host, port, handler=webhook.Handler):
     return server
 
 
+def test_events_for_a_former_webhook_reach_the_corrected_target():
+    """As "After you correct a target" says."""
+    node, hook = make_node().start(), webhook.Webhook()
+    hook.status = 503
+    events, sqs = route(node, f"http://127.0.0.1:{hook.port}/in"), node.client("sqs", A)
+    put(events, entry(1, source="shop"))
+
+    def listed(*words):
+        command = [cluster.BUSBAR, "destination", "list", "--endpoint", f"http://127.0.0.1:{node.ports['api']}", *words]
+        return subprocess.check_output(command, env=webhook.credentials(A), text=True, timeout=60)
+
+    until("the failure is listed", lambda: "failing with SDK_CLIENT_ERROR, 1 waiting" in listed())
+    assert json.loads(listed("--json")) == {"Destinations": []}
+    assert json.loads(listed("--json", "--webhooks"))["ApiDestinations"][0]["Name"] == "hook"
+    url = harness.make_queue(sqs, A, "right")
+    events.put_targets(Rule="hook", Targets=[{"Id": "t", "Arn": harness.queue_arn(A, "right")}])
+    events.delete_api_destination(Name="hook")
+    until("the letter", lambda: "NO_RESOURCE" in node.run("dlq", "list"))
+    node.run("dlq", "redrive", "dead")
+    assert json.loads(harness.receive(sqs, url)["Body"])["detail"]["number"] == 1
+
+
 def test_settings_outlast_a_crash_within_lowered_limits():
     node, hook = make_node().start(), webhook.Webhook()
     events = route(node, f"http://127.0.0.1:{hook.port}/in")

@@ -9,7 +9,7 @@ import harness
 import pytest
 from browser import Browser
 from cluster import BUSBAR, route
-from console_scene import Tenant, start_node
+from console_scene import Tenant, fetch, start_node
 from harness import A, B, bus_arn, drain, queue_arn, until
 
 KEPT = "kept:bus/default"
@@ -76,6 +76,29 @@ def test_a_typo_loses_nothing(node):
     assert arrived(tenant) == events
     assert dlq(node, "redrive", KEPT) == dlq(tenant, "peek", KEPT) == "There are no such letters.\n"
     assert "opted out" in dlq(tenant, "keep", "off")
+
+
+def test_letters_are_selected_by_id_and_period(node):
+    tenant = Tenant(node, A)
+    events = mistype(tenant, "orders", count=4)
+    tenant.rule("orders", {"source": ["shop"]}, queue_arn(A, "orders"))
+    unknown = "00000000-0000-4000-8000-000000000000"
+    file = Path(harness.WORK, "letters.jsonl")
+    for who, sent, purged in ((node, *events[:2]), (tenant, *events[2:])):
+        assert f"has the event {unknown}" in dlq(who, "redrive", KEPT, "--event", sent, "--event", unknown, status=1)
+        assert arrived(tenant, 1) == [sent]
+        assert f"has the event {sent}" in dlq(who, "export", KEPT, file, "--event", sent, status=1)
+        assert not file.exists()
+        assert "no such letters" in dlq(who, "purge", KEPT, "--yes", "--from", "2999-01-01")
+        letter = json.loads(dlq(who, "peek", KEPT, "--event", purged, "--newer-than", "1h", "--json"))
+        assert f"of event {purged}: order, from shop" in dlq(who, "peek", KEPT, "--id", letter["id"])
+        assert "1 letter removed" in dlq(who, "purge", KEPT, "--yes", "--id", letter["id"])
+        assert f"has the ID {letter['id']}" in dlq(who, "purge", KEPT, "--yes", "--id", letter["id"], status=1)
+        if who is node:
+            for fields in ({"ids": [unknown]}, {"eventId": unknown}, {"action": "purge-selected"}, {"action": "purge-selected", "ids": []}):
+                body = json.dumps({"queue": queue_arn(A, KEPT), "action": "purge", **fields}).encode()
+                assert fetch(f"{node.admin_url}/dead-letters", body, {"Content-Type": "application/json"})[0] == 400
+            await_letters(tenant, 2)
 
 
 def test_a_disabled_key_hides_no_other_queue(node):

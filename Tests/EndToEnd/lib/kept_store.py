@@ -29,6 +29,11 @@ def noted(name):
         return json.load(file)
 
 
+def without_heading(letter: dict) -> dict:
+    """A peeked letter without the fields that were added after its store was noted."""
+    return {name: value for name, value in letter.items() if name not in ("id", "eventId", "source", "detailType")}
+
+
 def written_at(name: str) -> float:
     """When the store was last modified, in seconds since the epoch."""
     with tarfile.open(f"{STORES}/{name}.tar.xz") as archive:

@@ -32,7 +32,7 @@ def as_tenant(node, *arguments):
 
 
 def contents(node):
-    found = {queue: json.loads(node.run("dlq", "peek", queue, "--json")) for queue in QUEUES}
+    found = {queue: kept_store.without_heading(json.loads(node.run("dlq", "peek", queue, "--json"))) for queue in QUEUES}
     found["destination"] = json.loads(as_tenant(node, "destination", "settings", "d", "--json"))["Settings"]
     return found
 

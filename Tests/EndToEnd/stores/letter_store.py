@@ -16,7 +16,7 @@ TEMPLATE = {
 
 def letters(node):
     """What the commands say about the letters."""
-    rows = [json.loads(line) for line in node.run("dlq", "peek", "dead", "--json").splitlines()]
+    rows = [kept_store.without_heading(json.loads(line)) for line in node.run("dlq", "peek", "dead", "--json").splitlines()]
     return {"list": json.loads(node.run("dlq", "list", "--json")), "letters": rows}
 
 

@@ -26,7 +26,7 @@ def contents(team, owner):
     return {
         "target": {name: target[name] for name in ("deadLetterQueue", "whenFull", "missing")},
         "kept": team("GetSubscriptionLetterCauses", rule=RULE)["groups"],
-        "queued": team("PeekDeadLetters", queue="dead")["letters"],
+        "queued": [kept_store.without_heading(letter) for letter in team("PeekDeadLetters", queue="dead")["letters"]],
         "owner's": owner("GetDeadLetterCauses", queue="kept:bus/central")["groups"],
     }
 

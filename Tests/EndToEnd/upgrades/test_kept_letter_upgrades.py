@@ -2,9 +2,12 @@
 
 import json
 import random
+import subprocess
 
 import cluster
 import pytest
+import webhook
+from console_scene import Tenant
 from harness import A, drain, entry, make_queue, put, queue_arn, until
 from operator_commands import run
 from prerequisites import release
@@ -76,3 +79,22 @@ def test_a_cell_that_would_delete_kept_letters_refuses_their_account():
     assert "`keptLetters.enabled` is false" in text
     assert "`keptLetters.retentionDays` is 2 instead of at least 14" in text
     assert "`keptLetters.accountMegabytes` is 1 instead of at least" in text
+
+
+@pytest.mark.former_release
+def test_version_0_4_refuses_a_selection_of_letters():
+    """Its admin route ignores unknown fields, so it would purge the whole queue."""
+    node = cluster.Node("home", "home-1", [A])
+    node.program = release("0.4.0")
+    cluster.issue([node])
+    tenant = Tenant(node.start(), A)
+    tenant.rule("r", {"source": ["shop"]}, queue_arn(A, "missing"))
+    event = tenant.put("shop", copies=2)
+    until("the letters", lambda: kept(node) == 2)
+    for place, text in ((["--admin", node.admin_url], "upgrade it"), (["--endpoint", tenant.origin], "Unknown field")):
+        for selection in (["--event", event], ["--id", event], ["--newer-than", "1h"]):
+            command = [cluster.BUSBAR, "dlq", "purge", "kept:bus/default", "--yes", *selection, *place]
+            result = subprocess.run(command, env=webhook.credentials(A), capture_output=True, text=True, timeout=60, check=False)
+            assert result.returncode == 1 and text in result.stderr, result
+    listing = [cluster.BUSBAR, "dlq", "list", "--endpoint", tenant.origin]
+    assert "2 letters" in subprocess.check_output(listing, env=webhook.credentials(A), text=True, timeout=60)
