@@ -44,7 +44,7 @@ connection = a("events:CreateConnection", Name="partners", AuthorizationType="AP
 webhook.statuses = {"/shipping": 503, "/billing": 422}
 stock = a.queue("stock")
 for number in range(198):
-    a.rule(rule_name(number), {"source": ["stock"], "detail": {"warehouse": [number], "kind": [f"kind-{number}"]}}, stock)
+    a.rule(rule_name(number), {"source": ["stock"], "detail": {"warehouse": [number], "shelf": [f"shelf-{number}"]}}, stock)
 a.rule("ship-orders", {"source": ["shop"], "detail": {"order": [{"exists": True}]}}, destination("shipping"), RoleArn=ROLE)
 a.rule("write-invoices", {"source": ["billing"]}, destination("billing"), RoleArn=ROLE)
 orders = [a.put("shop", "Order placed", order=number) for number in range(60)]
@@ -83,7 +83,7 @@ browser.search("nowhere")
 browser.see("No name contains this")
 
 part("the nearest miss comes first, and an excerpt is not sent again")
-missed = a.put("stock", warehouse=150, kind="other", note="unread")
+missed = a.put("stock", warehouse=150, shelf="other", note="unread")
 until("it is recorded", lambda: a("ExplainEvent", id=missed)["buses"], 30)
 browser.go(f"events/{missed}")
 browser.see("197 more rules did not match")
@@ -95,7 +95,7 @@ browser.see("This event cannot be sent again")
 
 part("an archived event is sent again whole")
 a("events:CreateArchive", ArchiveName="all", EventSourceArn=bus_arn(A, "default"), EventPattern='{"source": ["stock"]}')
-detail = {"warehouse": 7, "kind": "kind-7", "note": "unread", "large": 2**53 + 1}
+detail = {"warehouse": 7, "shelf": "shelf-7", "note": "unread", "large": 2**53 + 1}
 archived = a.put("stock", **detail)
 until("it is archived", lambda: a("SampleArchive", archive="all")["events"], 30)
 browser.go(f"events/{archived}")
@@ -107,7 +107,7 @@ equal([json.loads(message["body"])["detail"] for message in a("PeekMessages", qu
 part("past events are filtered and paged")
 browser.go("buses/default/rules/ship-orders")
 browser.wait("[...document.querySelectorAll('.samples strong')].some(e => e.innerText === 'Order placed')")
-browser.click("Past events")
+browser.evaluate("document.querySelector('.heading a[href*=history]').click()")
 browser.see("the newest first")
 await_rows(50)
 browser.look("past-events")
@@ -145,6 +145,7 @@ browser.see("2 letters purged")
 finish("Close")
 await_letters(5)
 equal(browser.texts(".letter .subject code"), listed[2:])
+browser.click("Filter by event or period")
 browser.type(event=listed[4])
 browser.click("Filter")
 await_letters(1)

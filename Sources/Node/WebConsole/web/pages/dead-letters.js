@@ -4,7 +4,7 @@ import { isSubscription, LetterWalk } from "../api/letters.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { bytes, count, duration, number, relative } from "../ui/format.js";
-import { field, form, input } from "../ui/forms.js";
+import { advanced, field, form, input } from "../ui/forms.js";
 import { healthPart } from "../ui/health.js";
 import { lazy } from "../ui/live.js";
 import { describe, here, href, resource, subscriptionUrl } from "../ui/names.js";
@@ -178,9 +178,12 @@ function filters({ query }) {
     String(query) && link(here({}), "Show all letters", "button quiet"),
     rule && muted("Only those of ", originOf(rule)),
   ];
-  return form(fields, { label: "Filter", style: "", extra }, async (values) =>
+  const element = form(fields, { label: "Filter", style: "", extra }, async (values) =>
     location.assign(here({ rule, event: values.event.trim(), ...periodOf(values) })),
   );
+  const details = advanced("Filter by event or period", element);
+  details.open = ["rule", "event", "from", "to"].some((name) => query.has(name));
+  return details;
 }
 
 /** @param {View} view */

@@ -294,7 +294,16 @@ export async function subscriptionPage({ params: [rule], signal, reload }) {
       "Waiting at the owner": number(target.waiting),
       "Dead-letter queue": target.deadLetterQueue && resource(target.deadLetterQueue),
     });
-    return [attention(health), card("Details", padded(details))];
+    const isRefused =
+      ["void", "unbound"].includes(target.state) ||
+      health.records.some(({ state, failure }) => state === "failing" && failure?.code === "NO_PERMISSIONS");
+    const repair =
+      "Choose Edit, and save the subscription. That restores its role, its rules and their targets. Then redrive its letters.";
+    return [
+      attention(health),
+      parts && isRefused && target.state !== "withdrawn" && notice("info", "If a part was changed or deleted", repair),
+      card("Details", padded(details)),
+    ];
   });
   const buttons = [
     link(href(["dead-letters", rule]), "Letters at the owner", "button"),
