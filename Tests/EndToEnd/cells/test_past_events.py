@@ -28,7 +28,9 @@ def check_access(root):
     root.put("shop", bus="open")
     root.user("hidden", policy(EVERYTHING, HIDING | {"Resource": "*"}))("ListEvents", "busbar:Member")
     root.user("lister", policy(EVERYTHING | {"Action": ["busbar:List*", "events:List*"]}))("ListEvents", "busbar:ExplainEvent")
-    partly = root.user("partly", policy(EVERYTHING, HIDING | {"Resource": bus_arn(A, "default")}))
+    partly = root.user("partly", policy(EVERYTHING))
+    statement = {"Sid": "s", "Principal": {"AWS": f"arn:aws:iam::{A}:user/partly"}, "Resource": bus_arn(A, "default")}
+    root("events:PutPermission", Policy=policy(HIDING | statement))
     assert [event["bus"] for event in partly("ListEvents")["events"]] == [bus_arn(A, "open")]
     partly("ListEvents", "busbar:Member", bus="default")
     assert partly("ListEvents", fields=["card=1"]) == partly("ListEvents", fields=["card=9"])
