@@ -43,7 +43,7 @@ struct EventsCommand: ParsableCommand {
     var ca: String?
 
     /// The gaps that a healthy cell has too.
-    private static let ordinaryGaps: Set<String> = ["begins", "trimmed", "notRecorded"]
+    private static let ordinaryGaps: Set<String> = ["begins", "trimmed", "notRecorded", "busMissing"]
 
     /// What the calls so far have found.
     private struct Progress {

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from bench_sessions import ACCOUNT, REGION, ROOT, Node
 
-PAGE = 50
+PAGE, CALLS = 50, 15
 
 
 def measure(node: Node, events: int) -> Iterator[dict[str, float]]:
@@ -28,13 +28,14 @@ def measure(node: Node, events: int) -> Iterator[dict[str, float]]:
                 raise SystemExit(str(answer))
         return answer
 
-    def milliseconds(operation: str) -> float:
-        times = []
-        for _ in range(9):
+    def cost(name: str, operation: str) -> dict[str, float]:
+        times, cpu = [], node.microseconds()
+        for _ in range(CALLS):
             start = time.perf_counter()
             call("inspect", f"BusbarInspect.{operation}")
-            times.append(time.perf_counter() - start)
-        return round(statistics.median(times) * 1e3, 1)
+            times.append((time.perf_counter() - start) * 1e3)
+        figures = {"median": statistics.median(times), "longest": max(times), "cpu": (node.microseconds() - cpu) / CALLS / 1e3}
+        return {f"{name}_{kind}_ms": round(value, 1) for kind, value in figures.items()}
 
     call("sqs", "AmazonSQS.CreateQueue", QueueName="q")
     call("events", "AWSEvents.PutRule", Name="r", EventPattern='{"source": ["bench"], "detail": {"n": [{"exists": true}]}}')
@@ -45,9 +46,9 @@ def measure(node: Node, events: int) -> Iterator[dict[str, float]]:
         while count < goal:
             call("events", "AWSEvents.PutEvents", times=100, Entries=entries)
             count += 1_000
+        yield {"events": count} | cost("page", "ListEvents") | cost("floor", "GetLetterKeeping")
         if len(call("inspect", "BusbarInspect.ListEvents")["events"]) != PAGE:
             raise SystemExit("the page is not full")
-        yield {"events": count, "first_page_ms": milliseconds("ListEvents"), "floor_ms": milliseconds("GetLetterKeeping")}
 
 
 def main() -> None:

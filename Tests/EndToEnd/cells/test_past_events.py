@@ -67,4 +67,3 @@ def test_past_events_are_listed_after_a_failover(cell):
     result = command(root, "events", "--outcome", "deadLettered", status=1)
     assert [row.split()[1] for row in result.stdout.splitlines()[1:]] == [ids[3], *ids[:3]]
     assert f"{first.name} does not respond" in result.stderr
-    print(result.stdout, command(root, "events", status=1))

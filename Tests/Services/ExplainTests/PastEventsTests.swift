@@ -223,6 +223,8 @@ import Testing
 
     @Test func gapsAreNamed() throws {
         #expect(try pages().flatMap(\.gaps) == [.begins(nil)])
+        #expect(try pages { $0.bus = scene.bus() }.flatMap(\.gaps) == [.begins(nil)])
+        #expect(try pages { $0.bus = scene.bus("typo") }.flatMap(\.gaps).contains(.busMissing("typo")))
         try put(1)
         scene.shard.advance(by: .seconds(10))
         memory.forget(.events)

@@ -17,6 +17,7 @@ extension Explainer {
         completion: @escaping (EventPage) -> Void
     ) {
         let search = EventSearch(query, for: reader, in: router, work: work, showsRule: showsRule)
+        if let bus = query.bus, router.catalog.state.bus(bus) == nil { search.page.note(.busMissing(bus.name)) }
         if let position = cursor.letters, query.outcome == .deadLettered {
             return UnrecordedLetters(search).run(from: position) { completion(search.page) }
         }

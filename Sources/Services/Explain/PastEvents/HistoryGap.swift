@@ -12,6 +12,8 @@ enum HistoryGap: Equatable {
     case damaged
     case incomplete
     case notRecorded
+    /// The bus of the query is deleted or misspelled.
+    case busMissing(String)
     case unreadableLetters(queue: String)
 
     private var kind: String {
@@ -24,6 +26,7 @@ enum HistoryGap: Equatable {
         case .damaged: "damaged"
         case .incomplete: "incomplete"
         case .notRecorded: "notRecorded"
+        case .busMissing: "busMissing"
         case .unreadableLetters: "unreadableLetters"
         }
     }
@@ -32,7 +35,7 @@ enum HistoryGap: Equatable {
         switch self {
         case .off: "This node records no history, because store.historyMegabytes is 0."
         case .begins(let time?):
-            "The history of this cell begins at \(EventStory.text(time)). It does not move with an account."
+            "The history of this cell begins at about \(CivilTime(time).iso8601). It does not move with an account."
         case .begins(nil): "The history of this cell is empty. It does not move with an account."
         case .trimmed(let time): "Records from before \(EventStory.text(time)) were removed."
         case .unreachable(let member): "\(member) does not respond; what it recorded as the leader is missing."
@@ -44,6 +47,8 @@ enum HistoryGap: Equatable {
         case .notRecorded:
             "Events were skipped because they have no recorded value of a field. "
                 + "The history has only source, detail-type and the fields that the rules of the bus read."
+        case .busMissing(let name):
+            "There is no bus \(name) now. The list has only events of a former bus of that name."
         case .unreadableLetters(let queue): "The letters in \(queue) cannot be read now. Its KMS key may be disabled."
         }
     }
