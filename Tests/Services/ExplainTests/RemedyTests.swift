@@ -73,6 +73,14 @@ import Testing
         #expect(cause.remedies == [Remedy(action: .redrive, resource: "arn", selection: .letter("L"))])
     }
 
+    @Test func aReferenceAloneSelectsNoLetter() {
+        var arrival = EventStory.Arrival(bus: "", sender: "")
+        arrival.id = "ref-9f3c01aa5be27d10"
+        let cause = EventStory.Cause(kind: .targetRefused, text: "", advice: "fix it.")
+            .offeringToRedrive(PlacedMessage(queue: "arn"), from: "dead", of: nil, arrival)
+        #expect(cause.advice.hasSuffix("busbar dlq peek dead") && cause.remedies.isEmpty)
+    }
+
     @Test func aBusWithoutARuleAndARuleWithoutATargetOfferToAddThem() throws {
         #expect(try story().cause.remedies == [Remedy(action: .createRule, resource: scene.bus().arn)])
         scene.putRule("r", pattern: shop, on: scene.bus(), targets: [])

@@ -66,6 +66,13 @@ extension EventStory.Cause {
         _ arrival: EventStory.Arrival
     ) -> Self {
         var cause: Self = self
+        // A story that was asked for by a reference lacks the ID, and its letter may be in another cell or under a disabled key.
+        guard letter.letterID != nil || EventStory.isID(arrival.id) else {
+            cause.guidance =
+                "\(prose: guidance.sentence) Then find its letter, and redrive that with \(code: "--id"): "
+                + "\(command: "busbar dlq peek \(queue)")"
+            return cause
+        }
         var remedy: Remedy = Remedy(action: .redrive, resource: letter.queue)
         var command: String = "busbar dlq redrive \(queue)"
         if let id = letter.letterID {
