@@ -8,7 +8,7 @@ import urllib.parse
 
 from browser import Browser
 from console_scene import Tenant, Webhook, policy, start_node
-from harness import A, bus_arn, check, equal, part, queue_arn, until
+from harness import A, bus_arn, check, equal, part, queue_arn, rule_arn, until
 
 ROLE = f"arn:aws:iam::{A}:role/events"
 ROWS = "main section:last-of-type tbody tr"
@@ -189,14 +189,18 @@ browser.go("history")
 browser.see("cannot list past events")
 allow = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 denied = a.user("denied", policy(allow, allow | {"Effect": "Deny", "Action": "busbar:ListTargetHealth"}))
-for user in (None, denied):
+on_bus = a.user("on-bus", policy(allow, {"Effect": "Deny", "Action": "busbar:ListTargetHealth", "Resource": bus_arn(A, "default")}))
+webhook.statuses["/billing"] = 422
+a.put("billing")
+until("it fails again", lambda: a("ListTargetHealth", rule=rule_arn(A, "write-invoices"))["targets"], 30)
+for user in (None, on_bus, denied):
     if user:
         browser.sign_out()
         user.sign_in(browser)
-    for path in ("health", "buses/default", "destinations", "destinations/carrier", "queues", ""):
+    for path in ("health", "buses/default", "destinations", "destinations/carrier", "queues", "", "buses/default/rules/write-invoices"):
         browser.go(path)
         browser.wait("/Health unknown|list is not complete/.test(document.body.innerText)")
-        equal(browser.texts(".badge.good"), [], path)
+        equal([text for text in browser.texts(".badge.good") if "match" not in text], [], path)
         check("All is well" not in browser.text())
 browser.go("destinations")
 browser.look("unknown")

@@ -102,6 +102,8 @@ interface Health {
   records: HealthRecord[];
   /** Why a target without a record may not be fine. */
   gap?: string;
+  /** Whether the console has read only the start of the list. */
+  isLong?: boolean;
 }
 
 interface MapBus extends Workload {

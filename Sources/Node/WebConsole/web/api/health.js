@@ -24,7 +24,11 @@ async function readPages(rule) {
     if (page.withheld) gap = "Your policies hide some targets that need attention.";
     if (!after) return { records, gap };
   }
-  return { records, gap: `More than ${records.length} targets need attention, and only the worst are listed.` };
+  return {
+    records,
+    isLong: true,
+    gap: `More than ${records.length} targets need attention, and only the worst are listed.`,
+  };
 }
 
 /**
@@ -32,7 +36,7 @@ async function readPages(rule) {
  * @param {string} [rule] The ARN of the only rule to read.
  * @returns {Promise<Health>}
  */
-export function readHealth(rule) {
+function read(rule) {
   const forget = () => readings.delete(rule);
   const reading =
     readings.get(rule) ??
@@ -52,6 +56,18 @@ export function readHealth(rule) {
     );
   readings.set(rule, reading);
   return reading;
+}
+
+export const readHealth = () => read();
+
+/**
+ * Only the whole list tells that a policy hides records, so the node's filter is the last resort.
+ * @param {string} arn
+ * @returns {Promise<Health>}
+ */
+export async function readRuleHealth(arn) {
+  const all = await read();
+  return all.isLong ? { gap: all.gap, records: (await read(arn)).records } : narrow(all, ({ rule }) => rule === arn);
 }
 
 /** @param {unknown} error */

@@ -1,9 +1,11 @@
 // Past events and their deliveries. The filters are part of the URL, so other pages link to them.
+
 import { call } from "../api/client.js";
 import { isUnknownOperation } from "../api/health.js";
 import { h } from "../ui/dom.js";
 import { clock, count, date, relative } from "../ui/format.js";
 import { field, form, input, select } from "../ui/forms.js";
+import { detailOf } from "../ui/json.js";
 import { lazy } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
 import { periodIn, periodInput, periodOf } from "../ui/period.js";
@@ -85,6 +87,12 @@ function deliveryLine({ rule, target, outcome, attempts, failure, isRedriven, le
   );
 }
 
+/** @param {Fields} event */
+function recorded({ excerpt = "{}" }) {
+  const text = detailOf(excerpt);
+  return text !== "{}" && h("code", { class: "clamp excerpt", title: "The recorded fields of its detail" }, text);
+}
+
 /**
  * @param {Fields[]} events
  * @param {() => void} reload
@@ -118,6 +126,7 @@ function eventTable(events, reload) {
         link(path(event), event.detailType ?? "Event"),
         event.source && muted(" ", event.source),
         h("code", "muted line", event.id ?? event.reference),
+        recorded(event),
       ],
     },
     { title: "Bus", cell: (event) => resource(event.bus) },

@@ -10,7 +10,7 @@ import { count, number, sentence } from "../ui/format.js";
 import { aboutBus, amounts, severity, verdict, worst } from "../ui/health.js";
 import { icon } from "../ui/icons.js";
 import { lazy } from "../ui/live.js";
-import { describe, href } from "../ui/names.js";
+import { describe, href, subscriptionUrl } from "../ui/names.js";
 import { empty, link, notice } from "../ui/widgets.js";
 import { grants } from "./sharing.js";
 
@@ -39,10 +39,20 @@ const shield = (title, body) =>
   h("button", { class: "shield", title, "aria-label": title, onclick: () => dialog(title, body()) }, icon("shield"));
 
 /**
- * The accounts that the policy of a bus lets put events, with their statements.
+ * The accounts that the policy of a bus lets put events, with their statements, and the subscriptions to it that are not fine.
  * @param {MapBus} bus
+ * @param {Health} health
  */
-function senders(bus) {
+function senders(bus, health) {
+  const subscriptions = health.records
+    .filter(({ kind, target }) => kind === "subscription" && target === bus.arn)
+    .slice(0, maximumSenders)
+    .map((record) => {
+      const { tone, label } = verdict(record);
+      const place = { ...describe(record.rule), url: subscriptionUrl(record.rule) };
+      const note = ["Subscription", label, ...amounts([record])].join(" · ");
+      return h("li", record.state === "failing" ? "broken" : "", node(place, note, tone));
+    });
   /** @type {Map<string, Fields[]>} */
   const found = new Map();
   for (const { name, statement } of grants(bus.policy)) found.set(name, [...(found.get(name) ?? []), statement]);
@@ -59,6 +69,7 @@ function senders(bus) {
     "ul",
     "senders",
     h("li", "", node({ name: tenant().account, icon: "account" }, "This account")),
+    subscriptions,
     shown,
     rest > 0 && h("li", "", link(href(["buses", bus.name]), count(rest, "more account"), "node more")),
   );
@@ -131,7 +142,7 @@ function busTree(bus, map, health, rates) {
   return h(
     "div",
     "tree",
-    senders(bus),
+    senders(bus, health),
     node(describe(bus.arn), rate === undefined ? count(bus.accepted, "event") : `${number(rate)} events/s`, "info"),
     h(
       "ul",

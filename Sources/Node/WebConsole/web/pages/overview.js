@@ -1,6 +1,6 @@
 import { ownArn } from "../api/catalog.js";
 import { call } from "../api/client.js";
-import { narrow, readHealth } from "../api/health.js";
+import { letterCount, narrow, readHealth } from "../api/health.js";
 import { tenant } from "../api/session.js";
 import { number } from "../ui/format.js";
 import { aboutBus, attention } from "../ui/health.js";
@@ -12,9 +12,18 @@ import { drawMap } from "./map.js";
 import { failingPollersCard } from "./pollers.js";
 import { Rates, ratePauses, recordsOf, usageStat, workloadStats } from "./workload.js";
 
-/** @param {number} [letters] Unknown to a leader of an earlier release. */
-const keptStat = (letters) =>
-  stat("Kept letters", number(letters), link("#/dead-letters", "Dead letters"), Boolean(letters) && "warn");
+/**
+ * The letters of subscriptions lie with the owners of their buses. A leader of an earlier release counts none.
+ * @param {TenantMap} map
+ * @param {Health} health
+ */
+function keptStat({ keptLetters }, { records }) {
+  const elsewhere = records
+    .filter(({ kind }) => kind === "subscription")
+    .reduce((sum, one) => sum + letterCount(one), 0);
+  const letters = keptLetters === undefined ? undefined : keptLetters + elsewhere;
+  return stat("Kept letters", number(letters), link("#/dead-letters", "Dead letters"), Boolean(letters) && "warn");
+}
 
 /** @param {TenantMap["paused"]} paused What waits for a KMS key. */
 function pausedCard(paused = []) {
@@ -41,7 +50,7 @@ export async function overviewPage({ query, signal }) {
       : muted("Each shield shows the policy of its link");
     return [
       workloadStats(map.buses, rates, map.time, [
-        keptStat(map.keptLetters),
+        keptStat(map, health),
         !bus && map.usage && usageStat(map.usage, rates, map.time),
       ]),
       problems,

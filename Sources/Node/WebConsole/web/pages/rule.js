@@ -1,13 +1,15 @@
 // Creates or edits a rule.
 
 import { call } from "../api/client.js";
+import { readRuleHealth } from "../api/health.js";
 import { findWholeEvent } from "../api/whole-events.js";
 import { editor } from "../ui/code.js";
 import { confirm, destructive } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { callForm, eventsCall, field, input, required, select } from "../ui/forms.js";
-import { healthPart } from "../ui/health.js";
+import { attention } from "../ui/health.js";
 import { compact, parseField, pretty } from "../ui/json.js";
+import { live } from "../ui/live.js";
 import { here, href } from "../ui/names.js";
 import { card, failure, heading, link, notice, padded, toast } from "../ui/widgets.js";
 import { changeReport } from "./rule-change.js";
@@ -122,7 +124,7 @@ export async function rulePage(view) {
   return [
     heading(name ?? "New rule", rule.Arn ?? "Add targets after saving.", controls, parents),
     rule.ManagedBy && notice("info", "A service manages this rule", "Change the archive that it belongs to instead."),
-    name && healthPart(view.signal, () => true, rule.Arn),
+    name && live(view.signal, async () => attention(await readRuleHealth(rule.Arn))),
     h("div", "columns", card("Definition", padded(ruleForm(view, rule, test))), test.card(event, view.signal, name)),
     name && targetsCard(view, rule.Arn, () => test.selected, opened),
   ];

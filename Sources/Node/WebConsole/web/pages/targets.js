@@ -1,7 +1,7 @@
 // The targets of a rule, and their editor with a preview of the input.
 
 import { call } from "../api/client.js";
-import { narrow, readHealth } from "../api/health.js";
+import { narrow, readRuleHealth } from "../api/health.js";
 import { code, editor } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
@@ -175,7 +175,7 @@ export function targetsCard({ params: [bus, rule], signal }, arn, sample, opened
   /** @type {Map<string, HTMLElement>} */
   const states = new Map();
   async function showStates() {
-    const health = await readHealth(arn);
+    const health = await readRuleHealth(arn);
     for (const [id, cell] of states) fill(cell, healthState(narrow(health, (record) => record.id === id)));
   }
   /** @returns {Promise<Content>} */
@@ -212,7 +212,7 @@ export function targetsCard({ params: [bus, rule], signal }, arn, sample, opened
         title: "",
         cell: (target) =>
           actions(
-            link(href(["history"], { bus, rule, target: target.Arn }), "Past events", "button"),
+            link(href(["history"], { bus, rule, target: target.Id }), "Past events", "button"),
             button("Edit target", () => edit(target)),
             remove(target),
           ),

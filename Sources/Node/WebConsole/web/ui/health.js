@@ -170,10 +170,10 @@ const lettersCell = ({ kind, rule, letters = [], discarded, account }) => [
 ];
 
 /** @param {HealthRecord} record */
-const eventsCell = ({ kind, rule, target }) =>
+const eventsCell = ({ kind, rule, id }) =>
   kind === "rule" &&
   describe(rule).url &&
-  link(href(["history"], { bus: ruleOf(rule).bus, rule: ruleOf(rule).name, target }), "Past events");
+  link(href(["history"], { bus: ruleOf(rule).bus, rule: ruleOf(rule).name, target: id }), "Past events");
 
 /**
  * @param {HealthRecord[]} records
@@ -242,10 +242,8 @@ export function attention(health, limit = shownRecords) {
  * The part of a page that shows what needs attention, and refreshes by itself.
  * @param {AbortSignal} signal
  * @param {Scope} scope
- * @param {string} [rule] The ARN of a rule, if the scope has no others.
  */
-export const healthPart = (signal, scope, rule) =>
-  live(signal, async () => attention(narrow(await readHealth(rule), scope)));
+export const healthPart = (signal, scope) => live(signal, async () => attention(narrow(await readHealth(), scope)));
 
 /**
  * A state that refreshes by itself, for a heading or a row.
