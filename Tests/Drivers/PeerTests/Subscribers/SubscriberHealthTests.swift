@@ -89,6 +89,10 @@ import Testing
         )
         scene.must("events:PutPermission", "'Policy':\(policy)", by: scene.owner)
         scene.must("events:PutRule", "'Name':'spy','EventBusName':'\(bus.arn)','EventPattern':\(Self.noticePattern)")
+        scene.must(
+            "iam:UpdateAssumeRolePolicy",
+            "'RoleName':'receive','PolicyDocument':\(scene.trust(bus.ruleARN("spy")))"
+        )
         let target = "{'Id':'t','Arn':'\(scene.inbox)','RoleArn':'\(scene.role)'}"
         scene.must("events:PutTargets", "'Rule':'spy','EventBusName':'\(bus.arn)','Targets':[\(target)]")
         listen(scene, as: scene.owner)
