@@ -4,11 +4,13 @@ import by_hand  # noqa: F401
 
 # isort: split
 import json
+import shlex
 import urllib.parse
 
 from browser import Browser
-from console_scene import Tenant, Webhook, policy, start_node
+from console_scene import TOKEN, Tenant, Webhook, policy, start_node
 from harness import A, bus_arn, check, equal, part, queue_arn, rule_arn, until
+from subscription_scene import command
 
 ROLE = f"arn:aws:iam::{A}:role/events"
 ROWS = "main section:last-of-type tbody tr"
@@ -156,6 +158,9 @@ browser.go("dead-letters/kept:bus%2Fdefault?to=never")
 browser.see("invalid time")
 browser.go("dead-letters/kept:bus%2Fdefault?from=2001-01-01T00:00:00Z")
 browser.click("Redrive these…")
+browser.click("Show command")
+words = shlex.split(browser.wait("document.querySelector('dialog pre')?.textContent").replace("\\\n", ""))
+check("5 letters" in command(a, *words[1:4], *words[6:], "--dry-run"), words)
 browser.click("Redrive 5 letters")
 until("the rest arrives", lambda: {event["id"] for event in webhook.events("/billing")} == {invoices[0], *listed[2:]}, 60)
 
@@ -204,5 +209,11 @@ for user in (None, on_bus, denied):
         check("All is well" not in browser.text())
 browser.go("destinations")
 browser.look("unknown")
+
+part("the operator sees the same records")
+browser.sign_in(node.admin_url, token=TOKEN)
+browser.see("Rule write-invoices")
+browser.see("Failing")
+browser.look("cluster")
 browser.close()
 node.stop()
