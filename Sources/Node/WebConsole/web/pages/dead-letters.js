@@ -195,12 +195,14 @@ export async function deadLettersPage(view) {
   const filter = { rule: isOwn ? rule : undefined, eventIds: event && [event], ...periodIn(view.query) };
   const choice = { queue, ...filter };
   const which = Object.values(filter).some((value) => value !== undefined) ? "these" : "all";
+  // A subscriber can only peek by the ID of an event. The rows then have their own actions.
+  const isCountable = isOwn || !event;
   const controls = [
     isQueue && link(href(["queues", queue]), "Open queue", "button"),
     !isOwn && link(subscriptionUrl(queue), "Open subscription", "button"),
     isOwn && button("Send elsewhere…", () => sendDialog(choice, view.reload)),
     isOwn && button(`Purge ${which}…`, () => purgeDialog(choice, view.reload), "caution"),
-    button(`Redrive ${which}…`, () => redriveDialog(choice, view.reload), "primary"),
+    isCountable && button(`Redrive ${which}…`, () => redriveDialog(choice, view.reload), "primary"),
   ];
   /** @type {import("../ui/health.js").Scope} */
   const isHere = (record) =>
@@ -216,10 +218,11 @@ export async function deadLettersPage(view) {
     heading(isOwn ? queue : `Subscription ${name}`, subtitle, controls, link("#/dead-letters", "Dead letters")),
     healthPart(view.signal, isHere),
     h("section", "card", padded(filters(view))),
-    card(
-      "By cause",
-      lazy(() => causes(choice, view)),
-    ),
+    isCountable &&
+      card(
+        "By cause",
+        lazy(() => causes(choice, view)),
+      ),
     card(
       "Letters",
       lazy(() => letterList(choice, view)),

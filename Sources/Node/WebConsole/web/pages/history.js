@@ -118,7 +118,10 @@ function eventTable(events, reload) {
   return table(events, [
     {
       title: "Accepted",
-      cell: ({ time }) => [h("time", { title: date(time) }, clock(time)), h("small", "muted line", relative(time))],
+      cell: ({ time, isFromLetter }) => [
+        h("time", { title: date(time) }, clock(time)),
+        h("small", "muted line", isFromLetter && "Failed ", relative(time)),
+      ],
     },
     {
       title: "Event",

@@ -132,22 +132,22 @@ export async function pipePage(view) {
   const first = await load();
   const [top, definition] = [h("div", "part"), h("div", "columns")];
   let shown = "";
-  const state = h("span", "inline-state");
+  const [state, reason] = [h("span", "inline-state"), h("div")];
   /**
    * @param {Fields} pipe
    * @param {Health} health
    */
   function show(pipe, health) {
-    fill(state, healthState(narrow(health, about(pipe.Arn)), stateBadge(pipe)));
+    const own = narrow(health, about(pipe.Arn));
+    fill(state, healthState(own, stateBadge(pipe)));
+    const isTold = own.records.some(({ failure }) => failure?.message && pipe.StateReason?.includes(failure.message));
+    reason.hidden = !pipe.StateReason || isTold;
     // Rebuilding an unchanged page would lose the selection and the position in long texts.
     if (shown === JSON.stringify(pipe)) return;
     shown = JSON.stringify(pipe);
     const subtitle = [state, " ", pipe.Description || pipe.Arn];
-    refill(
-      top,
-      heading(Name, subtitle, controls(pipe, view.reload), link("#/pollers", "Pipes and mappings")),
-      pipe.StateReason && notice("warn", "Needs attention", pipe.StateReason),
-    );
+    refill(top, heading(Name, subtitle, controls(pipe, view.reload), link("#/pollers", "Pipes and mappings")), reason);
+    fill(reason, notice("warn", "Needs attention", pipe.StateReason));
     fill(definition, stages(pipe));
   }
   show(first, await readHealth());

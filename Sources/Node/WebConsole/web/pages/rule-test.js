@@ -159,7 +159,11 @@ export class PatternTest {
       this.past = await sampleHistory(this.bus, rule);
     } catch (error) {
       if (!isDenied(error) && !isUnknownOperation(error)) throw error;
-      return h("footer", "muted", "Past events are not shown: that needs busbar:ListEvents, and a node that has it.");
+      return h(
+        "footer",
+        "muted",
+        "Past events are not shown: they need a newer node, or busbar:ListEvents and busbar:ExplainEvent.",
+      );
     }
     this.update();
     return undefined;

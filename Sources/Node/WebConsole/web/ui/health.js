@@ -105,7 +105,7 @@ export function healthState(health, own = badge("good", "No failures")) {
   }
   const { tone, label } = verdict(record);
   const notes = [record.state === "failing" && record.failure?.code, ...amounts(health.records)].filter(Boolean);
-  return [other, badge(tone, label), h("small", "muted clamp", notes.join(" · "))];
+  return [own.textContent !== label && other, badge(tone, label), h("small", "muted clamp", notes.join(" · "))];
 }
 
 /** @param {Content[]} content */
