@@ -28,7 +28,7 @@ package struct TargetStatus: Equatable, Sendable {
     package var revisions: [UInt64] = []
     /// When the oldest waiting event was accepted. ``HealthMonitor/addingOldest(to:completion:)`` sets it.
     package var oldest: Timestamp?
-    /// The notices that wait for their rate limit, or for room in the account.
+    /// The notices that wait for their rate limit, or until the account is within its quotas.
     package var pendingNotices: [NoticeKind] = []
     /// For a subscription, when the cell of its bus made the report.
     package var reportedAt: Timestamp?
