@@ -123,7 +123,8 @@ browser.see('"order": 17')
 browser.go("history?fields=note%3Dunread")
 browser.see("The history has a gap")
 browser.look("past-gap")
-browser.go("history?outcome=deadLettered&target=" + urllib.parse.quote(a("events:DescribeApiDestination", Name="billing")["ApiDestinationArn"]))
+billing = a("events:DescribeApiDestination", Name="billing")["ApiDestinationArn"]
+browser.go(f"history?outcome=deadLettered&target={urllib.parse.quote(billing)}")
 await_rows(8)
 browser.look("past-letters")
 
