@@ -35,6 +35,12 @@ package struct TargetStatus: Equatable, Sendable {
 
     package var state: State { condition.outage.map { $0.isOver ? .recovering : .failing } ?? .letters }
 
+    /// The ARN to name for the trouble: that of a former definition, if only such ones have a backlog.
+    package var troubledTarget: String {
+        former.reduce(0) { $0 + $1.waiting } == condition.waiting
+            ? former.first?.target ?? condition.target : condition.target
+    }
+
     /// Without a viewer, the message of the failure quotes nothing.
     package func json(for viewer: PayloadViewer?) -> JSONObject {
         var object: JSONObject = [

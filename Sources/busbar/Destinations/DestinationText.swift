@@ -22,10 +22,31 @@ enum DestinationText {
         return TextTable.lines([["WEBHOOK", "METHOD", "URL", "PAUSED", "PROBLEM"]] + rows)
     }
 
+    /// What a health record says of one destination, which may be the former one of its target.
+    private static func part(of record: JSONObject, for arn: JSONValue?) -> JSONObject? {
+        let former: [JSONObject] = record["former"]?.array?.compactMap(\.object) ?? []
+        var part: JSONObject = record
+        guard record["target"] != arn else {
+            let others: Int = former.filter { $0["target"] != arn }.reduce(0) { $0 + ($1["waiting"]?.integer ?? 0) }
+            let waiting: Int = (record["waiting"]?.integer ?? 0) - others
+            part["waiting"] = .integer(waiting)
+            if others > 0, waiting == 0 { part["state"] = nil }
+            return part
+        }
+        guard let own = former.first(where: { $0["target"] == arn }) else { return nil }
+        part["waiting"] = own["waiting"]
+        // A redrive follows the present definition.
+        part["letters"] = nil
+        part["discarded"] = nil
+        return part
+    }
+
     private static func problem(of webhook: JSONObject, among unwell: [JSONObject]?) -> String {
-        guard webhook["ApiDestinationState"] == "ACTIVE" else { return "inactive: check its connection" }
+        guard webhook["ApiDestinationState"] == "ACTIVE" || webhook["Paused"]?.bool == true else {
+            return "inactive: check its connection"
+        }
         guard let unwell else { return "unknown" }
-        let own: [JSONObject] = unwell.filter { $0["target"] == webhook["ApiDestinationArn"] }
+        let own: [JSONObject] = unwell.compactMap { part(of: $0, for: webhook["ApiDestinationArn"]) }
         let waiting: Int = own.reduce(0) { $0 + ($1["waiting"]?.integer ?? 0) }
         let letters: Int = own.flatMap { $0["letters"]?.array ?? [] }.reduce(0) {
             $0 + ($1.object?["count"]?.integer ?? 0)

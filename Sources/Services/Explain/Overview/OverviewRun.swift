@@ -91,7 +91,7 @@ final class OverviewRun {
         records += 1
         let target: TargetOverview = TargetOverview(
             account: name.account,
-            target: status.condition.target,
+            target: status.troubledTarget,
             rule: status.revisions.first.flatMap { context.catalog.state.revision($0)?.ruleARN } ?? name.rule,
             waiting: status.condition.waiting,
             health: status
