@@ -41,6 +41,8 @@ final class HealthEntry {
     var failedRevision: UInt64?
     /// The first failure since the last success.
     var failingSince: Timestamp?
+    /// Whether this process has seen a success.
+    private(set) var hasSucceeded: Bool = false
     var hold: Hold?
     var writtenAt: Timestamp?
     var isAnnouncing: Bool = false
@@ -70,6 +72,7 @@ final class HealthEntry {
         outage.failures = (former?.failures ?? 0) &+ UInt64(count)
         outage.isLasting = former?.isLasting ?? false
         outage.concernsEvents = concernsEvents || former?.concernsEvents == true
+        outage.hasFailedBatch = former.map { $0.hasFailedBatch && !$0.isOver } ?? false
         condition.outage = outage
         condition.hasRecovered = false
         failingSince = failingSince ?? now
@@ -79,6 +82,7 @@ final class HealthEntry {
 
     /// Notes a success. Returns whether the target was failing before.
     func succeed() -> Bool {
+        hasSucceeded = true
         hold = nil
         failingSince = nil
         guard isFailing else { return false }

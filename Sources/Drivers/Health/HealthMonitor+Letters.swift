@@ -1,3 +1,4 @@
+import Delivery
 import EventModel
 import Queues
 import Router
@@ -145,10 +146,23 @@ extension HealthMonitor {
                 census.lost -= lost
                 if former.oldest <= entry.condition.keptAt ?? .zero { entry.condition.discard(lost, at: now) }
             }
-            if let latest = found?.keptAt, latest > entry.condition.keptAt ?? .zero { entry.condition.keptAt = latest }
+            if let found { noteUnknownLetters(found, of: entry) }
             entry.condition.set(LetterTally(queue: arn, count: present, oldest: found?.oldest ?? now))
         }
         census.lost = 0
+    }
+
+    /// A letter that the record does not know was kept just before a crash, or by an earlier release. If it is recent, its failure is
+    /// the last that is known of the target.
+    private func noteUnknownLetters(_ found: LetterCensus.Found, of entry: HealthEntry) {
+        guard let latest = found.keptAt, latest > entry.condition.keptAt ?? .zero else { return }
+        entry.condition.keptAt = latest
+        guard entry.name.kind != .source, entry.condition.outage == nil, !entry.hasSucceeded,
+            !latest.isOlder(than: HealthPace.quiet, at: now)
+        else { return }
+        var failure: DeliveryFailure = DeliveryFailure(code: found.code, message: "", isRetryable: false)
+        failure.message = QuotingText(plain: found.message?.withoutQuotes ?? "")
+        entry.fail(failure, concernsEvents: true, at: latest)
     }
 }
 

@@ -129,8 +129,21 @@ extension HealthMonitor: DeliveryObserver {
 
 extension HealthMonitor: PollerObserver {
     package func note(_ failure: DeliveryFailure, of poller: PollerDefinition) {
-        guard let entry = entry(TargetName(poller), target: poller.target) else { return }
+        fail(poller, failure)?.condition.outage?.hasFailedBatch = true
+    }
+
+    package func note(obstacle: DeliveryFailure?, of poller: PollerDefinition) {
+        if let obstacle {
+            fail(poller, obstacle)
+        } else if self[TargetName(poller)]?.condition.outage?.hasFailedBatch == false {
+            noteSuccess(of: poller)
+        }
+    }
+
+    @discardableResult private func fail(_ poller: PollerDefinition, _ failure: DeliveryFailure) -> HealthEntry? {
+        guard let entry = entry(TargetName(poller), target: poller.target) else { return nil }
         if entry.fail(failure, concernsEvents: true, at: now) { review(poller.account, within: HealthPace.unsettled) }
+        return entry
     }
 
     package func noteSuccess(of poller: PollerDefinition) {

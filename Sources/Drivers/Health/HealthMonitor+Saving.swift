@@ -70,6 +70,7 @@ extension HealthMonitor {
         } else if let outage = present.condition.outage {
             former.condition.outage?.isOver = outage.isOver
             former.condition.outage?.code = outage.code
+            former.condition.outage?.hasFailedBatch = outage.hasFailedBatch
         }
         return former != present || entry.writtenAt?.isOlder(than: HealthPace.flapping, at: now) ?? true
     }

@@ -1,3 +1,4 @@
+import Delivery
 import EventModel
 import Queues
 import Router
@@ -15,6 +16,9 @@ final class LetterCensus {
         var oldest: Timestamp
         /// The time of the latest letter that is no notice.
         var keptAt: Timestamp?
+        /// Why that one was given up. The text may be under a key.
+        var code: String = ""
+        var message: QuotingText?
     }
 
     /// One pass over the queue.
@@ -47,7 +51,10 @@ final class LetterCensus {
             if name.kind == .rule, letter.event.flatMap({ EventSample(envelope: $0, from: 0) })?.isNotice == true {
                 return
             }
-            found[place].keptAt = max(found[place].keptAt ?? .zero, letter.sentAt)
+            guard letter.sentAt >= found[place].keptAt ?? .zero else { return }
+            found[place].keptAt = letter.sentAt
+            found[place].code = letter.code
+            found[place].message = letter.message
         }
 
         /// The pause that limits a queue to 200 letters or 1 MB a second, on average.

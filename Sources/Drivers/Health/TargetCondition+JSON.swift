@@ -25,6 +25,7 @@ extension Outage {
         isOver = object["isOver"]?.bool == true
         isLasting = object["isLasting"]?.bool == true
         concernsEvents = object["concernsEvents"]?.bool == true
+        hasFailedBatch = object["hasFailedBatch"]?.bool == true
     }
 
     fileprivate var object: JSONObject {
@@ -32,6 +33,7 @@ extension Outage {
             "since": .time(since), "code": .string(code), "message": .string(message.exposed(for: .record)),
             "mayQuote": .bool(message.mayQuote), "failedAt": .time(failedAt), "failures": .integer(failures),
             "isOver": .bool(isOver), "isLasting": .bool(isLasting), "concernsEvents": .bool(concernsEvents),
+            "hasFailedBatch": .bool(hasFailedBatch),
         ]
     }
 }

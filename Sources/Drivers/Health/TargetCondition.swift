@@ -16,6 +16,8 @@ package struct Outage: Equatable, Sendable {
     var isLasting: Bool = false
     /// False while only notices have failed, which must cause no further ones.
     var concernsEvents: Bool = false
+    /// For a pipe or a mapping, whether only a successful batch ends the failure, and not the end of an obstacle.
+    var hasFailedBatch: Bool = false
 
     private static let maximumMessageBytes: Int = 1_024
 

@@ -61,11 +61,7 @@ extension QueuePoller {
     func reportObstacle() {
         guard mode == .running, obstacle?.code != health.reportedObstacle else { return }
         health.reportedObstacle = obstacle?.code
-        if let obstacle {
-            share.environment.observer?.note(obstacle, of: definition)
-        } else if health.batchFailure == nil {
-            share.environment.observer?.noteSuccess(of: definition)
-        }
+        share.environment.observer?.note(obstacle: obstacle, of: definition)
     }
 
     /// Only the code is logged, because the text of a failure may quote a message.

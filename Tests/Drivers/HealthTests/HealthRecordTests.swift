@@ -100,6 +100,8 @@ import Testing
         #expect(try health.summary() == [])
         // This fsyncs the letters, so that no delivery is repeated.
         health.scene.createQueue("other")
+        health.scene.router.stop()
+        health.wait(1_000)
         health.scene.restart()
         health.wait(2)
         let found = try health.summary()
@@ -108,6 +110,38 @@ import Testing
         #expect(letters?["queue"]?.string == (hasQueue ? queue : health.queue("kept:bus/default")))
         let lifetime = (letters?["expires"]?.integer ?? 0) - (letters?["oldest"]?.integer ?? 0)
         #expect(lifetime == (hasQueue ? 4 : 14) * 86_400_000)
+    }
+
+    @Test func aCrashRightAfterALetterKeepsItsFailure() throws {
+        health.script.always(Script.refused)
+        health.put(7)
+        health.scene.createQueue("other")
+        #expect(health.rows() == [])
+        health.scene.restart()
+        let failure = try health.targets().first?["failure"]?.object
+        #expect(try health.summary() == ["failing 0 [7]"] && failure?["code"] == "INVALID_PARAMETER")
+        #expect(failure?["message"]?.string?.contains("secret") == false)
+    }
+
+    @Test func aPipeWhoseBatchHasFailedDoesNotRecoverWithItsQueue() throws {
+        let source = health.scene.createQueue("source")
+        let role = "'RoleArn':'arn:aws:iam::\(HealthScene.account):role/r'"
+        try health.call(
+            "pipes:CreatePipe",
+            "'Name':'p','Source':'\(source)','Target':'\(health.queue("missing"))',\(role)"
+        )
+        try health.call("sqs:SendMessage", "'QueueUrl':'source','MessageBody':'m'")
+        health.wait(28)
+        try health.call("sqs:DeleteQueue", "'QueueUrl':'source'")
+        health.scene.restart()
+        health.wait(70)
+        health.scene.createQueue("source")
+        health.wait(70)
+        #expect(try health.summary() == ["failing 0 []"])
+        health.scene.createQueue("missing")
+        try health.call("sqs:SendMessage", "'QueueUrl':'source','MessageBody':'m'")
+        health.wait(5)
+        #expect(try health.summary() == [])
     }
 
     @Test func aDeadLetterQueueThatItsConsumerEmptiesLeavesNoLetters() throws {
@@ -129,6 +163,8 @@ import Testing
         health.put()
         for _ in 0..<2 {
             let target = try #require(try health.targets("'target':'\(HealthScene.hook)'").first)
+            let problem = try health.call("inspect:GetMap")["problems"]?.array?.first?.object
+            #expect(problem?["target"]?.string == HealthScene.hook)
             #expect(target["state"] == "failing" && target["target"]?.string == HealthScene.hook + "2")
             #expect(
                 target["former"] == .array([.object(["target": .string(HealthScene.hook), "waiting": .integer(5)])])
