@@ -76,6 +76,7 @@ extension HealthMonitor {
             "kind": .string(name.kind.rawValue), "rule": .string(name.rule), "target": .string(condition.target),
         ]
         detail["targetId"] = name.targetID.map(JSONValue.string)
+        detail["schedule"] = condition.schedule.map(JSONValue.string)
         if let outage = condition.outage {
             detail["since"] = text(outage.since)
             detail["code"] = .string(outage.code)

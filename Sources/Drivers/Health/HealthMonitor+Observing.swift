@@ -12,16 +12,22 @@ extension HealthMonitor: DeliveryObserver {
         // A corrected target works, while its former definition goes on failing with the events that wait for it.
         if let failed = entry.failedRevision, failed != revision.target.key, backlog(of: failed) > 0 { return }
         if let held = entry.hold?.revision, held != revision.target.key, backlog(of: held) > 0 { return }
+        // Schedules share their record, so one with another role proves nothing.
+        if let role = entry.condition.outage?.role, revision.role != role { return }
         if entry.succeed() { review(entry.name.account, within: HealthPace.soon) }
     }
 
     package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], to revision: TargetRevision) {
-        guard let entry = entry(of: revision) else { return }
+        let isFine: Bool = results.allSatisfy { $0.outcome == .settled || $0.outcome == .delivered }
+        guard let entry = isFine ? self[TargetName(revision)] : entry(of: revision) else { return }
         var isChange: Bool = false
         for result in results {
             let event: [UInt8] = attempts[result.index].event
             switch result.outcome {
-            case .settled, .delivered: break
+            case .settled, .delivered:
+                if entry.condition.outage?.role != nil, Self.schedule(of: event) == entry.condition.schedule {
+                    entry.condition.outage?.role = nil
+                }
             case .discarded:
                 isChange = isChange || entry.condition.discarded == 0
                 if noteEvent(event, of: entry) { entry.condition.discard(1, at: now) }
@@ -32,6 +38,9 @@ extension HealthMonitor: DeliveryObserver {
                 let concernsEvents: Bool = entry.condition.outage?.concernsEvents == true || noteEvent(event, of: entry)
                 entry.failedRevision = revision.target.key
                 isChange = entry.fail(failure, concernsEvents: concernsEvents, at: now) || isChange
+                guard entry.name.kind == .schedule else { continue }
+                entry.condition.schedule = Self.schedule(of: event)
+                entry.condition.outage?.role = revision.role
             }
         }
         if isChange { review(entry.name.account, within: HealthPace.unsettled) }
@@ -116,6 +125,10 @@ extension HealthMonitor: DeliveryObserver {
         return entry
     }
 
+    private static func schedule(of stored: [UInt8]) -> String? {
+        StoredEvent.Head(of: stored).flatMap { StoredOccurrence($0) }?.schedule
+    }
+
     /// Keeps the metadata of a stored event as the sample. Returns false for a notice.
     private func noteEvent(_ stored: [UInt8], of entry: HealthEntry) -> Bool {
         guard entry.name.kind == .rule, let head = StoredEvent.Head(of: stored),
@@ -157,6 +170,10 @@ extension HealthMonitor: PollerObserver {
         guard accounts[poller.account] != nil, let entry = self[TargetName(poller)], entry.isFailing else { return nil }
         return entry.condition.outage?.failure
     }
+}
+
+extension TargetRevision {
+    fileprivate var role: String? { target.definition["RoleArn"]?.string }
 }
 
 extension TargetName {

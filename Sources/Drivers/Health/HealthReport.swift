@@ -39,6 +39,7 @@ extension TargetCondition {
     func forSubscriber(of rule: String) -> TargetCondition {
         var shown: TargetCondition = self
         shown.sample = nil
+        shown.schedule = nil
         shown.outage?.message = QuotingText(plain: outage?.message.withoutQuotes ?? "")
         shown.letters = []
         if let oldest = letters.map({ $0.oldest }).min() {

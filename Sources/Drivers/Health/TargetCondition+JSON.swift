@@ -26,15 +26,18 @@ extension Outage {
         isLasting = object["isLasting"]?.bool == true
         concernsEvents = object["concernsEvents"]?.bool == true
         hasFailedBatch = object["hasFailedBatch"]?.bool == true
+        role = object["role"]?.string
     }
 
     fileprivate var object: JSONObject {
-        [
+        var object: JSONObject = [
             "since": .time(since), "code": .string(code), "message": .string(message.exposed(for: .record)),
             "mayQuote": .bool(message.mayQuote), "failedAt": .time(failedAt), "failures": .integer(failures),
             "isOver": .bool(isOver), "isLasting": .bool(isLasting), "concernsEvents": .bool(concernsEvents),
             "hasFailedBatch": .bool(hasFailedBatch),
         ]
+        object["role"] = role.map(JSONValue.string)
+        return object
     }
 }
 
@@ -77,6 +80,7 @@ extension TargetCondition {
         discarded = object["discarded"]?.tally ?? 0
         discardedAt = object["discardedAt"]?.time
         sample = object["sample"]?.object.flatMap { EventSample($0) }
+        schedule = object["schedule"]?.string
     }
 
     var object: JSONObject {
@@ -90,6 +94,7 @@ extension TargetCondition {
         if discarded > 0 { object["discarded"] = .integer(discarded) }
         object["discardedAt"] = discardedAt.map(JSONValue.time)
         object["sample"] = sample?.json
+        object["schedule"] = schedule.map(JSONValue.string)
         return object
     }
 }

@@ -18,6 +18,8 @@ package struct Outage: Equatable, Sendable {
     var concernsEvents: Bool = false
     /// For a pipe or a mapping, whether only a successful batch ends the failure, and not the end of an obstacle.
     var hasFailedBatch: Bool = false
+    /// For schedules, the role of the latest failure. Only a success with that role, or of the same schedule, ends the failure.
+    var role: String?
 
     private static let maximumMessageBytes: Int = 1_024
 
@@ -72,6 +74,8 @@ package struct TargetCondition: Equatable, Sendable {
     var discardedAt: Timestamp?
     /// An event that has failed.
     var sample: EventSample?
+    /// The ARN of the schedule that has failed last.
+    var schedule: String?
 
     package var letterCount: UInt64 { letters.reduce(0) { $0 &+ $1.count } }
 
@@ -90,6 +94,8 @@ package struct TargetCondition: Equatable, Sendable {
         state.discarded = min(1, discarded)
         state.discardedAt = nil
         state.sample = nil
+        state.schedule = nil
+        state.outage?.role = nil
         return state
     }
 

@@ -48,6 +48,7 @@ package struct TargetStatus: Equatable, Sendable {
             "state": .string(state.rawValue),
         ]
         object["id"] = name.targetID.map(JSONValue.string)
+        object["schedule"] = condition.schedule.map(JSONValue.string)
         if let outage = condition.outage {
             let message: String? = viewer?.show(outage.message, from: PayloadViewer.Origin(rule: name.rule))
             object["since"] = .time(outage.since)

@@ -15,6 +15,9 @@ struct HealthText {
     var facts: [String] {
         var facts: [String] = []
         if let since = health["since"]?.integer { facts.append("began \(ShortText.age(since, now: now)) ago") }
+        if let schedule = health["schedule"]?.string.flatMap({ ARN($0) }) {
+            facts.append("last in \(schedule.resource)")
+        }
         if let waiting = health["waiting"]?.integer, waiting > 0 { facts.append("\(waiting) waiting") }
         facts += objects("former").map {
             "\($0["waiting"]?.integer ?? 0) of them for the former target \($0["target"]?.string ?? "")"

@@ -218,6 +218,31 @@ import Testing
         #expect(try health.targets().first?["kind"] == "schedule")
     }
 
+    @Test func aScheduleWithAnotherRoleDoesNotHideOneThatFails() throws {
+        let role = { (name: String) in "arn:aws:iam::\(HealthScene.account):role/\(name)" }
+        func put(_ operation: String, _ name: String, as roleName: String) throws {
+            let target = "'Arn':'\(health.queue("notices"))','RoleArn':'\(role(roleName))'"
+            let timing = "'ScheduleExpression':'rate(1 minute)','FlexibleTimeWindow':{'Mode':'OFF'}"
+            try health.call("scheduler:\(operation)", "'Name':'\(name)',\(timing),'Target':{\(target)}")
+            health.wait(3)
+        }
+        let deny =
+            "{'Statement':{'Effect':'Deny','Principal':{'AWS':'\(role("bad"))'},'Action':'sqs:SendMessage','Resource':'*'}}"
+        let policy = deny.replacing("'", with: #"\'"#)
+        try health.call("sqs:SetQueueAttributes", "'QueueUrl':'notices','Attributes':{'Policy':'\(policy)'}")
+        try put("CreateSchedule", "broken", as: "bad")
+        try put("CreateSchedule", "sound", as: "good")
+        health.wait(90)
+        health.scene.restart()
+        health.wait(60)
+        let shown = try health.targets().first
+        #expect(shown?["state"] == "failing" && shown?["schedule"]?.string?.hasSuffix("/default/broken") == true)
+        #expect(health.scene.drain("notices").count == 3)
+        try put("UpdateSchedule", "broken", as: "good")
+        health.wait(61)
+        #expect(try health.targets().first?["state"] == "letters")
+    }
+
     @Test func aPipeHasARecordUntilItIsDeleted() throws {
         let source = health.scene.createQueue("source")
         let role = "'RoleArn':'arn:aws:iam::\(HealthScene.account):role/r'"

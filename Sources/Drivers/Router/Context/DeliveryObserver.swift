@@ -5,7 +5,7 @@ import Queues
 package protocol DeliveryObserver: AnyObject {
     /// Is called only for the ``RouterContext/watchedAccounts``.
     func noteSuccess(of revision: TargetRevision)
-    /// Is called only if an attempt has failed, or was discarded.
+    /// Is called if an attempt has failed or was discarded, and for the schedules of watched accounts.
     func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], to revision: TargetRevision)
     /// Deliveries wait without an attempt.
     func notePause(of revision: TargetRevision)

@@ -11,6 +11,10 @@ extension TargetDispatcher {
             if let revision = context.catalog.state.revision(target) {
                 context.observer?.note(redacted(results, of: target), of: attempts, to: revision)
             }
+        } else if !context.watchedAccounts.isEmpty, let prepared = self.target(target)?.target, prepared.isScheduled,
+            context.watchedAccounts.contains(prepared.account)
+        {
+            context.observer?.note(results, of: attempts, to: prepared.revision)
         }
         context.history?.note(redacted(results, of: target), of: attempts, to: { place(target) }, began: began)
         if let logged = loggedTarget(target) {
