@@ -8,6 +8,7 @@ import statistics
 import tempfile
 import time
 from collections.abc import Iterator
+from typing import Any
 
 from bench_sessions import ACCOUNT, REGION, ROOT, Node
 
@@ -17,7 +18,7 @@ PAGE, CALLS = 50, 15
 def measure(node: Node, events: int) -> Iterator[dict[str, float]]:
     connection = http.client.HTTPConnection(node.address)
 
-    def call(service: str, target: str, times: int = 1, **fields: object) -> dict:
+    def call(service: str, target: str, times: int = 1, **fields: object) -> Any:
         body, version = json.dumps(fields).encode(), "1.0" if service == "sqs" else "1.1"
         headers = node.sign(ROOT, service, {"content-type": f"application/x-amz-json-{version}", "x-amz-target": target}, body)
         for _ in range(times):
