@@ -106,6 +106,7 @@ extension QueuePoller {
                     return completion(result)
                 }
                 (receives.deniedDeletion, health.batchFailure) = (nil, nil)
+                share.environment.observer?.noteSuccess(of: definition)
                 proceed(false)
             }
         } else if isFirst, isWatched {

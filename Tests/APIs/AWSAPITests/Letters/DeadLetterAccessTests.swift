@@ -62,7 +62,8 @@ import Testing
         scene.root("events:PutPermission", "'Policy':'\(policy(deny))'")
         let letter = call("PeekDeadLetters")["letters"]?.array?.first?.object
         #expect(letter?["reason"] == "NO_RESOURCE")
-        #expect(letter?.members.map(\.key).sorted() == ["isReceived", "message", "reason", "rule", "target", "time"])
+        let fields = ["id", "isReceived", "message", "reason", "rule", "target", "time"]
+        #expect(letter?.members.map(\.key).sorted() == fields)
     }
 
     @Test func aRedriveNeedsTheActionOfTheDelivery() {
