@@ -24,7 +24,8 @@ final class HealthChecker: Checker {
 
     /// The last failure that a node has logged.
     private struct Failure {
-        let node: ObjectIdentifier
+        /// The ``Machine/life`` in which it was logged.
+        let life: Int
         var seconds: Int = 0
     }
 
@@ -44,8 +45,8 @@ final class HealthChecker: Checker {
     init(_ workload: ForwardingWorkload) {
         self.workload = workload
         workload.onFailedAttempt = { [unowned self] site, rule, target in
-            guard let node = self.workload.node(site) else { return }
-            failures[Way(site: site, rule: rule, target: target)] = Failure(node: ObjectIdentifier(node))
+            let life: Int = self.workload.machines[site].life
+            failures[Way(site: site, rule: rule, target: target)] = Failure(life: life)
         }
     }
 
@@ -61,7 +62,7 @@ final class HealthChecker: Checker {
     private func hiddenFailures() -> [String] {
         var found: [String] = []
         for (way, failure) in failures {
-            guard let node = workload.serving(way.site), ObjectIdentifier(node) == failure.node,
+            guard let node = workload.serving(way.site), workload.machines[way.site].life == failure.life,
                 failure.seconds < Self.watchedSeconds, let revision = retriedRevision(of: way, on: node)
             else {
                 failures[way] = nil
