@@ -132,7 +132,7 @@ extension HealthMonitor: DeliveryObserver {
     /// Keeps the metadata of a stored event as the sample. Returns false for a notice.
     private func noteEvent(_ stored: [UInt8], of entry: HealthEntry) -> Bool {
         guard entry.name.kind == .rule, let head = StoredEvent.Head(of: stored),
-            let sample = EventSample(envelope: stored, from: head.end)
+            let sample = EventHeading(stored, from: head.end)
         else { return true }
         guard !sample.isNotice else { return false }
         entry.condition.sample = sample
@@ -183,20 +183,6 @@ extension TargetName {
     }
 }
 
-extension EventSample {
-    private static let maximumBytes: Int = 256
-
-    /// Reads no further than to the last of its fields. Nil for anything but an event.
-    init?(envelope: [UInt8], from start: Int) {
-        var texts: [EnvelopeMember: String] = [:]
-        EnvelopeMember.visitTexts(of: envelope, from: start) { member, value in
-            guard member == .id || member == .source || member == .detailType else { return true }
-            texts[member] = String(decoding: value.text(in: envelope).utf8.prefix(Self.maximumBytes), as: UTF8.self)
-            return texts.count < 3
-        }
-        guard let id = texts[.id], let source = texts[.source], let detailType = texts[.detailType] else { return nil }
-        self.init(id: id, source: CombiningMarks.limited(source), detailType: CombiningMarks.limited(detailType))
-    }
-
+extension EventHeading {
     var isNotice: Bool { source.utf8.elementsEqual(NoticeSource.name.utf8) }
 }

@@ -48,7 +48,7 @@ final class LetterCensus {
             guard let place = places[key] else { preconditionFailure("the target was added") }
             found[place].count += 1
             found[place].oldest = min(found[place].oldest, letter.sentAt)
-            if name.kind == .rule, letter.event.flatMap({ EventSample(envelope: $0, from: 0) })?.isNotice == true {
+            if name.kind == .rule, letter.event.flatMap({ EventHeading($0) })?.isNotice == true {
                 return
             }
             guard letter.sentAt >= found[place].keptAt ?? .zero else { return }

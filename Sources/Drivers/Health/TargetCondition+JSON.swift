@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import Router
 import SansIO
 
 // The form in the store, and in the reports to subscribers. Readers skip unknown fields.
@@ -56,8 +57,8 @@ extension LetterTally {
     }
 }
 
-extension EventSample {
-    fileprivate init?(_ object: JSONObject) {
+extension EventHeading {
+    fileprivate init?(stored object: JSONObject) {
         guard let id = object["id"]?.string, let source = object["source"]?.string,
             let detailType = object["detailType"]?.string
         else { return nil }
@@ -79,7 +80,7 @@ extension TargetCondition {
         uncountedQueue = object["uncountedQueue"]?.string
         discarded = object["discarded"]?.tally ?? 0
         discardedAt = object["discardedAt"]?.time
-        sample = object["sample"]?.object.flatMap { EventSample($0) }
+        sample = object["sample"]?.object.flatMap { EventHeading(stored: $0) }
         schedule = object["schedule"]?.string
     }
 

@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import Router
 import SansIO
 
 /// A series of failures. It ends once the target works again and has caught up.
@@ -47,13 +48,6 @@ package struct LetterTally: Equatable, Sendable {
     package var expires: Timestamp?
 }
 
-/// The metadata of an event, by which its owner can find it.
-struct EventSample: Equatable, Sendable {
-    var id: String
-    var source: String
-    var detailType: String
-}
-
 /// What is wrong with a target. All times are by the wall clock.
 package struct TargetCondition: Equatable, Sendable {
     /// The ARN of the target.
@@ -73,7 +67,7 @@ package struct TargetCondition: Equatable, Sendable {
     package var discarded: UInt64 = 0
     var discardedAt: Timestamp?
     /// An event that has failed.
-    var sample: EventSample?
+    var sample: EventHeading?
     /// The ARN of the schedule that has failed last.
     var schedule: String?
 

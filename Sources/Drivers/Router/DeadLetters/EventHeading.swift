@@ -4,20 +4,26 @@ import Queues
 import SansIO
 
 /// The fields by which a person recognizes the event of a letter.
-struct EventHeading {
+package struct EventHeading: Equatable, Sendable {
     /// The most bytes of a field. Another cell may have written the letter.
     static let longest: Int = 256
 
-    let id: String
-    let source: String
-    let detailType: String
+    package let id: String
+    package let source: String
+    package let detailType: String
+
+    package init(id: String, source: String, detailType: String) {
+        self.id = id
+        self.source = source
+        self.detailType = detailType
+    }
 
     /// Nil unless the text is an object with all three fields.
-    init?(_ envelope: [UInt8]) {
+    package init?(_ envelope: [UInt8], from start: Int = 0) {
         var id: String?
         var source: String?
         var detailType: String?
-        EnvelopeMember.visitTexts(of: envelope) { member, value in
+        EnvelopeMember.visitTexts(of: envelope, from: start) { member, value in
             switch member {
             case .id: id = Self.cut(value.text(in: envelope))
             case .source: source = Self.cut(value.text(in: envelope))
@@ -27,9 +33,7 @@ struct EventHeading {
             return id == nil || source == nil || detailType == nil
         }
         guard let id, let source, let detailType else { return nil }
-        self.id = id
-        self.source = source
-        self.detailType = detailType
+        self.init(id: id, source: source, detailType: detailType)
     }
 
     private static func cut(_ text: String) -> String {
