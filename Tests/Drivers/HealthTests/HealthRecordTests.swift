@@ -260,6 +260,24 @@ import Testing
         #expect(try health.summary() == [])
     }
 
+    @Test func theLargestNamesAndErrorsMakeABoundedRecordAndNotice() throws {
+        health.listen()
+        let error = String(repeating: "\u{1}é\u{301}\"", count: 4_000)
+        health.script.always(.failed(DeliveryFailure(code: "ERROR_FROM_TARGET", message: error, isRetryable: false)))
+        let arn = HealthScene.hook + String(repeating: "x", count: 1_600 - HealthScene.hook.count)
+        health.route(String(repeating: "r", count: 64), #"{"source":["big"]}"#, to: arn)
+        health.put(source: "big", detail: #"{"text":"\#(String(repeating: "x", count: 240_000))"}"#)
+        health.wait(30)
+        let sizes = try health.notices().map { JSONValue.object($0).bytes.count }
+        #expect(sizes.count == 2 && sizes.allSatisfy { $0 < 4_096 })
+        try health.call("inspect:PurgeDeadLetters", kept)
+        health.wait(5)
+        health.scene.restart()
+        let shown = try #require(try health.targets().first)
+        #expect(shown["state"] == "failing" && shown["target"]?.string == arn)
+        #expect(shown["failure"]?.object?["message"]?.string?.utf8.count ?? .max <= 1_024)
+    }
+
     @Test func aStoreThatFailsDelaysTheRecord() throws {
         health.script.always(Script.unavailable)
         health.put()

@@ -213,6 +213,18 @@ import Testing
         #expect(scene.offer([entry], to: 1, as: 0) == [.denied("Not authorized for the source.")])
     }
 
+    @Test func aNoticeInTheNameOfItsReceiverIsRefused() throws {
+        let scene = openScene()
+        var entry = try #require(scene.entry(1))
+        let text = String(decoding: entry.envelope, as: UTF8.self)
+            .replacing(#""source":"test""#, with: #""source":"aws.busbar""#)
+        entry.envelope = Array(text.utf8)
+        #expect(scene.offer([entry], to: 1, as: 0) == [.accepted], "an account may forward its own notices")
+        entry.id.event = 2
+        entry.envelope = Array(text.replacing(#""account":"\#(a)""#, with: #""account":"\#(b)""#).utf8)
+        #expect(scene.offer([entry], to: 1, as: 0) == [.denied("Only the cell of an account makes its notices.")])
+    }
+
     @Test func whatAPeerShouldNotHaveSentIsToldWithItsReason() throws {
         let scene = openScene()
         var stray = try #require(scene.entry(1))
