@@ -73,6 +73,25 @@ def test_version_0_3_refuses_an_account_with_kept_letters():
     assert "has moved to cell east" in west.run("account", "move", A, "--to", "east")
 
 
+@pytest.mark.former_release
+def test_a_health_record_does_not_keep_its_account_from_version_0_4():
+    west, east, session = two_cells(release("0.4.0"), {}, {})
+    events = session.client("events", endpoint_url=f"http://127.0.0.1:{west.ports['api']}")
+    cluster.route(events, A, "default", "r", queue_arn(A, "typo"))
+    put(events, *map(entry, range(3)))
+
+    def shown_letters():
+        targets = json.loads(west.run("top", "--once", "--output", "json"))["targets"]
+        return [tally["count"] for target in targets for tally in target.get("health", {}).get("letters", [])]
+
+    until("the record has the letters", lambda: shown_letters() == [3])
+    assert "has moved to cell east" in west.run("account", "move", A, "--to", "east")
+    assert kept(east) == 3
+    until("the record is gone", lambda: shown_letters() == [])
+    assert "has moved to cell west" in east.run("account", "move", A, "--to", "west")
+    until("the letters are counted again", lambda: shown_letters() == [3])
+
+
 @pytest.mark.long
 def test_a_cell_that_would_delete_kept_letters_refuses_their_account():
     text = refusal(cell_with_letters(cluster.BUSBAR, keptLetters={"enabled": False, "retentionDays": 2, "accountMegabytes": 1}))
