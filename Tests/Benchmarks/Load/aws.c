@@ -25,12 +25,21 @@ static void read_key(struct signer *signer, const char *name) {
     if (sscanf(variable(name), "%128s %128s %4095s", signer->key_id, signer->secret, token) == 3) signer->token = strdup(token);
 }
 
-static void open_aws(struct connection *connection __attribute__((unused))) {
+static void open_aws(struct connection *connection) {
     account = variable("AWS_ACCOUNT_ID");
     bus = getenv("EVENT_BUS");
     read_key(&events, "PRODUCER");
-    read_key(&sqs, "CONSUMER");
+    if (connection->subscriber) {
+        struct signer *signer = &connection->subscriber->signer;
+        signer->service = &sqs_service;
+        signer->region = events.region;
+        signer->port = connection->subscriber->port;
+    } else if (connection->queue >= 0) {
+        read_key(&sqs, "CONSUMER");
+    }
 }
+
+static struct signer *queue_signer(const struct connection *connection) { return connection->subscriber ? &connection->subscriber->signer : &sqs; }
 
 /* Signs and sends `body`. */
 static void call(struct connection *connection, struct signer *signer, const char *operation) {
@@ -50,14 +59,15 @@ static void put(struct connection *connection) {
 }
 
 static void start_queue_call(const struct connection *connection) {
+    const char *owner = connection->subscriber ? connection->subscriber->account : account;
     body.length = 0;
-    append_format(&body, "{\"QueueUrl\":\"http://127.0.0.1:%ld/%s/q%d\",", port, account, connection->queue);
+    append_format(&body, "{\"QueueUrl\":\"http://127.0.0.1:%ld/%s/q%d\",", queue_signer(connection)->port, owner, connection->queue);
 }
 
 static void receive(struct connection *connection) {
     start_queue_call(connection);
     append_format(&body, "\"MaxNumberOfMessages\":%ld,\"WaitTimeSeconds\":20}", batch);
-    call(connection, &sqs, "ReceiveMessage");
+    call(connection, queue_signer(connection), "ReceiveMessage");
 }
 
 static void delete_messages(struct connection *connection, const char *response) {
@@ -69,7 +79,7 @@ static void delete_messages(struct connection *connection, const char *response)
         append(&body, handle, strchr(handle, '"') - handle);
     }
     append_format(&body, "\"}]}");
-    if (connection->pending) call(connection, &sqs, "DeleteMessageBatch");
+    if (connection->pending) call(connection, queue_signer(connection), "DeleteMessageBatch");
     else receive(connection);
 }
 

@@ -3,6 +3,7 @@
  *   load aws|nats NAME=NUMBER...
  *
  * It pauses before and after the load, with its connections open: it prints a line, and waits for one.
+ * If the variable SUBSCRIBERS names a file, each queue belongs to another account, which has a line "PORT TLS ACCOUNT KEY_ID SECRET" there.
  */
 #define _GNU_SOURCE
 #include "load.h"
@@ -20,7 +21,8 @@
 
 long port, batch = 10;
 long retryable; /* 1: calls have the headers by which SDKs mark their attempts */
-static long queues = 1, producers = 16, consumers = 32, outstanding = 5000;
+static long queues = 1, producers = 16, outstanding = 5000;
+static long consumers = 32;                            /* with 0, the events stay in the queues */
 static long events = 10000000, milliseconds = 3600000; /* producers stop at the first of these limits */
 static long rate;                                      /* events a second; 0 for as many as possible */
 static long backlog;                                   /* 1: consumers and the measurement start after the last put */
@@ -31,9 +33,10 @@ static long address = 1, addresses = 1;                /* calls go round-robin t
 enum { STALL_SECONDS = 60 };
 
 static const struct protocol *protocol;
+static struct subscriber *subscribers;
 static long created, accepted, arrived, deleted;
 static double start, now, progress, *put_times, *latencies;
-static unsigned char *arrivals; /* of each event, a bit for each queue */
+static unsigned char *arrivals; /* a bit for each event and queue */
 
 _Noreturn void fail(const char *what, const char *detail) {
     fprintf(stderr, "load: %s: %.600s\n%ld put, %ld accepted, %ld received, %ld deleted\n", what, detail, created, accepted, arrived, deleted);
@@ -42,8 +45,8 @@ _Noreturn void fail(const char *what, const char *detail) {
 
 void transmit(struct connection *connection, const struct buffer *buffer) {
     connection->socket = connection->sockets[(connection->number + connection->calls++) % addresses];
-    ssize_t count = tls ? SSL_write(connection->tls, buffer->bytes, buffer->length)
-                        : send(connection->socket, buffer->bytes, buffer->length, MSG_NOSIGNAL);
+    ssize_t count = connection->tls ? SSL_write(connection->tls, buffer->bytes, buffer->length)
+                                    : send(connection->socket, buffer->bytes, buffer->length, MSG_NOSIGNAL);
     if (count != (ssize_t)buffer->length) fail("send", strerror(errno));
 }
 
@@ -58,8 +61,9 @@ const char *record_arrival(struct connection *connection, const char *text) {
     const char *found = text;
     long number = next_event_number(&found);
     if (number < 0 || number >= created) fail("an unknown event arrived", text);
-    if (arrivals[number] & 1 << connection->queue) fail("an event arrived twice", text);
-    arrivals[number] |= 1 << connection->queue;
+    long copy = number * queues + connection->queue;
+    if (arrivals[copy / 8] & 1 << copy % 8) fail("an event arrived twice", text);
+    arrivals[copy / 8] |= 1 << copy % 8;
     latencies[arrived++] = now - put_times[number];
     connection->pending++;
     return found;
@@ -82,10 +86,20 @@ static void read_options(char **arguments) {
     protocol = !*arguments ? NULL : !strcmp(*arguments, "aws") ? &aws_protocol : !strcmp(*arguments, "nats") ? &nats_protocol : NULL;
     if (!protocol) fail("usage", "load aws|nats NAME=NUMBER...");
     read_settings(arguments + 1, options);
-    if (queues < 1 || queues > 8 || consumers < queues) fail("usage", "1 to 8 queues, and a consumer for each");
+    if (queues < 1 || (consumers && consumers < queues)) fail("usage", "at least one queue, and a consumer for each or for none");
     if (addresses < 1 || addresses > (tls || protocol != &aws_protocol ? 1 : MAXIMUM_ADDRESSES)) fail("usage", "1 address, or up to 16 for aws without TLS");
     if (warmup > events) fail("usage", "the events include those of the warm-up");
     if (batch < 1 || batch > 10 || events < batch) fail("usage", "at least one batch of 1 to 10 events");
+}
+
+static void read_subscribers(const char *path) {
+    FILE *file = fopen(path, "r");
+    subscribers = calloc(queues, sizeof *subscribers);
+    if (!file || !subscribers) fail(path, strerror(errno));
+    for (struct subscriber *one = subscribers; one < subscribers + queues; one++)
+        if (fscanf(file, "%ld %ld %12s %128s %128s", &one->port, &one->tls, one->account, one->signer.key_id, one->signer.secret) != 5)
+            fail("a subscriber is missing", path);
+    fclose(file);
 }
 
 static void start_tls(struct connection *connection) {
@@ -101,23 +115,25 @@ static void start_tls(struct connection *connection) {
 static void open_connection(struct connection *connection, int number, int poller) {
     connection->number = number;
     connection->queue = number < producers ? -1 : (number - producers) % queues;
+    const struct subscriber *subscriber = connection->subscriber = subscribers && connection->queue >= 0 ? &subscribers[connection->queue] : NULL;
+    in_port_t own_port = htons(subscriber ? subscriber->port : port);
     for (int index = 0; index < addresses; index++) {
-        struct sockaddr_in host = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK - 1 + address + index)};
+        struct sockaddr_in host = {.sin_family = AF_INET, .sin_port = own_port, .sin_addr.s_addr = htonl(INADDR_LOOPBACK - 1 + address + index)};
         connection->socket = connection->sockets[index] = socket(AF_INET, SOCK_STREAM, 0);
         if (connect(connection->socket, (struct sockaddr *)&host, sizeof host)) fail("connect", strerror(errno));
         setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
         epoll_ctl(poller, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
     }
-    if (tls) start_tls(connection);
+    if (subscriber ? subscriber->tls : tls) start_tls(connection);
     protocol->open(connection);
 }
 
 static void read_responses(struct connection *connection) {
     struct buffer *input = &connection->input;
     size_t room = BUFFER_BYTES - 1 - input->length;
-    ssize_t count = tls ? SSL_read(connection->tls, input->bytes + input->length, room)
-                        : read(connection->socket, input->bytes + input->length, room);
-    if (count <= 0 && tls && SSL_get_error(connection->tls, count) == SSL_ERROR_WANT_READ) return;
+    ssize_t count = connection->tls ? SSL_read(connection->tls, input->bytes + input->length, room)
+                                    : read(connection->socket, input->bytes + input->length, room);
+    if (count <= 0 && connection->tls && SSL_get_error(connection->tls, count) == SSL_ERROR_WANT_READ) return;
     if (count <= 0) fail("read", count ? strerror(errno) : "the connection has closed");
     input->bytes[input->length += count] = 0;
     size_t used = protocol->read(connection);
@@ -130,7 +146,7 @@ static bool is_producing(void) { return created + batch <= events && now < start
 static void step(struct connection *connections, int poller) {
     double wait = 0.5;
     for (struct connection *producer = connections; producer < connections + producers && is_producing(); producer++) {
-        if (producer->pending || (!backlog && created + batch - deleted / queues > outstanding)) continue;
+        if (producer->pending || (!backlog && consumers && created + batch - deleted / queues > outstanding)) continue;
         double until_due = rate ? start + (double)created / rate - now : 0;
         if (until_due > 0) {
             wait = until_due < wait ? until_due : wait;
@@ -150,7 +166,7 @@ static void step(struct connection *connections, int poller) {
 /* Runs until `limit` events in all have been deleted, or the time is over. */
 static void run(struct connection *connections, int poller, long limit) {
     events = limit;
-    while (is_producing() || accepted < created || deleted < created * queues) step(connections, poller);
+    while (is_producing() || accepted < created || (consumers && deleted < created * queues)) step(connections, poller);
 }
 
 static void open_consumers(struct connection *connections, int poller) {
@@ -168,11 +184,12 @@ static void wait_for_line(void) {
 
 int main(int count __attribute__((unused)), char **arguments) {
     read_options(arguments + 1);
+    if (getenv("SUBSCRIBERS")) read_subscribers(getenv("SUBSCRIBERS"));
     make_details();
     struct connection *connections = calloc(producers + consumers, sizeof *connections);
     put_times = calloc(events, sizeof(double));
     latencies = calloc(events * queues, sizeof(double));
-    arrivals = calloc(events, 1);
+    arrivals = calloc(events * queues / 8 + 1, 1);
     if (!connections || !put_times || !latencies || !arrivals) fail("calloc", strerror(errno));
     int poller = epoll_create1(0);
     for (int number = 0; number < producers; number++) open_connection(&connections[number], number, poller);

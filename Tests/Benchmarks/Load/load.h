@@ -4,6 +4,13 @@
 
 enum { MAXIMUM_ADDRESSES = 16 };
 
+/* An account whose only queue gets every event. For NATS, the key is a user and its password. */
+struct subscriber {
+    long port, tls;
+    char account[13];
+    struct signer signer;
+};
+
 /* A producer or a consumer. It has one batch in flight at a time. */
 struct connection {
     int socket, number;
@@ -11,6 +18,7 @@ struct connection {
     struct ssl_st *tls;
     int queue;   /* that a consumer reads; -1 for a producer */
     int pending; /* events whose put or delete is unconfirmed */
+    struct subscriber *subscriber; /* that has the queue; NULL if the producers' account has it */
     struct buffer input;
 };
 

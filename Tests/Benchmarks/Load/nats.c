@@ -26,7 +26,10 @@ static void flush(struct connection *connection) {
 static void open_nats(struct connection *connection) {
     if (connection->number >= CONNECTIONS) fail("usage", "too many connections");
     process = getpid();
-    append_format(&output, "CONNECT {\"verbose\":false}\r\nSUB inbox.%d.%d 1\r\n", process, connection->number);
+    const struct signer *user = connection->subscriber ? &connection->subscriber->signer : NULL;
+    append_format(&output, "CONNECT {\"verbose\":false");
+    if (user) append_format(&output, ",\"user\":\"%s\",\"pass\":\"%s\"", user->key_id, user->secret);
+    append_format(&output, "}\r\nSUB inbox.%d.%d 1\r\n", process, connection->number);
     flush(connection);
 }
 

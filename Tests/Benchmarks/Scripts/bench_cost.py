@@ -1,6 +1,7 @@
 """The instructions, allocations, copied bytes and system calls of an event from put to delete, by thread, counted with callgrind.
 
 The cases are those of `deploy/bench end-to-end`, with a fixed number of events. In a cell, only the leader is counted.
+In the cases `fan-out`, the counts are for a copy: one call at a time puts events for 20 subscribers on the same node.
 """
 
 import argparse
@@ -18,6 +19,7 @@ from typing import Any
 
 from end_to_end_servers import (
     CASES,
+    Case,
     Servers,
     build_library,
     build_load,
@@ -25,13 +27,16 @@ from end_to_end_servers import (
     processor,
     start_busbar,
 )
+from fan_out_busbar import add_subscribers, configured_subscribers
 
 Counts = collections.Counter[str]
 MEASURES: list[str] = ["instructions", "allocations", "copied bytes", "system calls"]
 # The events that are counted, and the I/O threads, whose default depends on the machine.
 WORKLOADS: dict[str, tuple[int, int]] = {
     "batches": (3_200, 0), "single-entry": (1_600, 0), "production": (2_400, 2), "production-gateway": (2_400, 2),
+    "fan-out": (160, 0), "fan-out-single-entry": (40, 0),
 }
+FAN_OUT: dict[str, Case] = {"fan-out": Case(queues=20), "fan-out-single-entry": Case(queues=20, batch=1)}
 # As in slow_time.c. The file that it shares has 64-bit numbers: the count of stages, their origins, and the bytes copied by each thread.
 FACTOR: int = 10
 CLOCK_IDS: range = range(8)
@@ -138,11 +143,20 @@ def measure(program: str, name: str, prefix: str | None, options: argparse.Names
     with tempfile.TemporaryDirectory(dir=options.directory) as folder, contextlib.closing(CountedServers(Path(folder).resolve())) as servers:
         # Debian 12's valgrind aborts on the DWARF 5 of a release build. The symbols stay.
         subprocess.run(["strip", "--strip-debug", "-o", servers.folder / "busbar", program], check=True)
-        start_busbar(servers, str(servers.folder / "busbar"), CASES[name], True, {"ioThreads": io_threads} | options.settings)
+        case = (CASES | FAN_OUT)[name]
+        settings = {"ioThreads": io_threads} | options.settings
+        if name in FAN_OUT:
+            start_busbar(servers, str(servers.folder / "busbar"), Case(queues=0), True, configured_subscribers(case.queues) | settings)
+            add_subscribers(servers, case.queues)
+        else:
+            start_busbar(servers, str(servers.folder / "busbar"), case, True, settings)
         servers.instrument()
-        warm_up = CASES[name].batch * 96
-        servers.run_load(options.load, CASES[name], servers.dump, warmup=warm_up, events=warm_up + events)
-        if not leads(servers.admin_port, CASES[name]):
+        warm_up = case.batch * (4 if name in FAN_OUT else 96)
+        limits = {"outstanding": case.batch, "consumers": case.queues} if name in FAN_OUT else {}
+        servers.run_load(options.load, case, servers.dump, warmup=warm_up, events=warm_up + events, **limits)
+        if name in FAN_OUT:
+            events *= case.queues
+        if not leads(servers.admin_port, case):
             raise SystemExit("the node that is counted is no longer the leader")
         threads = servers.result(prefix)
     threads["total"] = sum(threads.values(), Counts())

@@ -186,14 +186,16 @@ def offsite_status(servers: Servers) -> Any:
         return json.load(response)
 
 
-def call_jetstream(port: int, subject: str, request: dict[str, Any], authority: Path | None) -> Any:
+def call_jetstream(port: int, subject: str, request: dict[str, Any], authority: Path | None, user: str | None = None) -> Any:
+    """A user's password is its name."""
+    greeting = json.dumps({"verbose": False} | ({"user": user, "pass": user} if user else {}))
     body, server = json.dumps(request), socket.create_connection(("127.0.0.1", port), timeout=1)
     if authority:
         context = ssl.create_default_context(cafile=authority)
         context.check_hostname = False
         server = context.wrap_socket(server)
     with server, server.makefile() as lines:
-        server.sendall(f'CONNECT {{"verbose":false}}\r\nSUB reply 1\r\nPUB $JS.API.{subject} reply {len(body)}\r\n{body}\r\n'.encode())
+        server.sendall(f"CONNECT {greeting}\r\nSUB reply 1\r\nPUB $JS.API.{subject} reply {len(body)}\r\n{body}\r\n".encode())
         response = next((json.loads(line) for line in lines if line.startswith("{")), {"error": "the connection has closed"})
     if "error" in response:
         raise OSError(response["error"])

@@ -1,0 +1,211 @@
+"""Busbar for the benchmark `fan-out`: cells and edges as `init` and `join` make them, and subscriptions as `subscription create` makes them."""
+
+import http.client
+import json
+import re
+import ssl
+import subprocess
+import urllib.parse
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+from end_to_end_accounts import ACCOUNTS, OWNER, REGION, SECRET, policy
+from end_to_end_servers import Servers, free_ports
+from fan_out_scene import (
+    Layout,
+    Scene,
+    Subscriber,
+    subscriber_account,
+    subscriber_variables,
+)
+
+HOST: str = "127.0.0.1"
+CENTRAL: str = f"arn:aws:events:{REGION}:{OWNER}:event-bus/central"
+RULES: str = f"arn:aws:events:{REGION}:{OWNER}:rule/central/"
+PATTERN: str = '{"source": ["bench"], "detail": {"kind": ["order"]}}'
+JSON_SERVICES: dict[str, dict[str, str]] = {
+    "events": {"version": "1.1", "prefix": "AWSEvents"}, "sqs": {"version": "1.0", "prefix": "AmazonSQS"},
+}
+
+
+class Ports(NamedTuple):
+    api: int
+    admin: int
+    peers: int
+    gossip: int
+    enrollment: int
+
+
+class Node:
+    """A cell of one member, or an edge."""
+
+    def __init__(self, servers: Servers, program: str, name: str, ports: Ports) -> None:
+        self.servers: Servers = servers
+        self.program: str = program
+        self.name: str = name
+        self.ports: Ports = ports
+        self.file: Path = servers.folder / f"{name}.yaml"
+
+    def run(self, *arguments: str) -> str:
+        """Raises OSError if the command fails, as it does while the node starts."""
+        result = subprocess.run([self.program, *arguments, "--config", self.file], cwd=self.servers.folder, capture_output=True, text=True, check=False)
+        if result.returncode:
+            raise OSError(f"busbar {arguments[0]}: {result.stderr}")
+        return result.stdout
+
+    def install(self, *arguments: str) -> str:
+        listeners = ["--listen", f"{HOST}:{self.ports.api}", "--admin-listen", f"{HOST}:{self.ports.admin}"]
+        output = self.run(*arguments, "--data", str(self.servers.folder / self.name), *listeners)
+        with (self.servers.folder / "servers.log").open("ab") as log:
+            command = [self.program, "serve", "--config", str(self.file)]
+            self.servers.processes[self.name] = subprocess.Popen(command, stdout=log, stderr=log, env=self.servers.environment)
+        self.servers.wait_until(lambda: self.page("/readyz"))
+        return output
+
+    def invite(self, kind: str, *arguments: str) -> str:
+        output: str = self.servers.wait_until(lambda: self.run(kind, "invite", *arguments))
+        return max(output.split(), key=len)
+
+    def add_accounts(self, accounts: list[str]) -> list[Subscriber]:
+        lines: str = self.servers.wait_until(lambda: self.run("tenant", "add", *accounts, "--json"))
+        return [Subscriber(self.ports.api, 1, one["account"], one["accessKeyId"], one["secretAccessKey"]) for one in map(json.loads, lines.splitlines())]
+
+    def page(self, path: str) -> str:
+        token = self.file.with_suffix(".admin.token")
+        headers = {"Authorization": f"Bearer {token.read_text().strip()}"} if token.exists() else {}
+        connection = http.client.HTTPConnection(HOST, self.ports.admin, timeout=30)
+        try:
+            connection.request("GET", path, headers=headers)
+            response = connection.getresponse()
+            text = response.read().decode()
+        finally:
+            connection.close()
+        if response.status != 200:
+            raise OSError(f"{path}: {text}")
+        return text
+
+    def count_messages(self) -> int:
+        return sum(map(int, re.findall(r"^busbar_queue_messages_sent_total\S* (\d+)", self.page("/metrics"), re.MULTILINE)))
+
+
+class Client:
+    """The calls of one account. boto3 would take longer to start than they take."""
+
+    def __init__(self, key: Subscriber, trust: ssl.SSLContext) -> None:
+        self.key: Subscriber = key
+        self.connection: http.client.HTTPConnection = (
+            http.client.HTTPSConnection(HOST, key.port, timeout=60, context=trust) if key.tls else http.client.HTTPConnection(HOST, key.port, timeout=60)
+        )
+
+    def call(self, service: str, operation: str, **fields: Any) -> bool:
+        """Raises OSError if the call is refused, as it is until the cells know each other's accounts."""
+        if protocol := JSON_SERVICES.get(service):
+            body = json.dumps(fields)
+            headers = {"Content-Type": f"application/x-amz-json-{protocol['version']}", "X-Amz-Target": f"{protocol['prefix']}.{operation}"}
+        else:
+            body = urllib.parse.urlencode({"Action": operation, "Version": "2010-05-08", **fields})
+            headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        request = AWSRequest("POST", f"http://{HOST}:{self.key.port}/", headers, body)
+        SigV4Auth(Credentials(self.key.key_id, self.key.secret), service, REGION).add_auth(request)
+        self.connection.request("POST", "/", body, dict(request.headers))
+        response = self.connection.getresponse()
+        text = response.read().decode()
+        if response.status != 200 or '"ErrorCode"' in text:
+            raise OSError(f"{operation} of {self.key.account}: {text}")
+        return True
+
+
+def share_bus(owner: Client, accounts: list[str]) -> None:
+    own_rules = {"StringEqualsIfExists": {"events:creatorAccount": "${aws:PrincipalAccount}"}}
+    statement = {"Sid": "teams", "Principal": {"AWS": accounts}, "Action": ["events:PutRule", "events:PutTargets"], "Resource": f"{RULES}*"}
+    owner.call("events", "CreateEventBus", Name="central")
+    owner.call("events", "PutPermission", EventBusName="central", Policy=policy(statement | {"Condition": own_rules}))
+
+
+def subscribe(client: Client, number: int, servers: Servers) -> None:
+    account = client.key.account
+    name = f"subscriber-{number}"
+    bus = f"arn:aws:events:{REGION}:{account}:event-bus/{name}"
+    queue = f"arn:aws:sqs:{REGION}:{account}:q{number}"
+    role = f"arn:aws:iam::{account}:role/{name}"
+    rules = {"ArnEquals": {"aws:SourceArn": [RULES + name, f"arn:aws:events:{REGION}:{account}:rule/{name}/{name}"]}}
+    trust = policy({"Principal": {"Service": "events.amazonaws.com"}, "Action": "sts:AssumeRole", "Condition": rules})
+    permissions = policy({"Action": "events:PutEvents", "Resource": bus}, {"Action": "sqs:SendMessage", "Resource": queue})
+    servers.wait_until(lambda: client.call("sqs", "CreateQueue", QueueName=f"q{number}"))
+    client.call("iam", "CreateRole", RoleName=name, AssumeRolePolicyDocument=trust)
+    client.call("iam", "PutRolePolicy", RoleName=name, PolicyName="subscription", PolicyDocument=permissions)
+    client.call("events", "CreateEventBus", Name=name)
+    client.call("events", "PutRule", EventBusName=name, Name=name, EventPattern='{"source": [{"prefix": ""}]}')
+    client.call("events", "PutTargets", EventBusName=name, Rule=name, Targets=[{"Id": "queue", "Arn": queue, "RoleArn": role}])
+    servers.wait_until(lambda: client.call("events", "PutRule", EventBusName=CENTRAL, Name=name, EventPattern=PATTERN))
+    target = {"Id": "bus", "Arn": bus, "RoleArn": role}
+    servers.wait_until(lambda: client.call("events", "PutTargets", EventBusName=CENTRAL, Rule=name, Targets=[target]))
+    client.connection.close()
+
+
+def open_queue(client: Client, owner: Client, number: int, servers: Servers) -> None:
+    """The owner's rule sends to the queue itself, so the subscriber has no bus, rule or role."""
+    queue = f"arn:aws:sqs:{REGION}:{client.key.account}:q{number}"
+    rule = {"ArnEquals": {"aws:SourceArn": f"{RULES}queue-{number}"}}
+    delivery = policy({"Principal": {"Service": "events.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": queue, "Condition": rule})
+    servers.wait_until(lambda: client.call("sqs", "CreateQueue", QueueName=f"q{number}", Attributes={"Policy": delivery}))
+    owner.call("events", "PutRule", EventBusName="central", Name=f"queue-{number}", EventPattern=PATTERN)
+    owner.call("events", "PutTargets", EventBusName="central", Rule=f"queue-{number}", Targets=[{"Id": "queue", "Arn": queue}])
+    client.connection.close()
+
+
+def numbered_subscriber(number: int, port: int = 0) -> Subscriber:
+    return Subscriber(port, 0, subscriber_account(number), f"AKIABENCH{number:011}", SECRET)
+
+
+def configured_subscribers(count: int) -> dict[str, Any]:
+    """The accounts of the owner and the subscribers, for a node that `init` has not made."""
+    subscribers = [{"id": one.account, "keys": [{"id": one.key_id, "secret": one.secret}]} for one in map(numbered_subscriber, range(count))]
+    return {"accounts": [{"id": OWNER, "keys": [ACCOUNTS[OWNER]]}, *subscribers]}
+
+
+def add_subscribers(servers: Servers, count: int) -> None:
+    """Subscribes the accounts of `configured_subscribers`."""
+    subscribers = [numbered_subscriber(number, servers.port) for number in range(count)]
+    trust = ssl.create_default_context()
+    share_bus(Client(Subscriber(servers.port, 0, OWNER, ACCOUNTS[OWNER]["id"], SECRET), trust), [one.account for one in subscribers])
+    for number, subscriber in enumerate(subscribers):
+        subscribe(Client(subscriber, trust), number, servers)
+    servers.load_variables |= {"EVENT_BUS": "central"} | subscriber_variables(servers, subscribers)
+
+
+def join_edge(hub: Node, edge: Node, account: str) -> Subscriber:
+    output = edge.install("join", hub.invite("edge", "--account", account, "--name", edge.name))
+    key_id, secret = (re.findall(rf"{field}=(\S+)", output)[0] for field in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"))
+    return Subscriber(edge.ports.api, 0, account, key_id, secret)
+
+
+def start_busbar(servers: Servers, program: str, layout: Layout) -> Scene:
+    nodes = [Node(servers, program, name, Ports(*own)) for name, own in free_ports(layout.sites, len(Ports._fields)).items()]
+    hub = nodes[0]
+    accounts = [subscriber_account(number) for number in range(layout.subscribers)]
+    ports = ["--peer-port", hub.ports.peers, "--gossip-port", hub.ports.gossip, "--enrollment-port", hub.ports.enrollment]
+    hub.install("init", "--address", HOST, "--cell", hub.name, *map(str, ports))
+    owner = hub.add_accounts([OWNER])[0]
+    if layout.place == "edges":
+        subscribers = [join_edge(hub, edge, account) for edge, account in zip(nodes[1:], accounts, strict=True)]
+    else:
+        for cell in nodes[1:]:
+            token = hub.invite("cell", "--new-cell", cell.name)
+            cell.install("join", token, "--address", f"{HOST}:{cell.ports.peers}", "--gossip-port", str(cell.ports.gossip))
+        subscribers = nodes[-1].add_accounts(accounts)
+    trust = ssl.create_default_context(cafile=servers.folder / f"{hub.name}.ca.pem")
+    publisher = Client(owner, trust)
+    share_bus(publisher, accounts)
+    for number, subscriber in enumerate(subscribers):
+        if layout.is_direct:
+            open_queue(Client(subscriber, trust), publisher, number, servers)
+        else:
+            subscribe(Client(subscriber, trust), number, servers)
+    servers.port = hub.ports.api
+    servers.load_variables = {"AWS_ACCOUNT_ID": OWNER, "AWS_REGION": REGION, "EVENT_BUS": "central", "PRODUCER": f"{owner.key_id} {owner.secret}"}
+    peer_ports = [node.ports.peers for node in nodes] if layout.sites > 1 else []
+    return Scene(subscribers, peer_ports, lambda: sum(node.count_messages() for node in nodes))

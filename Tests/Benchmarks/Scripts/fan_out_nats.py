@@ -1,0 +1,71 @@
+"""NATS for the benchmark `fan-out`. An account exports a subject to accounts with a stream each. Further servers are its leaf nodes."""
+
+import functools
+import json
+import urllib.request
+from typing import Any, NamedTuple
+
+from end_to_end_servers import Servers, call_jetstream, free_ports, make_certificates
+from fan_out_scene import Layout, Scene, Subscriber, subscriber_account
+
+PUBLISHER: str = "publisher"
+
+
+class Ports(NamedTuple):
+    clients: int
+    leaves: int
+    monitor: int
+
+
+def account(name: str, **fields: Any) -> dict[str, Any]:
+    return {"jetstream": "enabled", "users": [{"user": name, "password": name}], **fields}
+
+
+def page(ports: Ports, path: str) -> Any:
+    with urllib.request.urlopen(f"http://127.0.0.1:{ports.monitor}/{path}", timeout=30) as response:
+        return json.load(response)
+
+
+def count_copies(sites: list[Ports]) -> int:
+    accounts = [one for ports in sites for one in page(ports, "jsz?accounts=true&streams=true&limit=10000")["account_details"]]
+    return sum(stream["state"]["last_seq"] for one in accounts if one["name"] != PUBLISHER for stream in one.get("stream_detail", []))
+
+
+def start_nats(servers: Servers, program: str, layout: Layout, syncs: bool) -> Scene:
+    folder = servers.folder
+    ports = {name: Ports(*own) for name, own in free_ports(layout.sites, len(Ports._fields)).items()}
+    sites = list(ports.values())
+    hub = sites[0]
+    users = [subscriber_account(number) for number in range(layout.subscribers)]
+    make_certificates(folder, "bench/nats=*")
+    files = {"cert_file": f"{folder}/nats.pem", "key_file": f"{folder}/nats.key", "ca_file": f"{folder}/ca.pem"}
+    imports = [{"stream": {"account": PUBLISHER, "subject": "bench"}}]
+    for site, name in enumerate(ports):
+        accounts = {user: account(user, imports=imports) for number, user in enumerate(users) if layout.site_of(number) == site}
+        # The certificate names a node, not a host.
+        remote = {"url": f"tls://{PUBLISHER}:{PUBLISHER}@127.0.0.1:{hub.leaves}", "account": PUBLISHER, "tls": files | {"insecure": True}}
+        servers.start(name, [program, "-c"], {
+            "server_name": name, "listen": f"127.0.0.1:{sites[site].clients}", "http": f"127.0.0.1:{sites[site].monitor}",
+            "tls": files | {"handshake_first": True},
+            "jetstream": {"store_dir": str(folder / name), "domain": name, **({"sync_interval": "always"} if syncs else {})},
+            "accounts": accounts | {PUBLISHER: account(PUBLISHER, exports=[{"stream": "bench"}])}, "no_auth_user": PUBLISHER,
+            "leafnodes": {"remotes": [remote]} if site else {"listen": f"127.0.0.1:{hub.leaves}", "tls": files | {"verify": True}},
+        })
+        servers.wait_until(functools.partial(page, sites[site], "healthz"))
+
+    def create(site: Ports, user: str, subject: str, request: dict[str, Any]) -> None:
+        servers.wait_until(lambda: call_jetstream(site.clients, subject, request, folder / "ca.pem", user))
+
+    # Only a stream of its own account can acknowledge to the publisher. Without consumers, this one stores nothing.
+    create(hub, PUBLISHER, "STREAM.CREATE.bench", {"name": "bench", "storage": "file", "retention": "interest"})
+    subscribers: list[Subscriber] = []
+    for number, user in enumerate(users):
+        home = sites[layout.site_of(number)]
+        consumer = {"durable_name": f"q{number}", "ack_policy": "explicit", "max_ack_pending": 5000}
+        create(home, user, "STREAM.CREATE.bench", {"name": "bench", "storage": "file", "retention": "workqueue", "no_ack": True})
+        create(home, user, f"CONSUMER.CREATE.bench.q{number}", {"stream_name": "bench", "config": consumer})
+        subscribers.append(Subscriber(home.clients, 1, user, user, user))
+    servers.wait_until(lambda: sum("bench" in leaf.get("subscriptions_list", []) for leaf in page(hub, "leafz?subs=true")["leafs"]) == layout.sites - 1 or layout.sites == 1)
+    servers.port = hub.clients
+    servers.protocol = "nats"
+    return Scene(subscribers, [hub.leaves] if layout.sites > 1 else [], lambda: count_copies(sites))
