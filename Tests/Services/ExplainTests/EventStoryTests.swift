@@ -1,4 +1,5 @@
 import Assembly
+import Authorization
 import EventModel
 import MemoryNode
 import MemoryPorts
@@ -236,6 +237,36 @@ import Testing
         #expect(cause.kind == .permissionMissing)
         #expect(cause.text.hasPrefix("Rule r may not send to queue q: "), "\(cause.text)")
         #expect(cause.advice.hasPrefix("allow this action in a policy of the role"), "\(cause.advice)")
+    }
+
+    /// An Allow in the policy of the bus would not help.
+    @Test(arguments: ["role", "boundary", "narrow boundary", "bus"])
+    func theAdviceNamesThePolicyThatRefuses(refuser: String) throws {
+        let deny = #"{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":"events:PutEvents","Resource":"*"}}"#
+        let allow = Declared.allow("events:PutEvents")
+        let bus = scene.bus("in")
+        scene.createBus(bus)
+        let target: JSONObject = ["RoleArn": .string("arn:aws:iam::\(RouterScene.a):role/bus/forward")]
+        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(bus.arn, target)])
+        var role = Declared.role("forward", trust: Declared.trust(sourceARN: scene.bus().ruleARN("r")), allow)
+        var expected = "change the permissions boundary of the role"
+        switch refuser {
+        case "role":
+            role.policies.append(deny)
+            expected = "remove or narrow the Deny in the policies of the role"
+        case "boundary": role.permissionsBoundary = deny
+        case "narrow boundary": role.permissionsBoundary = Declared.allow("sqs:SendMessage")
+        default:
+            scene.putPolicy(
+                deny.replacing(#""Resource":"*""#, with: #""Principal":"*","Resource":"\#(bus.arn)""#),
+                on: bus
+            )
+            expected = "the owner of the target must remove or narrow the Deny"
+        }
+        scene.declare([role])
+        let cause = try story(put("shop")).cause
+        #expect(cause.kind == .permissionMissing)
+        #expect(cause.advice.hasPrefix(expected), "\(cause.text) \(cause.advice)")
     }
 
     @Test func aRefusedDeletionIsNone() throws {

@@ -406,10 +406,7 @@ extension StoryCause {
         } else {
             return nil
         }
-        // The policy of the target cannot mend what the role lacks.
-        if target.message.contains("no identity-based policy allows") {
-            advice = "allow this action in a policy of the role that the target has in the rule."
-        }
+        advice = remedy(forRefusal: target.message) ?? advice
         let text: Prose =
             "Rule \(rule: rule, of: arrival) may not \(deed) \(place: target.arn): \(quote: target.message)"
         let cause = Cause(kind: .permissionMissing, text: text, advice: advice)
@@ -420,6 +417,22 @@ extension StoryCause {
             !target.message.contains("explicit deny")
         else { return cause.offeringToEdit(target, rule, arrival) }
         return cause.offering(.allowRule, target.arn, rule: source)
+    }
+
+    /// The advice for a refusal that no Allow in the target's policy can correct; nil for any other.
+    private func remedy(forRefusal message: String) -> Prose? {
+        let role: Prose = "the role that the target has in the rule"
+        if message.contains("no identity-based policy allows") {
+            return "allow this action in a policy of \(prose: role)."
+        }
+        if message.contains("explicit deny in an identity-based policy") {
+            return "remove or narrow the Deny in the policies of \(prose: role)."
+        }
+        if message.contains("no permissions boundary allows") || message.contains("deny in a permissions boundary") {
+            return "change the permissions boundary of \(prose: role), so that it allows this action."
+        }
+        guard message.contains("explicit deny in a resource-based policy") else { return nil }
+        return "the owner of the target must remove or narrow the Deny in its policy. No Allow overrides it."
     }
 
     private func waiting(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart, _ arrival: EventStory.Arrival)
