@@ -37,7 +37,9 @@ extension EmbeddedStore {
             pending.refusal = error
             gate.poke()
         }
-        let demand = demand(at: append.records.first?.targets.first.map { .target($0) })
+        // The copies of a bus for its subscribers count as one account, so that they share an fsync.
+        let source: UInt64? = append.settling.first?.target ?? append.records.first?.targets.first
+        let demand = demand(at: source.map { .target($0) })
         if pending.refusal == nil { pending.goesFirst = begin(.journal, of: demand) }
         appends.append(pending)
         waitingFrameBytes += pending.frameBytes

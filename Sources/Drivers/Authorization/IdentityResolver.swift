@@ -73,7 +73,20 @@ final class IdentityResolver {
 
     /// Keeps a grant that was just decided, for as long as the subject's identity stays as it is.
     func keep(_ grant: RecentGrants.Grant, for subject: AccessRequest.Subject) {
-        guard let entry = entry(of: subject) else { return }
+        if let entry = entry(of: subject) { keep(grant, in: entry) }
+    }
+
+    /// The grant for a service's request to assume the role that is its resource.
+    func grant(toAssume request: AccessRequest) -> RecentGrants.Grant? {
+        entry(ofRole: request.resource, in: request.resourceAccount).grants.candidate(for: request)
+    }
+
+    /// Keeps such a grant for as long as the role stays as it is.
+    func keep(_ grant: RecentGrants.Grant, toAssume request: AccessRequest) {
+        keep(grant, in: entry(ofRole: request.resource, in: request.resourceAccount))
+    }
+
+    private func keep(_ grant: RecentGrants.Grant, in entry: Entry) {
         let growth: Int = entry.grants.insert(grant)
         if growth > 0 { grow(entry, by: growth) }
     }

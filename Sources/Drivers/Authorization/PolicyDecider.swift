@@ -414,14 +414,27 @@ extension PolicyDecider {
         guard let trust = role.trust else { return refusal("It has no trust policy that can be read.") }
         let resource: PolicyResource = PolicyResource(arn: text, account: account, region: nil).tagged(as: role)
         let request: AccessRequest = source.request(toAssume: resource, by: service)
+        if let grant = identities.grant(toAssume: request), grant.steps <= work.remaining {
+            work.spend(grant.steps)
+            repeatedGrants += 1
+            return .allowed
+        }
+        let spentBefore: Int = work.spent
         var question = authorizationRequest(request, by: .service(service))
         let policies = ApplicablePolicies(resource: trust, resourceAccount: account, identity: .none)
         if trust.asksForOwner { addOwnerKeys(of: request, to: &question, for: policies) }
         guard policies.spend(on: question, from: work) else {
             return refusal(WorkBudget.excess("Checking its trust policy") + ".")
         }
-        if PolicyEvaluator.decide(question, under: policies).isAllowed { return .allowed }
-        return refusal("Its trust policy does not let it for \(source.arn).")
+        guard PolicyEvaluator.decide(question, under: policies).isAllowed else {
+            return refusal("Its trust policy does not let it for \(source.arn).")
+        }
+        if !policies.usesAnyKey || !policies.readsOutsideState {
+            let steps: Int = work.spent - spentBefore
+            let grant: RecentGrants.Grant = .init(request, policy: nil, usesContext: policies.usesAnyKey, steps: steps)
+            identities.keep(grant, toAssume: request)
+        }
+        return .allowed
     }
 
     /// The organization of an account, as the configuration declares it.

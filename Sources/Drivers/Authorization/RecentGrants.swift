@@ -2,7 +2,8 @@ import AccessPolicy
 import EventModel
 import SansIO
 
-/// The latest requests that the policies have allowed one identity, so that a repetition needs no decision (decision 91).
+/// The latest requests that the policies have allowed one identity, so that a repetition needs no decision (decision 91). Those of
+/// services to assume a role belong to that role.
 ///
 /// Nothing invalidates a grant. It belongs to the identity's entry in the ``IdentityResolver``, which every change of the identity,
 /// of its policies or of the configuration replaces. All else that the decision has read is in the request, and is compared.
@@ -60,7 +61,8 @@ struct RecentGrants {
 
     private func slot(for request: AccessRequest) -> Int? {
         grants.firstIndex {
-            $0.request.hasSameAim(as: request) && (!$0.usesContext || $0.request.hasSameContext(as: request))
+            $0.request.hasSameAim(as: request) && $0.request.hasSameService(as: request)
+                && (!$0.usesContext || $0.request.hasSameContext(as: request))
         }
     }
 }
@@ -75,6 +77,14 @@ extension AccessRequest {
             && isInRemoteCell == other.isInRemoteCell && isForAnyEvent == other.isForAnyEvent
             && isFromPoller == other.isFromPoller && hasServiceOrigin == other.hasServiceOrigin
             && Self.areSame(resourceAliases, other.resourceAliases) && sourceOrganization == other.sourceOrganization
+    }
+
+    /// Compares the subjects if they are services, which have no entry of their own.
+    @inline(__always)
+    fileprivate func hasSameService(as other: AccessRequest) -> Bool {
+        guard case .service(let name, let source, let account) = subject else { return true }
+        guard case .service(let otherName, let otherSource, account) = other.subject else { return false }
+        return TextKey(source) == TextKey(otherSource) && TextKey(name) == TextKey(otherName)
     }
 
     /// Compares what only conditions and variables can see.

@@ -50,7 +50,7 @@ public struct BusAddress: Hashable, Sendable {
             let account = AccountID(arn.account),
             arn.resource.utf8.starts(with: "event-bus/".utf8)
         else { return nil }
-        let name = String(arn.resource.dropFirst("event-bus/".count))
+        let name: String = String(decoding: arn.resource.utf8.span.extracting(droppingFirst: "event-bus/".utf8.count))
         guard !name.isEmpty else { return nil }
         self.init(region: arn.region, account: account, name: name)
     }
@@ -74,7 +74,18 @@ public struct BusAddress: Hashable, Sendable {
 
     /// The ARN of a rule of this bus; rule ARNs of the default bus omit the bus (spec: control §3.1).
     public func ruleARN(_ rule: String) -> String {
-        let path = name == Self.defaultName ? rule : "\(name)/\(rule)"
-        return "arn:\(ARN.partition(of: region)):events:\(region):\(account):rule/\(path)"
+        let isDefault: Bool = name == Self.defaultName
+        return String(
+            joining: "arn:",
+            ARN.partition(of: region),
+            ":events:",
+            region,
+            ":",
+            account.description,
+            ":rule/",
+            isDefault ? "" : name,
+            isDefault ? "" : "/",
+            rule
+        )
     }
 }

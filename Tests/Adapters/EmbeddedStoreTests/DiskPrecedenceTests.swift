@@ -127,6 +127,22 @@ import Testing
         #expect(store.precedence.count == 0)
     }
 
+    @Test func theCopiesOfOneBusDoNotEachGoFirst() throws {
+        let test = try StoreUnderTest()
+        let store = try #require(test.embedded)
+        let central = try test.append([.sample(1, targets: Array(101...110))])[0]
+        store.isShared = true
+        store.payer = { if case .target(let key) = $0 { key > 100 ? 1 : key } else { nil } }
+        _ = store.quiet.note(nil, now: .max / 2)
+        var done = 0
+        for subscriber in 2...11 as ClosedRange<UInt64> {
+            let delivery = DeliveryRef(event: central, target: 99 + subscriber)
+            store.append([.sample(1, targets: [subscriber])], settling: [delivery]) { _ in done += 1 }
+        }
+        #expect(store.precedence.count == 1)
+        test.shard.run { done == 10 }
+    }
+
     /// The zeros of a new file keep the disk busy for a third of a second.
     @Test(arguments: [true, false])
     func theNextFileOfTheJournalGivesWay(toQuietAccount: Bool) throws {

@@ -1,4 +1,5 @@
 import Glibc
+import SansIO
 import StorePorts
 import TestSupport
 import Testing
@@ -47,6 +48,22 @@ struct JournalPressureTests {
         #expect(parts(9, 1) == [1])
         for event in 1...4 as ClosedRange<UInt64> { table.settle(event: event) }
         #expect(table.oldestUnresolved(limit: 9, bytes: 2_500)?.records.map(\.sequence) == [5, 6, 7])
+    }
+
+    @Test(arguments: [3, 100, 66_000]) func anEventIsWholeWithItsLastDeliveryInAnyOrder(count: UInt64) {
+        var random = SeededGenerator(seed: count)
+        var table = IntakeTable()
+        table.begin(segment: 1)
+        for event in 1...2 as ClosedRange<UInt64> { table.add(sequence: event, offset: 0, targets: 1...count) }
+        let inOrder = count > 100 ? count - 100 : 1
+        let order = Array(1...inOrder) + (inOrder + 1...count).shuffled(using: &random)
+        var wrong = 0
+        for target in order {
+            let ref = DeliveryRef(event: 1, target: target)
+            if table.settle(ref) != (target == order.last ? .whole : .partial) { wrong += 1 }
+            if target > inOrder, table.settle(ref) != .unknown { wrong += 1 }
+        }
+        #expect(wrong == 0 && table.unresolved == count)
     }
 
     /// A store whose first event, with three targets, is about to spill.

@@ -32,6 +32,8 @@ struct IntakeTable {
         /// Whether a delivery moved to rows that may not be on disk yet. In this case, no single note may settle the
         /// whole event.
         var hasMoved = false
+        /// So many of the first targets are known to be settled. Targets mostly settle in order, so few are searched.
+        var settledPrefix: UInt16 = 0
     }
 
     private struct Segment {
@@ -105,20 +107,16 @@ struct IntakeTable {
     /// - Returns: the state of the event.
     mutating func settle(_ ref: DeliveryRef, moved: Bool = false) -> Settlement {
         guard ref.target != 0, let (segment, entry) = locate(ref.event) else { return .unknown }
-        var found = false
-        var left = 0
-        for index in segments[segment].targetRange(entry) {
-            let target = segments[segment].targets[index]
-            if target == ref.target {
-                segments[segment].targets[index] = 0
-                found = true
-            } else if target != 0 {
-                left += 1
-            }
+        let range: Range<Int> = segments[segment].targetRange(entry)
+        var open: Int = range.lowerBound + Int(segments[segment].entries[entry].settledPrefix)
+        guard let index = segments[segment].targets[open..<range.upperBound].firstIndex(of: ref.target) else {
+            return .unknown
         }
-        guard found else { return .unknown }
+        segments[segment].targets[index] = 0
+        while open < range.upperBound, segments[segment].targets[open] == 0 { open += 1 }
+        segments[segment].entries[entry].settledPrefix = UInt16(clamping: open - range.lowerBound)
         if moved { segments[segment].entries[entry].hasMoved = true }
-        let isWhole = left == 0 && !segments[segment].entries[entry].hasMoved
+        let isWhole = open == range.upperBound && !segments[segment].entries[entry].hasMoved
         reduce(segment, by: 1)
         return isWhole ? .whole : .partial
     }

@@ -23,8 +23,8 @@ package final class LocalBusTarget: TargetKind {
     private var arn: String { target.revision.target.arn }
 
     package let takesChains: Bool = true
-    /// A queue that got the latest events through the bus, and whose consumers waited for the node then.
-    private(set) var laggingQueue: QueueKey?
+    /// The queues that got the latest events through the bus, and whose consumers waited for the node then.
+    private(set) var laggingQueues: LaggingQueues?
 
     package init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
@@ -115,6 +115,10 @@ package final class LocalBusTarget: TargetKind {
                 traceHeader: context.traceHeader(head, for: attempt),
                 delivery: DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
             )
+            // Between accounts, the policies are always asked.
+            if !target.putsEvents, destination.account != target.account {
+                event.kind = intake.kinds.kind(ofEvent: attempt.ref.event, attempt.event, from: head.end)
+            }
             event.mayRepeat = attempt.mayRepeat
             event.isRemembered = attempt.source != .intake && !target.isPiped
             switch intake.take(event, by: path, into: &batch) {
@@ -138,7 +142,7 @@ package final class LocalBusTarget: TargetKind {
         _ attempts: [DeliveryAttempt],
         report: @escaping ([DeliveryResult]) -> Void
     ) {
-        laggingQueue = intake.laggingQueue(of: batch)
+        laggingQueues = intake.laggingQueues(of: batch)
         let settling = taken.compactMap { attempts[$0].source == .intake ? attempts[$0].ref : nil }
         intake.append(batch, settling: settling) { [self] result in
             switch result {

@@ -122,7 +122,8 @@ final class RemoteBusTarget: TargetKind {
         }
         let id = DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
         if target.putsEvents { return put(attempt, head, id, by: path) }
-        let event = ArrivingEvent(bytes: attempt.event, start: head.end, hops: head.hops)
+        var event = ArrivingEvent(bytes: attempt.event, start: head.end, hops: head.hops)
+        if target.roleARN != nil { event.kind = intake.kinds.kind(ofEvent: id.event, attempt.event, from: head.end) }
         if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
         let trace = context.traceHeader(head, for: attempt)
         // Entries of a batch with equal hops differ only in id, trace header and content.

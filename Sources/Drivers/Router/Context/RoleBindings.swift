@@ -31,7 +31,7 @@ package struct RoleBinding: ResourceRecord {
     package var object: JSONObject { ["rule": .string(rule), "role": .string(role), "bus": .string(bus)] }
 
     /// The name of the row. The ARNs of rules and roles have no spaces.
-    package var name: String { "\(rule) \(role) \(bus)" }
+    package var name: String { String(joining: rule, " ", role, " ", bus) }
 }
 
 /// The role bindings of the accounts of this cell.

@@ -100,6 +100,15 @@ package struct IntakeBatch {
         }
     }
 
+    /// Calls `body` with the targets of each event, except where the event before has the same ones.
+    func visitTargets(_ body: ([UInt64]) -> Void) {
+        var last: [UInt64] = []
+        for one in entered where one.outcome.targets != last {
+            last = one.outcome.targets
+            body(last)
+        }
+    }
+
     package func firstTarget(where isWanted: (UInt64) -> Bool) -> UInt64? {
         var last: [UInt64] = []
         for one in entered where one.outcome.targets != last {
@@ -122,6 +131,7 @@ package final class BusIntake {
     private static let ordinaryFanOut: Int = 32
     /// Is told of each write. What is written then as well shares its synchronisation of the disk.
     package var onWrite: () -> Void = {}
+    var kinds: RecentKinds = RecentKinds()
 
     init(_ context: RouterContext, targets: TargetDispatcher) {
         self.context = context
