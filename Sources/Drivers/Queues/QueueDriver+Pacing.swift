@@ -14,34 +14,40 @@ extension QueueDriver {
     /// An account with fewer calls under way is not what saturates the node.
     private static let leastCalls: Int = 4
 
-    /// Whether consumers of any queue waited for the node lately. Otherwise no queue ``isLagging(_:)``.
+    /// Whether consumers of any queue waited for the node lately. Otherwise no queue has a ``lag(of:at:)``.
     package func delaysConsumers(at now: Timestamp) -> Bool { congestion.lasts(at: now) }
 
-    /// Whether a queue has messages that no consumer has asked for, because its consumers wait for the node.
-    package func isLagging(_ key: QueueKey) -> Bool {
-        guard let state = queues[key], state.hasBacklog else { return false }
-        return state.flow.queuedMilliseconds(times: Self.waitFactor, at: clock.now) > 0
+    /// How many messages of a queue no consumer has asked for; nil unless its consumers wait for the node.
+    package func lag(of key: QueueKey, at now: Timestamp) -> Int? {
+        guard let state = queues[key], state.flow.queuedMilliseconds(times: Self.waitFactor, at: now) > 0 else {
+            return nil
+        }
+        return state.pace.unclaimed
     }
 
-    /// Answers a call that has added durably to a queue: at once, or a little later if the queue ``isLagging(_:)``.
+    /// Answers a call that has added durably to a queue: at once, or a little later if its ``lag(of:at:)`` is a backlog.
     ///
     /// - Parameters:
     ///   - account: the caller's account.
     ///   - key: the queue.
+    ///   - count: the number of queues with a lag that each of its events has reached. The consumers of each need their own calls.
     ///   - start: when the call began its write.
     ///   - send: sends the answer.
     package func answerProducer(
         _ account: AccountID,
         of key: QueueKey,
+        among count: Int = 1,
         writingSince start: Timestamp,
         _ send: @escaping () -> Void
     ) {
         guard !isShutDown, congestion.lasts(at: start), let state = queues[key], state.hasBacklog else { return send() }
         let now: Timestamp = clock.now
         let usage: AccountUsage = accounts[account]
+        // Further queues count twice, because only a few calls of consumers can overtake a put.
+        let weight: Int64 = 2 * Int64(count) - 1
         let milliseconds: Int64 = min(
-            state.flow.queuedMilliseconds(times: Self.waitFactor, at: now),
-            Self.longestWaitFactor * (now.milliseconds - start.milliseconds)
+            state.flow.queuedMilliseconds(times: Self.waitFactor * weight, at: now),
+            Self.longestWaitFactor * weight * (now.milliseconds - start.milliseconds)
         )
         // The wait must not make the account reach its quota.
         guard milliseconds > 0, usage.callsUnderWay >= Self.leastCalls, usage.hasCallsToSpare else { return send() }

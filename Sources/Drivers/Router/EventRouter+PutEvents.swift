@@ -158,8 +158,8 @@ extension EventRouter {
             guard case .success = result else { return answer() }
             if let endpoint = endpoint(behindWith: batch, of: putter.account) {
                 heldPuts.hold(for: endpoint, answer)
-            } else if let queue = intake.laggingQueue(of: batch) {
-                queues.answerProducer(putter.account, of: queue, writingSince: batch.now, answer)
+            } else if let lag = intake.laggingQueues(of: batch) {
+                queues.answerProducer(putter.account, of: lag.worst, among: lag.count, writingSince: batch.now, answer)
             } else {
                 answer()
             }

@@ -7,7 +7,7 @@ import SansIO
 import Testing
 
 /// Producers and consumers of the queue `q` of account a, each of which waits for its answer before it calls again. Durable writes
-/// take 2 ms, so the store is what limits the node.
+/// take 2 ms, so the store is what limits the node. Further queues can get the same events.
 final class SaturatedScene {
     /// How producers reach the queue.
     enum Way: CaseIterable { case sendMessage, putEvents, putEventsOfAnotherAccount, putEventsThroughTwoBuses }
@@ -33,17 +33,15 @@ final class SaturatedScene {
     let scene = APIScene()
     private(set) var deleted = 0
     private(set) var writes = 0
-    private var url = ""
+    private var names = ["q"]
     private var freeAt: Int64 = 0
     private var isEndingWrite = false
     private var isOver = false
     private static let prefix = "us-east-1:111122223333:"
 
     /// Without a line, any number of writes run at once, as on a slow disk that has capacity to spare.
-    init(backlog: Int, writeMilliseconds: Int64 = 2, hasLine: Bool = true) throws {
-        let queuePolicy = Self.policy(["Service": "events.amazonaws.com"], "sqs:SendMessage", "*")
-        let queue: JSONObject = ["QueueName": "q", "Attributes": .object(["Policy": .string(queuePolicy)])]
-        url = try #require(scene.queues("CreateQueue", JSONValue.object(queue).text).body["QueueUrl"]?.string)
+    init(backlog: Int, queues: Int = 1, writeMilliseconds: Int64 = 2, hasLine: Bool = true) throws {
+        createQueue("q")
         let bus = "arn:aws:events:\(Self.prefix)event-bus/default"
         let busPolicy = Self.policy(["AWS": "444455556666"], "events:PutEvents", bus)
         #expect(scene.events("PutPermission", JSONValue.object(["Policy": .string(busPolicy)]).text).status == 200)
@@ -52,6 +50,13 @@ final class SaturatedScene {
             let pattern = #""EventPattern":"{\"source\":[\"s\"]}""#
             #expect(scene.events("PutRule", #"{"Name":"r","EventBusName":"\#(name)",\#(pattern)}"#).status == 200)
             let targets = #"{"Rule":"r","EventBusName":"\#(name)","Targets":[{"Id":"t","Arn":"\#(target)"}]}"#
+            #expect(scene.events("PutTargets", targets).status == 200)
+        }
+        for number in 1..<queues {
+            let name = "q\(number)"
+            names.append(name)
+            createQueue(name)
+            let targets = #"{"Rule":"r","Targets":[{"Id":"\#(name)","Arn":"arn:aws:sqs:\#(Self.prefix)\#(name)"}]}"#
             #expect(scene.events("PutTargets", targets).status == 200)
         }
         scene.store.replicate = { [weak self, shard = scene.shard] _, completion in
@@ -66,10 +71,12 @@ final class SaturatedScene {
             }
         }
         // The node has been idle once, so it knows how long a delete takes.
-        call(request(.sendMessage)) { [unowned self] _ in receive { [unowned self] in delete($0) {} } }
+        call(request(.sendMessage)) { [unowned self] _ in
+            receive(from: "q") { [unowned self] in delete($0, from: "q") {} }
+        }
         scene.shard.advance(by: .seconds(1))
         #expect(deleted == 1)
-        fill(backlog)
+        for name in names { fill(name, backlog) }
         scene.shard.advance(by: .seconds(1))
         (deleted, writes) = (0, 0)
     }
@@ -82,8 +89,14 @@ final class SaturatedScene {
         return JSONValue.object(["Version": "2012-10-17", "Statement": .array([.object(statement)])]).text
     }
 
-    private func queueRequest(_ operation: String, _ members: String) -> HTTPRequest {
-        scene.request("AmazonSQS.\(operation)", #"{"QueueUrl":"\#(url)",\#(members)}"#, service: "sqs")
+    private func createQueue(_ name: String) {
+        let policy = Self.policy(["Service": "events.amazonaws.com"], "sqs:SendMessage", "*")
+        let queue: JSONObject = ["QueueName": .string(name), "Attributes": .object(["Policy": .string(policy)])]
+        #expect(scene.queues("CreateQueue", JSONValue.object(queue).text).status == 200)
+    }
+
+    private func queueRequest(_ operation: String, _ members: String, on queue: String = "q") -> HTTPRequest {
+        scene.request("AmazonSQS.\(operation)", #"{"QueueUrl":"/111122223333/\#(queue)",\#(members)}"#, service: "sqs")
     }
 
     private func request(_ way: Way) -> HTTPRequest {
@@ -103,25 +116,23 @@ final class SaturatedScene {
         scene.shard.post { [front = scene.front] in front.handle(request, reply) }
     }
 
-    private lazy var receiveRequest = queueRequest("ReceiveMessage", #""WaitTimeSeconds":20"#)
-
-    private func receive(then: @escaping (String) -> Void) {
-        call(receiveRequest) { response in
+    private func receive(from queue: String, then: @escaping (String) -> Void) {
+        call(queueRequest("ReceiveMessage", #""WaitTimeSeconds":20"#, on: queue)) { response in
             let message = (try? JSONValue(parsing: response.body))?.object?["Messages"]?.array?.first
             if let handle = message?.object?["ReceiptHandle"]?.string { then(handle) }
         }
     }
 
-    private func delete(_ handle: String, then: @escaping () -> Void) {
-        call(queueRequest("DeleteMessage", #""ReceiptHandle":"\#(handle)""#)) { [unowned self] _ in
+    private func delete(_ handle: String, from queue: String, then: @escaping () -> Void) {
+        call(queueRequest("DeleteMessage", #""ReceiptHandle":"\#(handle)""#, on: queue)) { [unowned self] _ in
             deleted += 1
             then()
         }
     }
 
-    private func fill(_ count: Int) {
+    private func fill(_ queue: String, _ count: Int) {
         let messages = Array(repeating: OutgoingMessage(body: [0x6D], sender: "s"), count: count)
-        let key = QueueKey(region: scene.region, account: scene.accounts[0], name: "q")
+        let key = QueueKey(region: scene.region, account: scene.accounts[0], name: queue)
         scene.router.queues.send(messages, to: key) { _ in }
     }
 
@@ -142,14 +153,18 @@ final class SaturatedScene {
         }
     }
 
-    /// Each consumer works on a message for some time, and then deletes it or asks for the next one.
+    /// Adds so many to each queue. Each works on a message for some time, and then deletes it or asks for the next one.
     func addConsumers(_ count: Int, working time: Duration = .zero, deletes: Bool = true) {
-        for _ in 0..<count {
-            receive { [unowned self] handle in
-                _ = scene.shard.schedule(after: time, for: .node) { [unowned self] in
-                    let next = { [unowned self] in addConsumers(1, working: time, deletes: deletes) }
-                    if deletes { delete(handle, then: next) } else { next() }
-                }
+        for queue in names {
+            for _ in 0..<count { consume(queue, working: time, deletes: deletes) }
+        }
+    }
+
+    private func consume(_ queue: String, working time: Duration, deletes: Bool) {
+        receive(from: queue) { [unowned self] handle in
+            _ = scene.shard.schedule(after: time, for: .node) { [unowned self] in
+                let next = { [unowned self] in consume(queue, working: time, deletes: deletes) }
+                if deletes { delete(handle, from: queue, then: next) } else { next() }
             }
         }
     }

@@ -19,6 +19,16 @@ import Testing
         #expect(load.writes >= 290, "the store had work all the time")
     }
 
+    /// A wait that suits one queue would let the producers add twice as many events as the consumers take.
+    @Test(arguments: [SaturatedScene.Way.putEvents, .putEventsThroughTwoBuses])
+    func producersWaitLongerIfEachEventReachesSeveralQueues(way: SaturatedScene.Way) throws {
+        let load = try SaturatedScene(backlog: 50, queues: 5, writeMilliseconds: 1)
+        load.addConsumers(1)
+        let producers = load.addProducers(8, way)
+        load.run(milliseconds: 1_000)
+        #expect(producers.answers - load.deleted / 5 <= 25, "\(producers.answers) and \(load.deleted)")
+    }
+
     @Test func absentConsumersDelayNobody() throws {
         let load = try SaturatedScene(backlog: 50)
         let producers = load.addProducers(8, .putEvents)
