@@ -52,6 +52,12 @@ extension SeriesDeclaration {
         .init("busbar_forward_events_total", .counter, "Events for other cells."),
         .init("busbar_forward_requests_total", .counter, "Forwarding requests."),
         .init("busbar_forward_bytes_total", .counter, unit: .bytes, "Size of forwarding requests."),
+        .init(
+            "busbar_forward_shared_bytes_total",
+            .counter,
+            unit: .bytes,
+            "Bytes that requests have saved by carrying a body once."
+        ),
         .init("busbar_forward_compressed_requests_total", .counter, "Requests that were compressed."),
         .init(
             "busbar_forward_compression_bytes_total",

@@ -76,6 +76,17 @@ public struct TargetMessage: Sendable, Equatable {
         return bytes
     }
 
+    /// The payload in the result of ``encoded``, whose last field it is; empty if there is none.
+    static func payload(in message: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+        var rest: ArraySlice<UInt8> = message
+        while rest.count >= 5 {
+            let count: Int = rest.dropFirst().prefix(4).reduce(0) { $0 << 8 | Int($1) }
+            if rest.first == Tag.payload { return rest.dropFirst(5) }
+            rest = rest.dropFirst(5 + count)
+        }
+        return []
+    }
+
     /// Decodes a message.
     public init(decoding bytes: [UInt8]) throws(FrameError) {
         var reader = FrameReader(bytes)

@@ -2,8 +2,8 @@ import SansIO
 
 /// The answer to a ``ForwardFrame``: one verdict for each entry, and the load of the node.
 ///
-/// Layout, big-endian: `V` `D`, version, status; the oldest and the newest version that the node supports; its load; 1
-/// if it accepts compressed frames, else 0; the number of verdicts (2 bytes); each verdict as its code (1 byte),
+/// Layout, big-endian: `V` `D`, version, status; the oldest and the newest version that the node supports; its load; the
+/// forms that it accepts (bit 0 compressed, bit 1 shared); the number of verdicts (2 bytes); each verdict as its code (1 byte),
 /// milliseconds (4 bytes), length (2 bytes) and text; then a length (2 bytes) and a text about the whole frame. Further
 /// fields may follow, which a reader of this version skips.
 public struct VerdictFrame: Sendable, Equatable {
@@ -31,6 +31,8 @@ public struct VerdictFrame: Sendable, Equatable {
     public var pressure: UInt8
     /// Whether the node accepts compressed frames.
     public var takesCompressed = false
+    /// Whether the node accepts frames that carry a body once for all its deliveries.
+    public var takesShared: Bool = false
     /// The verdicts, in the order of the entries; empty unless the status is `answered`.
     public var verdicts: [PeerVerdict]
     /// What is wrong with the frame as a whole, for a person.
@@ -70,7 +72,8 @@ public struct VerdictFrame: Sendable, Equatable {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(12 + 7 * verdicts.count + message.utf8.count)
         bytes.append(contentsOf: [Self.mark.0, Self.mark.1, 1, status.rawValue])
-        bytes.append(contentsOf: [versions.oldest, versions.newest, pressure, takesCompressed ? 1 : 0])
+        let abilities: UInt8 = (takesCompressed ? 1 : 0) | (takesShared ? 2 : 0)
+        bytes.append(contentsOf: [versions.oldest, versions.newest, pressure, abilities])
         bytes.appendInteger(UInt16(verdicts.count))
         for verdict in verdicts {
             bytes.append(verdict.code)
@@ -153,6 +156,7 @@ public struct VerdictFrame: Sendable, Equatable {
             message: try Self.text(&reader, "the message", status.messageBytes(limits))
         )
         takesCompressed = abilities & 1 != 0
+        takesShared = abilities & 2 != 0
     }
 }
 

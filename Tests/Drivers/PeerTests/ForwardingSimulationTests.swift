@@ -33,6 +33,7 @@ import Testing
         let report = run(seed, hours: 0.25, faults: FaultKind.ofEveryWorkload)
         #expect(report.violations.isEmpty, "seed \(seed): \(report.violations)")
         #expect(report.settlings > 1 && report.figures["kept letters", default: 0] > 0)
+        #expect(report.figures["bytes shared by running nodes", default: 0] > 0)
     }
 
     /// Gossip then leads to accounts and nodes that moved, and to edges.

@@ -127,6 +127,18 @@ class Forward(Flow):
         return bus_arn(self.destination, "in")
 
 
+class FanOut(Forward):
+    """Each event also goes to a bus of the destination that discards it, so that frames between cells carry one body for two targets."""
+
+    def create(self):
+        events = self.world.client(self.destination, "events")
+        events.create_event_bus(Name=self.name)
+        route(events, self.destination, self.name, "none", self.inbox)
+        events.put_permission(EventBusName=self.name, StatementId="origin", Action="events:PutEvents", Principal=self.origin)
+        route(self.client("events"), self.origin, "default", f"{self.name}-copy", bus_arn(self.destination, self.name), source=[self.name])
+        super().create()
+
+
 class Subscription(Flow):
     """The destination keeps a rule on a bus of the origin, with its own role."""
 
@@ -559,7 +571,7 @@ def all_flows(world):
     pairs = ["west rover", "rover east", "east west", "west shop", "shop nomad", "shop mill", "mill west"]
     flows = [Forward(world, *pair.split()) for pair in pairs]
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
-    flows += [Subscription(world, "east", "rover"), Subscription(world, "rover", "west")]
+    flows += [Subscription(world, "east", "rover"), Subscription(world, "rover", "west"), FanOut(world, "east", "west")]
     flows += [Ordered(world, "mill", "rover", hub="nomad", path="detail['device:id']"), Ordered(world, "shop", "nomad")]
     flows += [Bare(world, "nomad"), BareForward(world, "nomad", "east"), Guarded(world, "mill", "rover")]
     flows += [Poisoned(world, "west"), PoisonedInOrder(world, "rover")]

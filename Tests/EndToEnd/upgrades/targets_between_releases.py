@@ -57,6 +57,19 @@ for sender, source, receiver, owner in ((current, A, former, B), (former, B, cur
     (sent[source],) = put(sender.client("events", source), entry(1, source=source))
     equal(json.loads(receive(sqs, url)["Body"])["id"], sent[source])
 
+part("several copies of an event pass in both directions, in plain frames")
+for sender, source, receiver, owner in ((current, A, former, B), (former, B, current, A)):
+    pattern, sqs, theirs = '{"source": ["copies"]}', receiver.client("sqs", owner), receiver.client("events", owner)
+    url = harness.make_queue(sqs, owner, "copies")
+    for bus in ("one", "two"):
+        theirs.create_event_bus(Name=bus)
+        cluster.route(theirs, owner, bus, "in", queue_arn(owner, "copies"), pattern)
+        theirs.put_permission(EventBusName=bus, Action="events:PutEvents", Principal=source, StatementId="s")
+        cluster.route(sender.client("events", source), source, "default", bus, bus_arn(owner, bus), pattern)
+    ids = put(sender.client("events", source), *(entry(number, source="copies") for number in range(5)))
+    equal(sorted(json.loads(body)["id"] for body in harness.drain(sqs, url, wait=0, at_least=10)), sorted(2 * ids))
+    equal(receiver.metrics()["busbar_peer_frames_refused_total"], 0)
+
 if not IS_FIRST_RELEASE:
     part("a delivery and a call reach its queue")
     equal(json.loads(receive(their_sqs, direct)["Body"])["id"], sent[A])

@@ -30,6 +30,8 @@ struct AdaptiveBatcher<Item> {
     var isMetered: Bool = false
     /// Whether backlogs wait for a moment, because a batch of them has just left.
     var isInGap: Bool = false
+    /// The size of the items in flight, which the owner counts too. Batches that carry a body once can have many times their limit.
+    var expandedBytes: Int = 0
     /// The batches that backlogs may send before the next batch of other items.
     private var backlogTurns: Double = 0
     /// Batches that were taken and are not finished.
@@ -72,7 +74,16 @@ struct AdaptiveBatcher<Item> {
     var waitingBytes: Int { queue.bytes + backlog.bytes }
 
     /// Whether items wait that the limits allow to be sent.
-    var maySend: Bool { inFlight < allowedInFlight && (queue.count > 0 || mayTakeBacklog) }
+    var maySend: Bool {
+        inFlight < allowedInFlight && expandedBytes < limits.maximumExpandedInFlight
+            && (queue.count > 0 || mayTakeBacklog)
+    }
+
+    /// Lets items that have the same body leave together; nil ends that.
+    mutating func group(by grouping: FairQueue<Item>.Grouping?) {
+        queue.grouping = grouping
+        backlog.grouping = grouping
+    }
 
     /// Whether a gap must begin after a batch of a backlog.
     var needsGap: Bool { window.needsGaps && !isMetered && !isInGap }
@@ -163,7 +174,11 @@ struct AdaptiveBatcher<Item> {
     }
 
     private func hasEnough(_ queue: FairQueue<Item>) -> Bool {
-        queue.count >= min(limits.enoughItems, limits.maximumItems)
+        // The copies for further targets are about to come, and would need the same bodies again in another batch.
+        if queue.isSharing {
+            return queue.count >= RequestMeter.maximumItems || queue.bytes >= RequestMeter.maximumExpandedBytes
+        }
+        return queue.count >= min(limits.enoughItems, limits.maximumItems)
             || queue.bytes >= min(limits.enoughBytes, limits.maximumBytes)
     }
 }

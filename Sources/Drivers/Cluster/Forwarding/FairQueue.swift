@@ -7,6 +7,8 @@ import SansIO
 /// A turn is worth one request. An item costs its bytes, but at least its share of the maximum number of items in a
 /// request, so that many small items cost as much as a few large ones. Items of one line keep their order.
 ///
+/// With a ``grouping``, items that have the same body leave together, and all but the first cost only what they add to a request.
+///
 /// If the queue is full, an item of an account that uses less than its equal share is still accepted, and the newest
 /// item of the line that uses the most is evicted. A single account may use all the room. The cost is O(1) for each
 /// item, and O(lines) if the queue is full.
@@ -21,11 +23,21 @@ struct FairQueue<Item> {
         case refused
     }
 
+    /// Returns the order in which the waiting items of an account leave, or nil to keep theirs. See ``CopyGrouping``.
+    typealias Grouping = (_ items: [Item], _ requestBytes: Int, _ mostBodies: Int) -> [GroupedItem]?
+
+    private struct Waiting {
+        let item: Item
+        var size: ItemSize
+    }
+
     private struct Line {
         var account: AccountID
-        var waiting: [(item: Item, bytes: Int)] = []
+        var waiting: [Waiting] = []
         /// The index of the first waiting item. The items before it are removed in large steps.
         var head = 0
+        /// How many of the first waiting items were grouped. Later ones are grouped when those have left, so each item is only once.
+        var grouped: Int = 0
         var bytes = 0
         /// The remaining credit of the line's turn.
         var credit = 0
@@ -41,6 +53,12 @@ struct FairQueue<Item> {
         case empty, spent, full
     }
 
+    /// Set while the receiver accepts requests that carry a body once.
+    var grouping: Grouping?
+    /// Whether the last request has carried a body for several items.
+    private(set) var isSharing: Bool = false
+    /// The numbers of bodies that were given out.
+    private var bodies: Int = 0
     private let limits: BatchLimits
     private var lines: [Line] = []
     private var slots: [AccountID: Int] = [:]
@@ -75,7 +93,7 @@ struct FairQueue<Item> {
             evicted.append(item)
         }
         if lines[slot].count == 0 { enter(slot) }
-        lines[slot].waiting.append((item, size))
+        lines[slot].waiting.append(Waiting(item: item, size: ItemSize(bytes: size)))
         lines[slot].bytes += size
         count += 1
         bytes += size
@@ -84,12 +102,12 @@ struct FairQueue<Item> {
 
     /// Takes the items of the next request, which has at most `most` bytes unless its first item is larger.
     mutating func take(upTo most: Int = .max) -> [Item] {
-        let most: Int = min(most, limits.maximumBytes)
+        var meter: RequestMeter = RequestMeter(limits, upTo: most, sharesBodies: grouping != nil)
+        defer { isSharing = meter.hasCopies }
         var batch: [Item] = []
-        var size = 0
         while first >= 0 {
             let slot = first
-            switch take(from: slot, into: &batch, &size, upTo: most) {
+            switch take(from: slot, into: &batch, &meter) {
             case .full: return batch
             case .empty: leave(slot)
             case .spent: passTurn(slot)
@@ -105,28 +123,51 @@ struct FairQueue<Item> {
         return items
     }
 
-    private mutating func take(from slot: Int, into batch: inout [Item], _ size: inout Int, upTo most: Int) -> Stop {
+    private mutating func take(from slot: Int, into batch: inout [Item], _ meter: inout RequestMeter) -> Stop {
         let leastCost = limits.maximumBytes / limits.maximumItems
         if !lines[slot].hasTurn {
             lines[slot].hasTurn = true
             lines[slot].credit += limits.maximumBytes
         }
         while lines[slot].count > 0 {
-            guard batch.count < limits.maximumItems else { return .full }
-            let (item, bytes) = lines[slot].waiting[lines[slot].head]
-            // An item above the limit is sent alone.
-            if !batch.isEmpty, size + bytes > most { return .full }
-            let cost = max(bytes, leastCost)
-            guard cost <= lines[slot].credit else { return .spent }
-            lines[slot].credit -= cost
-            lines[slot].bytes -= bytes
+            if lines[slot].grouped == 0 { group(slot, requestBytes: meter.mostBytes) }
+            let size: ItemSize = lines[slot].waiting[lines[slot].head].size
+            let copyBytes: Int? = meter.bytesAsCopy(size)
+            guard meter.admits(size, asCopyOf: copyBytes) else { return .full }
+            if let copyBytes {
+                // In a later turn, the copy would need its body again. So that turn pays what this one lacks.
+                lines[slot].credit -= max(copyBytes, limits.maximumBytes / RequestMeter.maximumItems)
+            } else {
+                let cost: Int = max(size.bytes, leastCost)
+                guard cost <= lines[slot].credit else { return .spent }
+                lines[slot].credit -= cost
+            }
+            meter.add(size, asCopyOf: copyBytes)
+            batch.append(lines[slot].waiting[lines[slot].head].item)
+            lines[slot].bytes -= size.bytes
             lines[slot].head += 1
-            batch.append(item)
-            size += bytes
+            lines[slot].grouped -= 1
             count -= 1
-            self.bytes -= bytes
+            bytes -= size.bytes
         }
         return .empty
+    }
+
+    /// Groups all waiting items of a line. That happens as late as possible, so that a slow link gathers the most copies.
+    private mutating func group(_ slot: Int, requestBytes: Int) {
+        lines[slot].grouped = lines[slot].count
+        guard let grouping, lines[slot].count > 1 else { return }
+        let head: Int = lines[slot].head
+        let waiting: ArraySlice<Waiting> = lines[slot].waiting[head...]
+        guard let order = grouping(waiting.map { $0.item }, requestBytes, limits.maximumItems) else { return }
+        precondition(order.count == waiting.count, "grouping keeps every item")
+        lines[slot].waiting = order.map { [bodies] place in
+            var next: Waiting = waiting[head + place.index]
+            next.size.sharing = ItemSize.Sharing(body: bodies + place.sharing.body, bytes: place.sharing.bytes)
+            return next
+        }
+        lines[slot].head = 0
+        bodies += order.count
     }
 
     private func hasRoom(_ size: Int) -> Bool {
@@ -151,12 +192,13 @@ struct FairQueue<Item> {
             if isHeavier { heaviest = index }
             index = lines[index].next
         }
-        guard heaviest >= 0, heaviest != slot, let (item, bytes) = lines[heaviest].waiting.popLast() else { return nil }
-        lines[heaviest].bytes -= bytes
+        guard heaviest >= 0, heaviest != slot, let newest = lines[heaviest].waiting.popLast() else { return nil }
+        lines[heaviest].bytes -= newest.size.bytes
+        lines[heaviest].grouped = min(lines[heaviest].grouped, lines[heaviest].count)
         count -= 1
-        self.bytes -= bytes
+        bytes -= newest.size.bytes
         if lines[heaviest].count == 0 { remove(heaviest) }
-        return item
+        return newest.item
     }
 
     private mutating func enter(_ slot: Int) {

@@ -10,7 +10,7 @@ public struct ForwarderSettings: Sendable {
     /// The batches in requests to one cell, and how many events may wait for it. Beyond that, events are refused,
     /// starting with the account that has the most; their deliveries are retried later. Default: requests of about 10
     /// events or 16 KB, or up to 64 events or 64 KB if more are waiting; 64 requests at a time; 16,384 events or 32 MB
-    /// may wait.
+    /// may wait. Further copies of a request's events come on top (``RequestMeter``).
     public var batches: BatchLimits
     /// How long events wait for a batch to fill while a request is under way. Default 2 ms.
     public var gatherTime = Duration.milliseconds(2)
@@ -134,6 +134,8 @@ public struct ForwarderStatistics: Sendable, Equatable {
     public var requests: UInt64 = 0
     /// Bytes of requests.
     public var bytes: UInt64 = 0
+    /// Bytes that requests have saved by carrying a body once.
+    public var sharedBytes: UInt64 = 0
     /// Requests that were compressed.
     public var compressedRequests: UInt64 = 0
     /// Their size before compression.

@@ -9,8 +9,10 @@ struct LargeLane {
     static let leastBytes: Int = 16 << 10
 
     var queue: FairQueue<PeerForwarder.Item>
-    /// The events that have left the queue and have no result yet.
-    var inFlight: Int = 0
+    /// The requests that have left the queue and have no result yet. Each has one event, for one or more targets.
+    private(set) var inFlight: Int = 0
+    /// The size of those with several targets, once they are expanded. The window of the sender does not see it.
+    private(set) var expandedBytes: Int = 0
     let sender: PartSender
 
     init(_ limits: BatchLimits, clock: any ClockPort) {
@@ -18,6 +20,16 @@ struct LargeLane {
         limits.maximumItems = 1
         queue = FairQueue(limits)
         sender = PartSender(clock: clock)
+    }
+
+    mutating func begin(_ batch: OpenBatch) {
+        inFlight += 1
+        if batch.count > 1 { expandedBytes += batch.expandedBytes }
+    }
+
+    mutating func end(_ batch: OpenBatch) {
+        inFlight -= 1
+        if batch.count > 1 { expandedBytes -= batch.expandedBytes }
     }
 }
 
@@ -59,12 +71,14 @@ extension PeerForwarder {
     /// Starts large events, one in each request.
     func pumpLarge(_ lane: Lane) {
         while lane.large.queue.count > 0, lane.large.sender.hasRoom,
-            lane.large.inFlight < settings.batches.maximumInFlight
+            lane.large.inFlight < settings.batches.maximumInFlight,
+            lane.large.expandedBytes < settings.batches.maximumExpandedInFlight
         {
             let items = dropOutdated(dropLate(lane.large.queue.take(), lane))
             guard !items.isEmpty else { continue }
-            lane.large.inFlight += 1
-            send(PeerRequest(lane: lane, items: items, batch: OpenBatch(items.count, at: clock.now, isLarge: true)))
+            let batch: OpenBatch = OpenBatch(items, at: clock.now, isLarge: true)
+            lane.large.begin(batch)
+            send(PeerRequest(lane: lane, items: items, batch: batch))
         }
     }
 

@@ -5,6 +5,7 @@ import SansIO
 
 /// Counts the events of a batch without a result, in all requests with events of this batch.
 final class OpenBatch {
+    let count: Int
     var open: Int
     /// Whether a request with some of the events timed out.
     var isLate = false
@@ -13,6 +14,8 @@ final class OpenBatch {
     var wasSent = false
     /// When the batch was taken from the queue.
     let began: Timestamp
+    /// The size of its entries, each with its body.
+    let expandedBytes: Int
     /// Whether it is one event of the ``LargeLane``.
     let isLarge: Bool
     /// Whether the ``BacklogWindow`` applies, and its record there once it has left.
@@ -21,9 +24,11 @@ final class OpenBatch {
     /// Whether verdicts have arrived.
     var isAnswered: Bool = false
 
-    init(_ open: Int, at now: Timestamp, isLarge: Bool = false, isBacklog: Bool = false) {
+    init(_ items: [PeerForwarder.Item], at now: Timestamp, isLarge: Bool = false, isBacklog: Bool = false) {
         self.isBacklog = isBacklog
-        self.open = open
+        count = items.count
+        open = items.count
+        expandedBytes = items.reduce(0) { $0 + $1.entry.size }
         self.isLarge = isLarge
         began = now
     }
@@ -42,9 +47,9 @@ struct PeerRequest {
     var failed: [NodeIdentity] = []
     /// Whether the version was lowered already.
     var isRenegotiated = false
-    /// Whether the frame was compressed.
-    var isCompressed = false
-    /// The size of the frame before compression.
+    /// The forms in which the frame was sent.
+    var forms: FrameForms = .plain
+    /// The size of the frame with each body once, before compression.
     var bytes = 0
 
     /// How many nodes are asked for one request before its events fail for now.
@@ -143,61 +148,6 @@ extension PeerForwarder {
         }
     }
 
-    private func encode(_ request: inout PeerRequest, _ node: NodeIdentity, over session: UplinkSession? = nil)
-        -> [UInt8]
-    {
-        request.node = node
-        table.began(node)
-        request.version = table.version(node) ?? settings.versions.newest
-        var body = frame(of: request)
-        request.bytes = body.count
-        request.isCompressed = false
-        if session?.compacts(body) != true, isCompressing(request.lane), let compressor, table.takesCompressed(node),
-            let small = ForwardFrame.compressed(body, by: compressor)
-        {
-            statistics.compressedRequests += 1
-            statistics.bytesBeforeCompression += UInt64(body.count)
-            statistics.bytesAfterCompression += UInt64(small.count)
-            request.isCompressed = true
-            body = small
-        }
-        statistics.requests += 1
-        statistics.bytes += UInt64(body.count)
-        return body
-    }
-
-    private func frame(of request: PeerRequest) -> [UInt8] {
-        var writer = ForwardFrame.Writer(
-            count: request.items.count,
-            bytes: request.items.reduce(16) { $0 + $1.entry.size },
-            origin: origin,
-            version: request.version,
-            organizations: organizations(of: request.items.lazy.map { $0.entry.sourceAccount })
-        )
-        for item in request.items { writer.add(item.entry) }
-        return writer.bytes
-    }
-
-    /// The organizations of the accounts that send events, one account for each event.
-    func organizations(of accounts: some Sequence<AccountID>) -> [AccountID: OrganizationPlace] {
-        var found: [AccountID: OrganizationPlace] = [:]
-        var latest: AccountID?
-        for account in accounts where account != latest {
-            latest = account
-            found[account] = organization(account)
-        }
-        return found
-    }
-
-    /// Whether requests to a cell are compressed now.
-    func isCompressing(_ lane: Lane) -> Bool {
-        switch compression {
-        case .never: false
-        case .always: compressor != nil
-        case .auto: compressor != nil && (lane.gauge.isSlow(at: clock.now) || crossesEdgeLink(lane))
-        }
-    }
-
     /// Stops counting a request as in flight.
     func release(_ request: PeerRequest) {
         if let node = request.node { table.ended(node) }
@@ -281,7 +231,7 @@ extension PeerForwarder {
                 return settle(request, ForwardFailure(.misunderstood, text, mayHaveArrived: true))
             }
             settle(request, answer.verdicts, scopes.scope(of: identity))
-        case .unsupportedVersion where request.isCompressed: sendPlain(request)
+        case .unsupportedVersion where request.forms != .plain: sendPlain(request)
         case .unsupportedVersion: renegotiate(request, answer)
         case .malformed, .tooLarge: takeApart(request, answer, identity)
         case .notServing:
@@ -309,7 +259,7 @@ extension PeerForwarder {
     }
 
     private func noteAnswer(_ answer: VerdictFrame, _ request: PeerRequest) {
-        if let node = request.node { table.takes(node, compressed: answer.takesCompressed) }
+        noteForms(FrameForms(isCompressed: answer.takesCompressed, isShared: answer.takesShared), of: request)
         request.batch.isAnswered = true
         let time = clock.now - request.batch.began
         if !request.batch.isLarge { request.lane.latestResponse = (time, clock.now) }
@@ -319,11 +269,10 @@ extension PeerForwarder {
         request.lane.gauge.answered(request.bytes, moreWaits: moreWaits, at: clock.now)
     }
 
-    /// Repeats a request uncompressed, because an earlier release that does not accept compressed frames has replaced
-    /// the node.
+    /// Repeats a request as a plain frame, because an earlier release that does not accept its form has replaced the node.
     private func sendPlain(_ request: PeerRequest) {
         guard let node = request.node else { return }
-        table.takes(node, compressed: false)
+        noteForms(.plain, of: request)
         let again = inTime(request)
         if let destination = destination(to: node, request.lane) { send(again, destination) } else { send(again) }
     }
@@ -411,13 +360,13 @@ extension PeerForwarder {
         let batch = request.batch
         guard batch.open == 0 else { return }
         leaveWindow(batch, of: request.lane)
-        if batch.isLarge {
-            request.lane.large.inFlight -= 1
-        } else if batch.wasSent {
+        defer { pump(request.lane) }
+        guard !batch.isLarge else { return request.lane.large.end(batch) }
+        request.lane.batcher.expandedBytes -= batch.expandedBytes
+        if batch.wasSent {
             request.lane.batcher.batchFinished(inTime: !batch.isLate, began: batch.began, now: clock.now)
         } else {
             request.lane.batcher.batchDropped()
         }
-        pump(request.lane)
     }
 }

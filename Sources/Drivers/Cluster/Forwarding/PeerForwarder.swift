@@ -301,7 +301,8 @@ public final class PeerForwarder {
                 lane.batcher.batchDropped()
                 continue
             }
-            let batch: OpenBatch = OpenBatch(items.count, at: clock.now, isBacklog: items[0].isBacklog)
+            let batch: OpenBatch = OpenBatch(items, at: clock.now, isBacklog: items[0].isBacklog)
+            lane.batcher.expandedBytes += batch.expandedBytes
             send(PeerRequest(lane: lane, items: items, batch: batch))
         }
         pumpLarge(lane)

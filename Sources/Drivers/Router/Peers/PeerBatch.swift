@@ -53,6 +53,10 @@ final class PeerBatch {
     private var bytes = 0
     /// The last entry whose claims passed the check.
     private var checked: CheckedEntry?
+    /// The frame's events, of which each is read once for all its entries.
+    private var bodies: BodyIndex = BodyIndex()
+    /// By the numbers of ``bodies``; nil for a text that is no event.
+    private var factsOfBodies: [EnvelopeFacts?] = []
     /// For a question about an event that was here, what the answer tells besides the verdict.
     private var annotation: (any VerdictAnnotation)?
     /// Whether the disk is full, read once per frame.
@@ -121,6 +125,8 @@ final class PeerBatch {
             if decider.loadingSteps > start { loaded[owner, default: 0] += decider.loadingSteps - start }
         }
         checked = nil
+        bodies = BodyIndex()
+        factsOfBodies = []
         // After the loop, because the last verdict answers the frame.
         let append = taken.isEmpty ? nil : appendTaken
         for (index, verdict) in decided { give(verdict, at: index) }
@@ -142,7 +148,9 @@ final class PeerBatch {
             traceHeader: entry.traceHeader,
             delivery: entry.id
         )
-        guard let facts = EnvelopeFacts(event.bytes, from: event.start) else {
+        let body: Int = bodies.number(of: entry)
+        if body == factsOfBodies.count { factsOfBodies.append(EnvelopeFacts(event.bytes, from: event.start)) }
+        guard let facts = factsOfBodies[body] else {
             return report(.malformed("The event is not one."), entry)
         }
         guard !entry.isDirect || facts.account == entry.sourceAccount else {

@@ -38,6 +38,7 @@ public final class PeerReceiver: PeerFrameHandler {
     )
     private let held: HeldAnswers
     private var scopes: AccountScopes
+    private(set) var expandedFrames: ExpandedFrames
     /// Bytes of the frames that wait for a turn of their account. Further ones run at once, so that they do not fill the memory.
     private var deferredBytes: Int = 0
     private static let maximumDeferredBytes: Int = 32 << 20
@@ -94,6 +95,7 @@ public final class PeerReceiver: PeerFrameHandler {
         (self.settings, compressor) = (settings, router.forwarder?.compressor)
         quotas = AccountQuotas(rate: settings.accountRate)
         scopes = AccountScopes(trustDomain: settings.trustDomain)
+        expandedFrames = ExpandedFrames(bytesOfSender: settings.appendingBytesPerCell)
         held = HeldAnswers(clock: router.context.clock) { [unowned router] in router.targets.isBehind($0) }
         router.calls.admitsEvent = { [weak self, unowned router] account in
             guard self?.quotas.delay(of: account, now: router.clock.now) != nil else { return true }
@@ -189,12 +191,56 @@ public final class PeerReceiver: PeerFrameHandler {
         guard isQuestion || !router.isDraining else {
             return refuse(VerdictFrame(status: .notServing, message: "draining"), peer: "", isQuestion, completion)
         }
+        var completion: (VerdictFrame) -> Void = completion
         let frame: ForwardFrame
         do throws(FrameError) {
-            frame = try ForwardFrame(decoding: try expanded(bytes), limits: settings.limits)
+            var plain: [UInt8] = try decompressed(bytes)
+            if SharedFrame.isShared(plain) {
+                let shared: SharedFrame = try SharedFrame(plain, limits: settings.limits)
+                guard let releasing = reserve(shared, from: node, until: completion) else {
+                    return throttle(entries: shared.entries, isQuestion, completion)
+                }
+                completion = releasing
+                plain = try shared.expanded()
+            }
+            frame = try ForwardFrame(decoding: plain, limits: settings.limits)
         } catch {
             return refuse(VerdictFrame(refusing: error, pressure: pressure), peer: node.uri, isQuestion, completion)
         }
+        schedule(frame, from: node, identity, isQuestion, completion)
+    }
+
+    /// Reserves the memory for expanding a frame. The result releases it and responds; nil if there is no memory.
+    private func reserve(_ frame: SharedFrame, from node: NodeIdentity, until respond: @escaping (VerdictFrame) -> Void)
+        -> ((VerdictFrame) -> Void)?
+    {
+        let sender: CellIdentity = payer(for: CellIdentity(of: node))
+        let bytes: Int = frame.expandedBytes
+        guard !router.context.ledger.memory.isShort, expandedFrames.reserve(bytes, for: sender) else { return nil }
+        return { [self] verdicts in
+            expandedFrames.release(bytes, of: sender)
+            respond(verdicts)
+        }
+    }
+
+    /// Asks the sender to repeat all entries of a frame that was not read.
+    private func throttle(entries: Int, _ isQuestion: Bool, _ completion: @escaping (VerdictFrame) -> Void) {
+        let verdict: PeerVerdict = .throttled(retryAfter: settings.retryAfter)
+        if !isQuestion {
+            router.context.statistics.peers.entries += UInt64(entries)
+            router.context.statistics.peers.verdicts[verdict.kind, default: 0] += UInt64(entries)
+        }
+        answer(VerdictFrame(verdicts: Array(repeating: verdict, count: entries)), behind: nil, completion)
+    }
+
+    /// Runs a frame now, or in the turn of the account that it is for.
+    private func schedule(
+        _ frame: ForwardFrame,
+        from node: NodeIdentity,
+        _ identity: CertificateIdentity,
+        _ isQuestion: Bool,
+        _ completion: @escaping (VerdictFrame) -> Void
+    ) {
         guard !isQuestion || frame.items.count <= PeerPath.maximumQuestions else {
             let text = "a question about \(frame.items.count) events"
             let refusal = VerdictFrame(refusing: FrameError(.tooLarge, text), pressure: pressure)
@@ -279,7 +325,7 @@ public final class PeerReceiver: PeerFrameHandler {
         if let target { held.hold(for: target, send) } else { send() }
     }
 
-    private func expanded(_ bytes: [UInt8]) throws(FrameError) -> [UInt8] {
+    private func decompressed(_ bytes: [UInt8]) throws(FrameError) -> [UInt8] {
         guard let compressor, ForwardFrame.isCompressed(bytes) else { return bytes }
         router.context.statistics.peers.compressedFrames += 1
         return try ForwardFrame.expanded(bytes, by: compressor, limits: settings.limits)
@@ -288,6 +334,7 @@ public final class PeerReceiver: PeerFrameHandler {
     private func encode(_ answer: VerdictFrame) -> [UInt8] {
         var answer = answer
         answer.takesCompressed = compressor != nil
+        answer.takesShared = true
         return answer.encoded(limits: settings.limits)
     }
 

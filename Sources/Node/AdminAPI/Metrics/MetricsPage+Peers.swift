@@ -95,6 +95,7 @@ extension MetricsPage {
         single("busbar_forward_events_total", statistics.events)
         single("busbar_forward_requests_total", statistics.requests)
         single("busbar_forward_bytes_total", statistics.bytes)
+        single("busbar_forward_shared_bytes_total", statistics.sharedBytes)
         let compressed = statistics.compressedRequests
         single("busbar_forward_compressed_requests_total", compressed)
         family("busbar_forward_compression_bytes_total")

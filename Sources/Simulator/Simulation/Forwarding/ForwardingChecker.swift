@@ -1,3 +1,4 @@
+import Cluster
 import MemoryPorts
 import Router
 import StorePorts
@@ -29,6 +30,9 @@ final class ForwardingChecker: Checker {
             "repeats beyond the window": record.forgotten,
             "repeats at another node": record.repeatedAtAnotherNode, "taken in by another cell": record.takenIn,
             "account moves": workload.accountMoves, "lies of relays": workload.lies,
+            "bytes shared by running nodes": workload.plan.sites.indices.reduce(0) {
+                $0 + Int(workload.serving($1)?.forwarder.statistics.sharedBytes ?? 0)
+            },
         ]
     }
 

@@ -33,13 +33,31 @@ extension FuzzChecks {
         try require(try decode(encode(sent)) == sent, "\(sent) changes when it is sent")
     }
 
+    /// Sends the entries to two targets.
+    private static func share(_ entries: [ForwardEntry]) throws {
+        var copies = Array(entries.prefix(128))
+        for var entry in copies {
+            entry.id.target &+= 1
+            copies.append(entry)
+        }
+        let frame = ForwardFrame.encode(copies, origin: 1)
+        guard let bytes = SharedFrame.encode(frame, of: copies), frame.count <= FrameLimits().frameBytes else { return }
+        try require(try SharedFrame(bytes, limits: FrameLimits()).expanded() == frame, "sharing changes a frame")
+    }
+
     private static func forwardFrame(_ input: [UInt8]) throws {
         _ = try? ForwardFrame.expanded(input, by: ZlibCompressor())
+        if SharedFrame.isShared(input), let shared = try? SharedFrame(input, limits: FrameLimits()),
+            let frame = try? shared.expanded()
+        {
+            try require(frame.count == shared.expandedBytes, "a shared frame does not have its announced size")
+        }
         var entries: [ForwardEntry] = []
         for case .entry(let entry) in (try? ForwardFrame(decoding: input))?.items ?? [] { entries.append(entry) }
         if !entries.isEmpty {
             let again = try ForwardFrame(decoding: ForwardFrame.encode(entries, origin: 1))
             try require(again.items == entries.map { .entry($0) }, "entries change when they are sent")
+            try share(entries)
         }
         // The second message of each kind refers to the first.
         let compressor = ZstdPrefixCompressor()
