@@ -74,8 +74,8 @@ class Node:
         return [Subscriber(self.ports.api, 1, one["account"], one["accessKeyId"], one["secretAccessKey"]) for one in map(json.loads, lines.splitlines())]
 
     def page(self, path: str) -> str:
-        token = self.file.with_suffix(".admin.token")
-        headers = {"Authorization": f"Bearer {token.read_text().strip()}"} if token.exists() else {}
+        token = Path(re.findall(r"""tokenFile: ["']?([^"'}\n]+)""", self.file.read_text())[0])
+        headers = {"Authorization": f"Bearer {token.read_text().strip()}"}
         connection = http.client.HTTPConnection(HOST, self.ports.admin, timeout=30)
         try:
             connection.request("GET", path, headers=headers)
