@@ -15,6 +15,7 @@ BUDGETS = {
     "batches": ("total", (169_000, 40, 18_500, 1.1)),
     "single-entry": ("total", (599_000, 224, 64_000, 9.5)),
     "production": ("busbar-shard", (103_000, 31, 13_200, 0.35)),
+    "fan-out": ("total", (136_000, 46, 17_400, 1.0)),
 }
 
 case = sys.argv[1]

@@ -34,7 +34,7 @@ def test_an_event_stays_within_its_allocations_and_writes(workspace):
 @pytest.mark.release_build
 @pytest.mark.exclusive
 @pytest.mark.deadline(1_800)
-@pytest.mark.parametrize("workload", ["batches", "single-entry", "production"])
+@pytest.mark.parametrize("workload", ["batches", "single-entry", "production", "fan-out"])
 def test_the_release_build_stays_within_its_budgets(workspace, workload):
     workspace.script("release_cost.py", workload, nodes=WEST)
 
