@@ -339,6 +339,15 @@ def rotate_tenant_key(operator, _):
     equal(kms.decrypt(CiphertextBlob=before["CiphertextBlob"])["Plaintext"], before["Plaintext"], "an earlier data key")
 
 
+def reaches_cell(world, cell):
+    """After a partition, the gateway's connection can stay stalled for seconds longer than gossip does."""
+    try:
+        world.client(ACCOUNTS[cell], "events").list_rules()
+    except FAILURES:
+        return False
+    return True
+
+
 @action("suspend")
 def suspend_tenant(operator, step):
     """The flows from and to the account stand still, and the audit after the step finds every acknowledged event."""
@@ -347,6 +356,7 @@ def suspend_tenant(operator, step):
     operator.recover()
     operator.step = step._replace(fault=None)
     operator.await_gossip()
+    wait("the gateway reaches the account's cell", lambda: reaches_cell(operator.world, operator.world.hosts[account]))
     fails("AccessDeniedException", "is suspended: soak test", operator.world.client(account, "events").list_rules)
     time.sleep(SECONDS_OF_TRAFFIC)
     operator.command(operator.host_of(account), "tenant", "resume", account)
