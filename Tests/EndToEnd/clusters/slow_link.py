@@ -1,6 +1,8 @@
 """Two cells with a slow link between them: the sender notices, compresses its batches, and every event arrives as it was put."""
 
+import base64
 import json
+import random
 import socket
 import threading
 
@@ -122,3 +124,23 @@ requests = figures["busbar_forward_compressed_requests_total"]
 frames = books.metrics()["busbar_peer_frames_compressed_total"]
 check(0 < frames <= requests, frames, requests)
 print(f"figures events={len(put)} compressed={requests} before={before} after={after} passed={link.passed}")
+
+part("copies for three targets share their bodies on this link, also those of the largest event")
+for bus in ("second", "third"):
+    receiver.create_event_bus(Name=bus)
+    receiver.put_permission(EventBusName=bus, StatementId="shop", Action="events:PutEvents", Principal=SHOP)
+    cluster.route(receiver, BOOKS, bus, "all", queue_arn(BOOKS, "in"))
+    cluster.route(sender, SHOP, "default", bus, bus_arn(BOOKS, bus))
+noise = random.Random(1)
+sent = {}
+passed_before = link.passed
+for size in (1_000_000, *[20_000] * 5, *[1_000] * 10):
+    text = base64.b64encode(noise.randbytes(size * 3 // 4)).decode()
+    (event_id,) = harness.put(sender, harness.entry(0, text=text))
+    sent[event_id] = text
+copies = [json.loads(body) for body in harness.drain(queues, url, wait=1, at_least=3 * len(sent))]
+equal(sorted(copy["id"] for copy in copies), sorted(3 * list(sent)))
+check(all(copy["detail"]["text"] == sent[copy["id"]] for copy in copies), "a copy differs from its event")
+# Compression alone would leave three quarters of each copy.
+carried = link.passed - passed_before
+check(carried < 2 * sum(map(len, sent.values())), "the link has carried", carried)
