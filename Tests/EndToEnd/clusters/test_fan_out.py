@@ -1,10 +1,14 @@
 """One event of account A for several targets in the cell of account B."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+import cluster as nodes
 import harness
 from console_scene import Tenant, policy
 from harness import A, B, bus_arn, drain, entry, put
+from upgrade_scene import add_tenant
 
 SHARED_BYTES = "busbar_forward_shared_bytes_total"
 QUEUES = ["first", "second", "direct"]
@@ -53,3 +57,42 @@ def test_a_body_crosses_the_link_once_and_each_copy_has_its_own_verdict(cluster)
             east.kill()
     east.start()
     expect_arrival(ids, owner, team)
+
+
+def movable_tenants():
+    """Returns account A in one cell and B in another. Either cell may host either account."""
+    west = nodes.Node("west", "west-1", ["*"], gossip={})
+    east = nodes.Node("east", "east-1", ["*"], gossip={"seeds": [west.peer_address]})
+    nodes.issue([west, east])
+    tenants = []
+    for node, account in ((west, A), (east, B)):
+        node.accounts = []
+        Path(node.directory, "data").mkdir()
+        node.extra["identities"] = {"file": f"{node.directory}/data/identities.json", "sealingKeyFile": f"{node.directory}/sealing"}
+        key = add_tenant(node, account).get_credentials()
+        tenants.append((node, account, (key.access_key, key.secret_key)))
+    add_tenant(east, "555566667777")
+    nodes.start_all([west, east])
+    harness.until("the cells know each other", lambda: west.states().get("east-1") == east.states().get("west-1") == "alive")
+    return [Tenant(*tenant) for tenant in tenants]
+
+
+def test_copies_follow_their_account_when_it_moves_under_load():
+    owner, team = movable_tenants()
+    west, east = owner.node, team.node
+    events = owner.client("events")
+    prepare(owner, team)
+    expect_arrival(put(events, entry(0)), owner, team)
+
+    def put_batch():
+        return put(events, *(entry(number, padding="x" * 1_000) for number in range(10)))
+
+    ids = put_batch()
+    with ThreadPoolExecutor(1) as pool:
+        move = pool.submit(east.run, "account", "move", B, "--to", "west")
+        while not move.done() and len(ids) < 300:
+            ids += put_batch()
+        assert "has moved to cell west" in move.result()
+    ids += put_batch()
+    expect_arrival(ids, owner, Tenant(west, B, team.key))
+    assert west.metrics()[SHARED_BYTES] > 0
