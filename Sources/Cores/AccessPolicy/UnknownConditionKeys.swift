@@ -23,6 +23,8 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
     static let field: Self = Self(rawValue: 1_024)
     package static let resourceOrganizationID: Self = Self(rawValue: 2_048)
     package static let resourceOrganizationPaths: Self = Self(rawValue: 4_096)
+    /// `kms:ResourceAliases`.
+    package static let keyAliases: Self = Self(rawValue: 8_192)
 
     /// Whether a value in a condition on `aws:userid` can tell unique IDs apart. A name and `*:SESSION` cannot.
     static func dependsOnUniqueID(_ value: String) -> Bool {
@@ -44,6 +46,7 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
         case .sourceOrganizationID?: contains(.sourceOrganization)
         case nil where name.starts(with: "aws:principaltag/".utf8): contains(.principalTags)
         case nil where name.starts(with: "aws:resourcetag/".utf8): contains(.resourceTags)
+        case nil where name.elementsEqual("kms:resourcealiases".utf8): contains(.keyAliases)
         case nil: contains(.field) && name == ConditionKey.field.custom[...]
         default: false
         }

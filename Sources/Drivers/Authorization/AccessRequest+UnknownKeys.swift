@@ -75,6 +75,7 @@ extension AuthorizationRequest {
         if let name = isAmong(.clientHeaders, ["aws:UserAgent", "aws:Referer"]) { return name }
         if let name = isAmong(.principalTags, ["aws:PrincipalTag"]) { return name }
         if let name = isAmong(.resourceTags, ["aws:ResourceTag"]) { return name }
+        if let name = isAmong(.keyAliases, ["kms:ResourceAliases"]) { return name }
         return isAmong(.session, ["aws:SourceIdentity", "aws:TokenIssueTime", "aws:FederatedProvider"])
     }
 }

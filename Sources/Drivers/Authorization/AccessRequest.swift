@@ -50,6 +50,8 @@ public struct AccessRequest: Sendable {
     public var needsAllow: Bool = true
     /// Whether another cell has the resource, so that its tags are unknown.
     package var isInRemoteCell: Bool
+    /// Whether `kms:ResourceAliases` can have any value.
+    let hasUnknownAliases: Bool
     /// Whether `events:source` and `events:detail-type` can have any value where ``keys`` has none.
     package var isForAnyEvent: Bool = false
     /// Whether a subject of another cell is the role of a poller, which names no source but is no client either.
@@ -71,6 +73,7 @@ public struct AccessRequest: Sendable {
         policy = subject.account != resource.account && Self.ownerOnlyActions.contains(action) ? nil : resource.policy
         resourceAliases = resource.aliases
         isInRemoteCell = resource.isInRemoteCell
+        hasUnknownAliases = resource.hasUnknownAliases
         contextAliases = resource.inheritedTags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
         // Principals are declared in the partition `aws`, so a Deny with that name holds in every region.
         if let partition, partition != "aws", subject.name.hasPrefix("arn:") {

@@ -37,6 +37,7 @@ struct AskedQuestion: Hashable {
             for entry in list { add([entry.key] + entry.values) }
         }
         bytes.append(request.isFromPoller ? 1 : 0)
+        bytes.append(request.hasUnknownAliases ? 1 : 0)
         for flag in [request.needsAllow, request.isInRemoteCell, request.isForAnyEvent, request.region == nil] {
             bytes.append(flag ? 1 : 0)
         }

@@ -26,6 +26,8 @@ public struct PolicyResource: Sendable {
     package var attributes: ConditionValues = []
     /// Whether another cell has the resource, so that its tags are unknown.
     package var isInRemoteCell: Bool = false
+    /// Whether it is a KMS key whose cell could not list its aliases.
+    package var hasUnknownAliases: Bool = false
     /// Whether the ARN is that of an alias which this cell does not have. Its own cell may know what it stands for.
     package var isUnresolvedAlias: Bool = false
 

@@ -16,6 +16,8 @@ import StorePorts
 final class RemoteQueueKey {
     /// Below the limit of a verdict's reason, so that the text arrives whole.
     private static let maximumBytes: Int = 1_000
+    /// Stands for aliases that do not fit. No alias has this name.
+    private static let omittedAliases: String = "*"
     private static let inquiryInterval: Duration = .seconds(1)
     private static let inquiryTimeout: Duration = .seconds(10)
 
@@ -25,11 +27,9 @@ final class RemoteQueueKey {
 
     /// The ``text`` of a queue of this cell.
     static func text(of queue: QueueKey, in keys: KeyCatalog) -> String {
-        guard var text = keys.key(of: KeyedResource(queue)) else { return "" }
-        for alias in keys.aliasNames(ofARN: text) where text.utf8.count + alias.utf8.count < maximumBytes {
-            text += " \(alias)"
-        }
-        return text
+        guard let arn = keys.key(of: KeyedResource(queue)) else { return "" }
+        let text: String = ([arn] + keys.aliasNames(ofARN: arn)).joined(separator: " ")
+        return text.utf8.count <= maximumBytes ? text : "\(arn) \(omittedAliases)"
     }
 
     /// Takes the key from a response that names one.
@@ -43,7 +43,9 @@ final class RemoteQueueKey {
         guard let arn = names.first else { return nil }
         var user: KeyUser = given
         user.needsAllow = false
-        let key: PolicyResource = keys.foreignKey(arn, aliases: Array(names.dropFirst()), of: queue).inRemoteCell
+        let aliases: [String] = names.dropFirst().filter { $0 != Self.omittedAliases }
+        var key: PolicyResource = keys.foreignKey(arn, aliases: aliases, of: queue).inRemoteCell
+        key.hasUnknownAliases = names.last == Self.omittedAliases
         return keys.fault(on: key, .send, for: .queue(queue.arn), region: queue.region ?? "", by: user)
     }
 

@@ -175,6 +175,38 @@ import Testing
         }
     }
 
+    /// The response of the queue's cell has room for three of these names.
+    @Test(arguments: [false, true], [1, 3, 4, 50])
+    func aDenyOnAnAliasHoldsHoweverManyTheKeyHas(hasTwoCells: Bool, count: Int) throws {
+        let scene = AccessScene(hasTwoCells: hasTwoCells)
+        try scene.createBus("b", of: .owner)
+        try scene.createQueue("q", of: .other, hasKey: true)
+        let key = try scene.key(of: .other)
+        let aliases = (10..<10 + count).map { "alias/\(String(repeating: "a", count: 240))\($0)" }
+        for alias in aliases {
+            try scene.must("kms:CreateAlias", "'AliasName':'\(alias)','TargetKeyId':'\(key)'", by: .other)
+        }
+        let role = ",'RoleArn':'\(scene.role(of: .owner))'"
+        try scene.putRule(on: "b", of: .owner, to: scene.arn("sqs", "q", of: .other), role)
+        func deny(_ alias: String) {
+            let condition = "'Condition':{'ForAnyValue:StringEquals':{'kms:ResourceAliases':'\(alias)'}}"
+            scene.enforce([AccessScene.guardrail("g", "'Action':'kms:*','Resource':'*',\(condition)", on: [.owner])])
+        }
+        func hasArrived() -> Bool {
+            scene.wait(30)
+            return scene.text("sqs:ReceiveMessage", url("q", of: .other), by: outsider).contains(mark)
+        }
+        deny(aliases[count - 1])
+        try scene.must("events:PutEvents", scene.salary(mark, to: "b"))
+        #expect(!hasArrived())
+        deny("alias/another")
+        let areAliasesKnown = !hasTwoCells || count <= 3
+        #expect(hasArrived() == areAliasesKnown)
+        scene.enforce([])
+        #expect(areAliasesKnown || hasArrived())
+        #expect(scene.keptQueues(of: .owner) == [])
+    }
+
     @Test func aResultWaitsForTheKeyOfItsBus() throws {
         let scene = AccessScene(hasTwoCells: false)
         try scene.createBus("b", of: .owner, hasKey: true)

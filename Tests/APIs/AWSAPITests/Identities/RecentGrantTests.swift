@@ -13,7 +13,7 @@ import Testing
         case deleted, recreated, principalTag, declaredOrganization, registeredOrganization, lateTime
         case session, declaredUser, otherAction, otherResource, alias, withoutPolicy, foreign, inRemoteCell
         case address, insecure, userAgent, referer, region, fromService, resourceTag, inheritedTag, attribute
-        case key, assumedKey, anyEvent, onlyDeny, smallBudget
+        case key, assumedKey, anyEvent, onlyDeny, smallBudget, unknownAliases
     }
 
     /// What the Deny applies to, and the facts that decide whether it does.
@@ -28,6 +28,7 @@ import Testing
         (condition("StringEquals", "aws:RequestedRegion", "eu-west-1"), [.region]),
         (condition("ArnLike", "aws:SourceArn", "arn:aws:pipes:*:*:*"), [.fromService]),
         (condition("StringEquals", "aws:ResourceTag/t", "x"), [.resourceTag, .inheritedTag, .inRemoteCell]),
+        (condition("ForAnyValue:StringEquals", "kms:ResourceAliases", "alias/x"), [.unknownAliases]),
         (condition("StringEquals", "aws:PrincipalTag/t", "x"), [.principalTag]),
         (condition("StringEquals", "events:source", "\u{E9}"), [.key, .assumedKey, .attribute, .anyEvent]),
         (condition("StringEquals", "aws:PrincipalOrgID", "o-a"), [.declaredOrganization]),
@@ -125,6 +126,7 @@ import Testing
                 attributes: facts.contains(.attribute) ? [("events:source", ["\u{E9}"])] : []
             )
             resource.isInRemoteCell = facts.contains(.inRemoteCell)
+            resource.hasUnknownAliases = facts.contains(.unknownAliases)
             return resource
         }
 
@@ -240,7 +242,8 @@ import Testing
         )
         let compared = """
             subject action resource resourceAccount policy origin keys assumedKeys sourceOrganization region resourceTags \
-            resourceKeys resourceAliases contextAliases needsAllow isInRemoteCell isForAnyEvent isFromPoller
+            resourceKeys resourceAliases contextAliases needsAllow isInRemoteCell hasUnknownAliases isForAnyEvent \
+            isFromPoller
             """
         #expect(Mirror(reflecting: request).children.compactMap(\.label).joined(separator: " ") == compared)
         let client = RequestOrigin.Connection(address: "", isSecure: true, userAgent: "", referer: "", region: "")
