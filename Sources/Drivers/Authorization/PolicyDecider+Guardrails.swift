@@ -56,6 +56,14 @@ extension PolicyDecider {
         finding(for: request, only: kind, work: work)?.text
     }
 
+    /// Why the guardrails of a subscriber refuse what Busbar does for the owner of a bus. Those of version 0.4.0 see only the role.
+    package func guardrailRefusal(ofOwner request: AccessRequest, work: WorkBudget) -> String? {
+        assert(request.isOwnWork, "the owner does not call")
+        let binding: BindingGuardrails = self.binding(request, only: .resourceControl).bindingOwnWork(asRoot: false)
+        let service: Principal = .service(Self.ownService, for: request.subject.account)
+        return finding(for: request, by: service, under: binding, work: work)?.text
+    }
+
     /// Whether a guardrail that binds a request uses one of these condition keys.
     package func guardrailsUse(_ keys: [String], for request: AccessRequest) -> Bool {
         guard bindings != nil else { return false }
@@ -183,7 +191,7 @@ extension PolicyDecider {
     }
 
     /// Why the guardrails of a role's account do not let a service assume it. Those of the source's account bind what the role does.
-    func guardrailRefusal(
+    package func guardrailRefusal(
         toAssume role: String,
         of account: AccountID,
         by service: String,

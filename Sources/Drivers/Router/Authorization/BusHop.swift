@@ -58,6 +58,14 @@ package struct BusHop {
             let request: AccessRequest = request(by: context.root(of: owner), in: context)
             return context.decider.guardrailRefusal(of: request, only: .resourceControl, work: work)
         }
+        let assumption: String? = context.decider.guardrailRefusal(
+            toAssume: role,
+            of: destination.account,
+            by: ServicePrincipal.events,
+            for: RoleSource(arn: rule, account: owner, organization: organization),
+            work: work
+        )
+        if let text = assumption ?? refusalOfOwner(stating: organization, in: context, work: work) { return text }
         let session: String = BusAddress.rule(arn: rule)?.rule ?? ""
         var request: AccessRequest = request(
             by: .role(arn: role, session: session, account: destination.account),
@@ -65,6 +73,15 @@ package struct BusHop {
         )
         request.sourceOrganization = organization
         return context.decider.guardrailRefusal(of: request, work: work)
+    }
+
+    /// Why the guardrails of the bus's account keep the owner's events out, whatever role carries them.
+    func refusalOfOwner(stating organization: RemoteOrganization, in context: RouterContext, work: WorkBudget)
+        -> String?
+    {
+        guard context.decider.isGuarded(destination.account) else { return nil }
+        let subject: AccessRequest.Subject = context.root(of: owner, stating: organization)
+        return context.decider.guardrailRefusal(ofOwner: request(by: subject, in: context), work: work)
     }
 
     private func request(by subject: AccessRequest.Subject, in context: RouterContext) -> AccessRequest {
@@ -87,8 +104,12 @@ package struct BusHop {
 extension RouterContext {
     /// The root of an account, whichever cell hosts it.
     package func root(of account: AccountID) -> AccessRequest.Subject {
+        root(of: account, stating: statedOrganizations[account])
+    }
+
+    fileprivate func root(of account: AccountID, stating organization: RemoteOrganization) -> AccessRequest.Subject {
         let own: AccessRequest.Subject = .root(of: account)
         guard !hosts(account) else { return own }
-        return .remote(arn: own.name, session: "", account: account, organization: statedOrganizations[account])
+        return .remote(arn: own.name, session: "", account: account, organization: organization)
     }
 }

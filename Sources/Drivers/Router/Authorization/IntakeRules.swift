@@ -176,6 +176,13 @@ package struct IntakeRules {
                 if let failure = context.subscriptions.failure(of: role, use, by: path) { return failure }
                 // Only the cell of the bus knows the role.
                 if context.isRemote(role.account) { return nil }
+                if !use.isRedrive, context.decider.isGuarded(role.account),
+                    let text = BusHop(rule: role.rule, of: use.ruleAccount, to: path.destination)
+                        .carrying(sources: sources, detailTypes: detailTypes)
+                        .refusalOfOwner(stating: use.organization, in: context, work: path.work)
+                {
+                    return .refusal(text)
+                }
             } else if let failure = DeliveryAuthorizer(context).refusalToAssume(role, work: path.work) {
                 return failure
             }

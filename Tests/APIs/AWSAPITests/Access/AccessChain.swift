@@ -41,6 +41,8 @@ struct AccessChain: CustomStringConvertible {
         case fieldHiddenElsewhere
         /// No rule of this account, and none with its role, may put a salary to a bus.
         case noSalaries(Party)
+        /// The buses of the other account take no event from this one.
+        case noEventsFrom(Party)
         /// The account may not use the key of the other one.
         case noForeignKey(Party)
         /// Nobody may reach the owner's resources without TLS.
@@ -100,7 +102,7 @@ struct AccessChain: CustomStringConvertible {
             let party = pick(Party.allCases)
             let all: [Barrier] = [
                 .noRootUser, .officeOnly, .fieldHiddenElsewhere, .noSalaries(party), .noForeignKey(party), .tlsOnly,
-                .perimeter,
+                .perimeter, .noEventsFrom(party),
             ]
             barriers.append(pick(all))
         }

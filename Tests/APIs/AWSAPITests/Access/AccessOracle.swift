@@ -35,7 +35,8 @@ struct AccessOracle {
     private(set) var keyedFunctions: Set<String> = []
 
     var isPublished: Bool {
-        !(has(.tlsOnly) && !chain.publishesWithTLS) && !(has(.perimeter) && chain.publisher == .other)
+        let keepsOtherOut = has(.perimeter) || has(.noEventsFrom(.other))
+        return !(has(.tlsOnly) && !chain.publishesWithTLS) && !(keepsOtherOut && chain.publisher == .other)
     }
 
     init(_ chain: AccessChain) {
@@ -66,7 +67,8 @@ struct AccessOracle {
             let crosses = from.party != to.party
             let isFromRule = to.kind == .bus && [.rule, .ruleWithRole, .subscription].contains(link)
             let keepsSalaryOut = has(.noSalaries(from.party)) || link == .subscription && has(.noSalaries(to.party))
-            let isDenied = crosses && has(.perimeter) || isFromRule && isSalary && keepsSalaryOut
+            let isClosed = has(.perimeter) || to.kind == .bus && has(.noEventsFrom(from.party))
+            let isDenied = crosses && isClosed || isFromRule && isSalary && keepsSalaryOut
             let waitsForKey = crosses && to.kind == .queue && to.hasKey && has(.noForeignKey(from.party))
             guard isDenied || waitsForKey else {
                 if from.kind != .bus { isSalary = false }
@@ -81,7 +83,8 @@ struct AccessOracle {
         guard let last = chain.stops.last, let key = keys.last else { return }
         places = [Place(kind: last.kind == .queue ? .queue : .keptLetters, stop: last, key: key)]
         let keepsSalaryOut = isSalary && Party.allCases.contains { has(.noSalaries($0)) }
-        guard let queue = chain.subscriberQueue, !keepsSalaryOut, !has(.perimeter) else { return }
+        let isClosed = has(.perimeter) || has(.noEventsFrom(last.party))
+        guard let queue = chain.subscriberQueue, !keepsSalaryOut, !isClosed else { return }
         if chain.ending == .unboundSubscriber {
             places.append(Place(kind: .subscriberLetters, stop: last, key: key))
         } else {

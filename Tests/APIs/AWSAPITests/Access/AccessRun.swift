@@ -209,6 +209,9 @@ struct AccessRun {
                 "'Action':'events:PutEvents','Resource':'*','Condition':{\(condition)}",
                 on: [party]
             )
+        case .noEventsFrom(let party):
+            let fields = "'Principal':{'AWS':'\(AccessScene.id(party))'},'Action':'events:PutEvents','Resource':'*'"
+            return AccessScene.guardrail(name, fields, on: [party.opposite])
         case .noForeignKey(let party):
             return AccessScene.guardrail(
                 name,
