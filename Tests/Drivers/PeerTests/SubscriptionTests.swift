@@ -1,17 +1,20 @@
 import AWSWire
 import AccountMigration
+import Arrivals
 import Assembly
+import Authorization
 import Cluster
+import Delivery
 import EventModel
 import Explain
 import PeerProtocol
-import Router
 import SansIO
 import ServiceKit
 import Simulation
 import StorePorts
 import Testing
 
+@testable import Router
 @testable import RuleCatalog
 
 /// Rules on another account's bus that deliver with the subscriber's role (decision 77).
@@ -278,6 +281,40 @@ import Testing
         #expect(scene.outcome(source: "other").hasPrefix(void))
         scene.must("events:PutTargets", scene.target())
         #expect(scene.outcome(source: "other") == "delivered" && scene.bindings == 1)
+    }
+
+    /// The owner's new cell delivers as soon as it has committed, and the former one may not know that yet.
+    @Test func aDeliveryFromTheOwnersNewCellWaitsForTheEndOfTheMove() throws {
+        let move = AccountMoveScene()
+        let scene = SubscriptionScene(move.peers, owner: move.a, subscriber: move.b)
+        try move.begin()
+        move.peers.run(.seconds(60))
+        try #require(move.hosts == [1])
+        let context = move.peers.cell(1).router.context
+        func isRefusedForGood() throws -> Bool {
+            let use = EventSender.BoundUse(by: move.a, subscription: nil, organization: .unstated)
+            let sender = EventSender(rule: scene.rule, role: scene.role, of: move.b, use)
+            let path = IntakePath(
+                from: move.peers.bus(move.a, "central"),
+                to: move.peers.bus(move.b, "inbox"),
+                by: sender
+            )
+            let failure = IntakeRules(context: context).denial(
+                of: path,
+                sources: ["s"],
+                detailTypes: ["t"],
+                policy: nil
+            )
+            return try !#require(failure).isRetryable
+        }
+        #expect(try isRefusedForGood())
+
+        try move.peers.cell(1).parts.moves.move(move.a, to: "c0")
+        for _ in 0..<10_000 where move.hosts != [0] { move.peers.run(.microseconds(200)) }
+        try #require(move.hosts == [0] && context.hosts(move.a))
+        #expect(try !isRefusedForGood())
+        move.peers.run(.seconds(60))
+        #expect(scene.outcome() == "delivered")
     }
 
     @Test func anEarlierReleaseGetsNeitherSide() throws {

@@ -135,7 +135,10 @@ package struct SubscriptionAuthorizer {
             }
             if context.isRemote(role.account) { return nil }
         } else if !use.isRedrive, context.catalog.state.accounts.contains(use.ruleAccount) {
-            return "Account \(use.ruleAccount) is hosted here, so no other cell can deliver for its rules."
+            // The new cell of an account delivers before the former one learns that the move is committed.
+            return context.catalog.state.moving.contains(use.ruleAccount)
+                ? GuardrailRefusal.undecidedText(because: "account \(use.ruleAccount) is moving to another cell.")
+                : "Account \(use.ruleAccount) is hosted here, so no other cell can deliver for its rules."
         }
         guard context.roleBindings.contains(RoleBinding(rule: role.rule, role: role.arn, bus: bus), of: role.account)
         else {
