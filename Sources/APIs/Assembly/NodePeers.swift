@@ -91,6 +91,7 @@ package final class NodePeers {
             retry($0)
             self?.onHosted($0)
         }
+        keeper?.onWithdrawn = retry
         uplinks.onChange = { [weak self] change in
             if case .up(_, let accounts) = change { retry(accounts) }
             self?.sponsor?.note(change)

@@ -40,6 +40,16 @@ import Testing
         return (scene, scene.addClient(seeds: [0], terms: terms), try #require(scene.member(0)))
     }
 
+    @Test func anEdgeSendsNothingToACellThatHasWithdrawnTheAccount() throws {
+        let (scene, edge, hub) = try connect(UplinkTerms())
+        scene.send(from: edge, seconds: 1)
+        hub.registry.accounts = { [] }
+        hub.registry.announce()
+        scene.world.run(for: .milliseconds(100))
+        scene.send(from: edge, seconds: 1)
+        #expect(scene.accepted == 10 && scene.failures == [ForwardFailure.Code](repeating: .noRoute, count: 10))
+    }
+
     private func traffic(of edge: FailoverScene.Client) -> Int {
         edge.economy.map { Int($0.statistics.sentBytes + $0.statistics.receivedBytes) } ?? 0
     }

@@ -64,6 +64,25 @@ private let (shop, mill) = (TunnelScene.shop, TunnelScene.mill)
         #expect(scene[shop].status(of: moving)?.peer.cell == "c1")
     }
 
+    @Test func eventsThatWaitForADialledCellFollowTheirAccountAtOnce() {
+        let scene = TunnelScene()
+        let moving = scene.accounts[west]
+        scene.peers.forward(scene.accounts[shop], on: shop, to: moving)
+        scene.peers.crash(west)
+        for number in 0..<10 { scene.peers.put("\(number)", by: scene.accounts[shop], on: shop) }
+        scene.peers.rewrite([], on: west)
+        scene.peers.renew(east, for: [moving, scene.accounts[east]])
+        scene.peers.cell(east).host([moving, scene.accounts[east]])
+        scene.peers.run(.seconds(5))
+        scene.peers.collect(moving, on: east)
+        scene.peers.allowEveryone(on: moving, of: east)
+        scene.peers.run(.seconds(900))
+        scene.peers.restart(west)
+        for _ in 0..<120 where scene.peers.cell(west).registry.nodes.isEmpty { scene.peers.run(.seconds(1)) }
+        scene.peers.run(.seconds(15))
+        #expect(scene.peers.numbers(moving, on: east).count == 10)
+    }
+
     @Test(arguments: [shop, west, east, mill]) func aRenewalReplacesTheTunnelWithoutAFailure(renewed: Int) {
         let scene = TunnelScene()
         #expect(scene.put(from: shop, to: mill) == "")

@@ -6,6 +6,7 @@ import os
 import re
 import sys
 import threading
+import time
 import urllib.request
 
 import cluster
@@ -129,6 +130,13 @@ for number, host in enumerate(hosts, 1):
 part("the edge is upgraded")
 check("Restarted" in edge.run(command("busbar cell restart"), 300))
 await_traffic()
+
+for source, cell in (("hub-b", "hub"), ("hub", "hub-b")):
+    part(f"the tenant moves to {cell}, and the edge follows it")
+    first.run(f"busbar account move {B} --to {cell} --config /etc/busbar/{source}.yaml", 180)
+    moved = time.monotonic()
+    await_traffic()
+    print(f"events flow after {time.monotonic() - moved:.0f} s")
 
 part("nothing is lost, and the group has its record")
 is_over.set()

@@ -341,7 +341,10 @@ extension PeerForwarder {
         let lane = lane(to: cell)
         if let route, route.cell == cell {
             if lane.nodes != route.nodes, !route.nodes.isEmpty { follower?.use(route: route.nodes, of: cell) }
-            if isListed, lane.failover.cell != nil { lastRoutes[account] = (route, clock.now) }
+            // What a dialled cell states outlasts its failovers, so such a route ends only if the account has left.
+            if isListed, lane.failover.cell != nil, !dialled.contains(account) {
+                lastRoutes[account] = (route, clock.now)
+            }
             lane.nodes = route.nodes
             if lane.sponsors != route.sponsors { lane.sponsors = route.sponsors }
         }

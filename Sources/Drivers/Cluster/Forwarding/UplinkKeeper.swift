@@ -76,6 +76,8 @@ public final class UplinkKeeper {
     public var onHeldClaim: (EdgePresence) -> Void = { _ in }
     /// Called with accounts that a node at the other end of an uplink hosts now, and did not host before.
     public var onHosted: ([AccountID]) -> Void = { _ in }
+    /// Called with accounts that no dialled cell hosts any more. A tunnel may lead to them now.
+    package var onWithdrawn: ([AccountID]) -> Void = { _ in }
     /// Called with a node that has asked for a report.
     package var onReportRequest: (NodeIdentity) -> Void = { _ in }
     /// Called with each new session before it starts.
@@ -386,11 +388,13 @@ public final class UplinkKeeper {
         let scope = AccountScope(session.identity, trustDomain: trustDomain)
         let connected = Set(uplinks.compactMap { $0.session?.peer })
         let hosted = accounts.filter(scope.covers)
+        let former: [AccountID] = routes.accounts
         let added = routes.set(session.peer, at: endpoint, hosting: hosted, connected: connected)
         if cells.contains(where: { $0.identity == CellIdentity(of: session.peer) }) {
             routes.forgetPredecessors(of: session.peer)
         }
         if !added.isEmpty { onHosted(added) }
+        onWithdrawn(former.filter { !routes.contains($0) })
     }
 
     /// Dials again if the uplink uses former certificates, or if there is none after the pause.

@@ -40,6 +40,8 @@ public final class UplinkRoutes: RouteDirectory {
     /// The accounts that a node hosts, in order.
     public func accounts(of node: NodeIdentity) -> [AccountID] { hosts[node]?.accounts ?? [] }
 
+    func contains(_ account: AccountID) -> Bool { nodes[account] != nil }
+
     /// The cell that hosts an account, with its nodes.
     public func route(to account: AccountID) -> AccountRoute? {
         if let known = routes[account] { return known }
