@@ -141,15 +141,29 @@ extension HealthMonitor {
             guard former != nil || found != nil else { continue }
             let present: UInt64 = max(found?.count ?? 0, count.arrivals[entry.key] ?? 0)
             census.expected += present - (found?.count ?? 0)
-            if let former, former.count > present {
-                let lost: UInt64 = min(census.lost, former.count - present)
-                census.lost -= lost
-                if former.oldest <= entry.condition.keptAt ?? .zero { entry.condition.discard(lost, at: now) }
-            }
+            if let former { noteLoss(of: entry, from: former, to: present, in: census) }
             if let found { noteUnknownLetters(found, of: entry) }
             entry.condition.set(LetterTally(queue: arn, count: present, oldest: found?.oldest ?? now))
         }
-        census.lost = 0
+        census.lost = min(census.lost, count.lost)
+    }
+
+    /// A tally that exceeds the size of its queue is about to be cut to it, after which no count would find the difference.
+    func noteLosses(of entry: HealthEntry) {
+        for tally in entry.condition.letters {
+            guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }),
+                let census = health(of: entry.name.account).censuses[queue]
+            else { continue }
+            noteLoss(of: entry, from: tally, to: size(of: queue), in: census)
+        }
+    }
+
+    private func noteLoss(of entry: HealthEntry, from former: LetterTally, to present: UInt64, in census: LetterCensus)
+    {
+        guard former.count > present else { return }
+        let lost: UInt64 = min(census.lost, former.count - present)
+        census.lost -= lost
+        if former.oldest <= entry.condition.keptAt ?? .zero { entry.condition.discard(lost, at: now) }
     }
 
     /// A letter that the record does not know was kept just before a crash, or by an earlier release. If it is recent, its failure is

@@ -109,6 +109,7 @@ extension HealthMonitor: DeliveryObserver {
         guard state.accounts.contains(queue.account) else { return }
         let census: LetterCensus = census(of: queue)
         census.lost &+= lost
+        census.count?.lost &+= lost
         census.minimumRest = HealthPace.soon
         review(queue.account, within: HealthPace.soon)
     }

@@ -48,6 +48,7 @@ extension HealthMonitor {
     private func updateOwn(_ entry: HealthEntry) {
         let now: Timestamp = now
         entry.revisions = entry.revisions.filter { backlog(of: $0) > 0 }
+        noteLosses(of: entry)
         entry.condition = condition(of: entry)
         confirmHold(of: entry)
         if let obstacle = pollers[entry.name.rule]?.obstacle, isInUse(entry) {

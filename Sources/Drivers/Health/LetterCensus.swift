@@ -30,6 +30,8 @@ final class LetterCensus {
         private var bytes: Int = 0
         /// The letters that came during the pass, which may have missed them.
         var arrivals: [ResourceKey: UInt64] = [:]
+        /// The letters that were lost during the pass, which may have counted them.
+        var lost: UInt64 = 0
 
         subscript(key: ResourceKey) -> Found? { places[key].map { found[$0] } }
 

@@ -57,6 +57,23 @@ import Testing
         #expect(loud.text("inspect:ListSubscribers", "'bus':'central'", by: loud.owner).contains(counted))
     }
 
+    @Test(arguments: [false, true]) func evictedLettersCountAsDiscarded(isOffline: Bool) throws {
+        let scene = SubscriptionScene(.twoCells)
+        scene.limitOwner(toMegabytes: 1)
+        if isOffline {
+            scene.peers.crash(scene.cell(of: scene.subscriber))
+        } else {
+            scene.permitRole(scene.inbox + "x")
+        }
+        Publisher(scene).run(seconds: 150)
+        scene.peers.run(.seconds(120))
+        let evicted = scene.ownerRouter.targets.keptLetters.statistics.evicted
+        let health = try scene.call("inspect:ListTargetHealth", "", by: scene.owner).get()
+        let discarded = try #require(health?["targets"]?.array?.first?.object?["discarded"]?.integer)
+        // A count of the queue can miss a letter that arrives meanwhile.
+        #expect(evicted > 200 && (0...2).contains(Int(evicted) - discarded))
+    }
+
     @Test func aSubscriberNeverEvictsTheOwnersLargerLetters() {
         let scene = failing()[0]
         for _ in 0..<8 { scene.peers.put(String(repeating: "x", count: 30_000), by: scene.owner, on: 0) }
