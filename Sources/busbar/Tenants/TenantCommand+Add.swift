@@ -26,6 +26,8 @@ extension TenantCommand {
         var name: String?
         @Option(help: "The organization that the account is in, for aws:PrincipalOrgID.")
         var organization: String?
+        @Flag(help: "Let a removed account leave the organization whose guardrails bind it.")
+        var noOrganization: Bool = false
         @Option(parsing: .upToNextOption, help: "Its paths, for aws:PrincipalOrgPaths.")
         var organizationPath: [String] = []
         @Option(help: "A quota of each account, as NAME=NUMBER. Repeat it for several.")
@@ -56,6 +58,9 @@ extension TenantCommand {
             }
             guard organization != nil || organizationPath.isEmpty else {
                 throw ValidationError("--organization-path needs --organization.")
+            }
+            guard organization == nil || !noOrganization else {
+                throw ValidationError("--organization and --no-organization exclude each other.")
             }
             _ = try quotas()
         }
@@ -128,7 +133,9 @@ extension TenantCommand {
         private func create(_ tenants: [TenantFiles.NewTenant], _ files: TenantFiles, cell: String?) throws {
             let client: AdminClient? = try node.client(files)
             for account in tenants.map(\.account) {
-                guard try client?.ifAvailable(\.purgeStatus, account)?.isPending != true else {
+                let remains: PurgeView? = try client?.ifAvailable(\.purgeStatus, account)
+                try requireOrganization(of: account, with: remains)
+                guard remains?.isPending != true else {
                     throw AdminClient.Failure(
                         description:
                             "Account \(account) is being purged. `busbar tenant remove \(account) --purge` waits for the end. Nothing was changed."
@@ -159,6 +166,15 @@ extension TenantCommand {
                 TenantCommand.say("")
                 TenantCommand.say(warning)
             }
+        }
+
+        /// A removed account leaves the guardrails of its organization only on request.
+        func requireOrganization(of account: AccountID, with remains: PurgeView?) throws {
+            guard organization == nil, !noOrganization, let former = remains?.boundOrganization else { return }
+            let remedy: String = "Repeat the command with --organization \(former), or with --no-organization"
+            throw AdminClient.Failure(
+                description: FormerOrganization(id: former).refusal(toAdd: account, remedy: remedy)
+            )
         }
 
         /// Version 0.3.0 accepts any `--name`, so that form only warns.

@@ -42,7 +42,7 @@ extension TenantCommand.Add {
             $0.account = tenant.account.description
             $0.clientToken = token
             $0.name = tenant.name
-            $0.organization = organization
+            $0.organization = noOrganization ? "" : organization
             $0.organizationPaths = organizationPath.isEmpty ? nil : organizationPath
             $0.quotas = quotas.isEmpty ? nil : QuotaValues(quotas)
             $0.force = force ? true : nil

@@ -4,12 +4,14 @@ import json
 import subprocess
 from pathlib import Path
 
+import boto3
 import cluster as nodes
 import harness
 import pytest
 from guardrail_scene import NO_QUEUES, ORGANIZATION, is_bound, policy
 from harness import A, B
 from prerequisites import release
+from upgrade_scene import add_tenant
 
 
 def document(text):
@@ -37,6 +39,36 @@ def test_a_single_node_keeps_its_own(node):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("through", ["files", "admin API"])
+def test_a_removed_account_leaves_its_guardrails_only_on_request(workspace, through):
+    node = nodes.Node("hub", "hub-1", ["*"])
+    nodes.issue([node])
+    node.accounts = []
+    Path(node.directory, "data").mkdir()
+    node.extra["identities"] = {"file": f"{node.directory}/data/identities.json", "sealingKeyFile": f"{node.directory}/sealing"}
+    add_tenant(node, B)
+    node.start()
+    place = ["--config", node._write_configuration()] if through == "files" else ["--admin", node.admin_url]
+
+    def add(*options):
+        return workspace.run(nodes.BUSBAR, "tenant", "add", A, "--json", *options, *place)
+
+    def is_bound_after(added):
+        key = json.loads(added.succeeds().output)
+        session = boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+        bound = is_bound(session.client("sqs", endpoint_url=f"http://127.0.0.1:{node.ports['api']}"))
+        node.run("tenant", "remove", A, "--yes")
+        return bound
+
+    node.run("guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", ORGANIZATION)
+    assert is_bound_after(add("--organization", ORGANIZATION))
+    refused = add()
+    assert refused.status == 1 and f"the guardrails of its organization {ORGANIZATION} bind" in refused.errors
+    assert is_bound_after(add("--organization", ORGANIZATION))
+    assert not is_bound_after(add("--no-organization"))
+    assert not is_bound_after(add())
+
+
 def test_a_cell_with_an_outside_ca_waits_until_the_receiver_is_declared(cluster):
     west, east = cluster
     sqs, events = east.service("sqs"), east.service("events")

@@ -78,7 +78,8 @@ struct AccountEndpoints {
             isPending: purges.isPending(account),
             resources: .object(inventory.reduce(into: JSONObject()) { $0[$1.key] = .integer($1.value) }),
             obstacle: purges.obstacle(for: account),
-            fault: purges.faults[account]
+            fault: purges.faults[account],
+            boundOrganization: FormerOrganization(of: account, in: router)?.id
         )
     }
 }

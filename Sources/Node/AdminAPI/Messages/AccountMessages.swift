@@ -23,6 +23,8 @@ package struct PurgeView: AdminView {
     /// The number of each kind.
     package var resources: JSONValue
     package var obstacle, fault: String?
+    /// The organization through which guardrails bind the account, if it is removed.
+    package var boundOrganization: String?
 }
 
 package struct IdentitiesView: AdminView {

@@ -78,6 +78,7 @@ package struct AddTenantInput: AdminBody {
     /// With it, a repetition gets the secret again, so it is a secret too.
     package var clientToken: String
     package var name: String?
+    /// Empty for none, if a removed account is to leave its former one.
     package var organization: String?
     package var organizationPaths: [String]?
     package var quotas: QuotaValues?
@@ -94,6 +95,7 @@ package struct AddTenantInput: AdminBody {
         guard name.map(TenantChange.isName) != false else {
             throw AdminRefusal("a name is 1 to 64 letters, digits, '-' and '_'")
         }
+        let organization: String? = organization == "" ? nil : organization
         guard organization.map(TenantChange.isName) != false else {
             throw AdminRefusal("an organization looks like o-a1b2c3")
         }

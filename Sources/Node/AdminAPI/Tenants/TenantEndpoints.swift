@@ -161,6 +161,10 @@ extension TenantEndpoints {
         let account: AccountID = try Self.id(input.account)
         let addition: TenantChange.Addition = try input.addition()
         guard additions.count < Self.maximumWaiting else { throw Self.crowded }
+        if input.organization == nil, let former = FormerOrganization(of: account, in: router) {
+            let remedy: String = #"Give it an "organization", or "" for none"#
+            throw AdminRefusal(former.refusal(toAdd: account, remedy: remedy), status: 409)
+        }
         let respond: AddCompletion = Self.next(reply) { [self] (added: Added) in
             try send(added.outcome, lagging: added.lagging, reply)
         }
