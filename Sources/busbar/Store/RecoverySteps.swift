@@ -90,13 +90,14 @@ final class RecoverySteps: RecoveryStepPort {
     /// The installed configuration, which may name a certificate that is yet to be replaced.
     func node() throws -> NodeConfiguration { try installed().reading().configuration }
 
-    func restore(until time: Timestamp?) throws -> RestoredTimes {
+    func restore(until time: Timestamp?, homesElsewhere: [AccountID: String]) throws -> RestoredTimes {
         let node: NodeConfiguration = try node()
         let from: RestorePipeline.Source = try backup().map { .bucket($0) } ?? .directory(source.name, log: nil)
         var pipeline: RestorePipeline = RestorePipeline(from, into: layout.data, node: node)
         pipeline.config = config
         pipeline.kit = source.kit
         pipeline.until = time
+        pipeline.homesElsewhere = homesElsewhere
         let report: RestoreReport = try pipeline.run()
         // Only the caller may be able to read a directory's backup.
         if case .directory = source.place {

@@ -35,6 +35,8 @@ struct RestorePipeline {
     typealias Settling = (StandbyStore) throws -> [ConfigurationChange]
 
     var until: Timestamp?
+    /// See ``OffsiteRestore/homesElsewhere``.
+    var homesElsewhere: [AccountID: String] = [:]
     /// Whether the identity file and the key ring that the node's configuration names may change.
     var adaptsFiles: Bool = true
     /// Gets each consistent store before it is in place, and returns further rows.
@@ -100,6 +102,7 @@ struct RestorePipeline {
     }
 
     private func restore(_ restore: OffsiteRestore, from backup: OffsiteBackup) throws -> RestoreReport {
+        restore.homesElsewhere = homesElsewhere
         let past: OffsiteRestore.PastState? = try until.map(restore.restore(until:))
         let time: Timestamp = try (past?.point ?? restore.restoreLatest()).time
         let known: Timestamp = restore.accessTime ?? time

@@ -23,7 +23,8 @@ from group_recovery_scene import (
     second,
     tenants,
 )
-from harness import A, B, check, equal, part, until
+from guardrail_scene import policy
+from harness import A, B, check, equal, fails, part, until
 from installed_hosts import WORK
 from recovery_scene import output
 
@@ -36,8 +37,11 @@ def plan(printed):
 
 first.run(f"busbar init --address {first.place.host} --name {installed_group.NAME} --cells 2 --kit {WORK}/hub.kit --start")
 first.run(f"busbar backup enable {bucket.url} {options}")
-for account in (A, MOVED, C):
+for account in (A, MOVED):
     add(account, "hub")
+add(C, "hub", "--organization o-acme")
+(WORK / "guardrail.json").write_text(policy(Action="sqs:PurgeQueue"))
+first.run(f"busbar guardrail put no-purge {WORK}/guardrail.json --attach o-acme")
 await_uploads(first)
 second_of_moment = math.ceil(time.time())
 moment = datetime.datetime.fromtimestamp(second_of_moment, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -54,7 +58,7 @@ first.kill()
 
 part("the rehearsal and the recovery say so before anything changes")
 rehearsed = plan(second.run(recover(second, f"--until {moment} --rehearse"), 300))
-for text in (f"The later move of account {MOVED} to hub-b is undone", f"hub-b serves account {C} without", f"hub-b serves account {B} without"):
+for text in (f"The later move of account {MOVED} to hub-b is undone", f"hub-b suspends account {C}:", f"hub-b serves account {B} without"):
     check(any(text in line for line in rehearsed), text, rehearsed)
 status, _, asked = second.attempt(recover(second, f"--until {moment} --start"), 180)
 equal((status, plan(asked), [*(second.etc / "busbar").glob("hub*")]), (64, rehearsed, []))
@@ -67,12 +71,25 @@ equal(hosted(second, CELLS), {"hub": {A, MOVED}, "hub-b": {B, C}})
 equal([kept(second, account, "hub") for account in (A, MOVED)], [{"early"}] * 2)
 check(re.search(rf"{MOVED} .* hub +covered", grants := second.run("busbar tenant grants")), grants)
 
+part("the cell that lacks an account's data acknowledges none of its events")
+for account in (MOVED, C):
+    check(re.search(f"suspended here, because another cell has their data.*{account}", printed), printed)
+entry = {"EventBusName": "orders", "Source": "shop", "DetailType": "t", "Detail": "{}"}
+fails("AccessDeniedException", "is in cell hub", client("events", C, second, "hub-b").put_events, Entries=[entry])
+
 part("a later move is not undone by a repeated command")
 second.run(f"busbar account move {MOVED} --to hub-b")
+keep(second, MOVED, "hub-b", "after the second move")
 check("is back in" not in output(second, recover(second, f"--until {moment} --start")))
 equal(hosted(second, CELLS), {"hub": {A}, "hub-b": {B, C, MOVED}})
 
 part("the manual's steps serve the data of the other account")
 steps = re.search(r"^```sh\n(.*?)^```", pages.sections("docs/reference/recovery.md")["Accounts that have moved"], re.MULTILINE | re.DOTALL)[1]
-tenants.update(installed_group.tenants(second.run(f"{{\n{steps.replace('111122223333', C).rstrip()} --json\n}} | tail -n 1")))
+*preparation, addition = steps.replace("111122223333", C).splitlines()
+for line in preparation:
+    second.run(line)
+status, _, refusal = second.attempt(addition.replace("--organization o-acme", ""))
+check(status == 1 and "--organization o-acme" in refusal, refusal)
+tenants.update(installed_group.tenants(second.run(f"{addition} --json")))
 equal(kept(second, C, "hub"), {"early"})
+fails("AccessDenied", "guardrail no-purge", client("sqs", C, second, "hub").purge_queue, QueueUrl="kept")

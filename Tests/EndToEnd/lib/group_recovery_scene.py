@@ -40,8 +40,8 @@ def recover(host, more, kit="hub.kit"):
     return f"busbar recover {bucket.url} --kit {WORK}/{kit} --address {host.place.host} {options} {more}"
 
 
-def add(account, cell):
-    printed = first.run(f"busbar tenant add {account} --json --config /etc/busbar/{cell}.yaml")
+def add(account, cell, more=""):
+    printed = first.run(f"busbar tenant add {account} {more} --json --config /etc/busbar/{cell}.yaml")
     tenants.update(installed_group.tenants(printed))
     keep(first, account, cell, "early")
 

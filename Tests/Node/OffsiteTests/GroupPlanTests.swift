@@ -150,6 +150,8 @@ import Testing
         #expect(fates.unserved == ["hub": ["444444444444"]] && fates.empty == ["hub-b": ["555555555555"]])
         #expect(fates.plan.losses.count == 2 && fates.plan.outages.count == 1 && fates.plan.steps.count == 1)
         #expect(AccountFates(histories, canGrant: false).stranded.count == 2)
+        let homes = fates.homes(ofAccountsIn: "hub-b").map { "\($0.key) \($0.value)" }
+        #expect(homes.sorted() == ["222222222222 hub", "333333333333 hub"] && fates.homes(ofAccountsIn: "hub") == [:])
     }
 
     @Test func theLaterStateDecidesWhoHasAnAccount() {

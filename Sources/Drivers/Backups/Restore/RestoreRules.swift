@@ -86,7 +86,9 @@ package struct RestoreRules {
     }
 
     /// Changes an earlier store in one write. Returns what the operator should know about the difference.
-    package func carry(_ latest: State, into store: any OfflineStore) throws -> [String] {
+    package func carry(_ latest: State, into store: any OfflineStore, adding further: [any RestoreAmendment] = [])
+        throws -> [String]
+    {
         let merge: StateMerger = StateMerger(rules: self, latest: latest, earlier: try latestState(of: store))
         let changes: [ConfigurationChange] = try merge.changes()
         assert(
@@ -95,7 +97,7 @@ package struct RestoreRules {
         )
         var notes: [String] = try merge.notes(on: changes)
         var rows: RestoredRows = RestoredRows(merge, changes: changes)
-        for amendment in amendments { notes += try amendment.amend(&rows) }
+        for amendment in amendments + further { notes += try amendment.amend(&rows) }
         try store.overwrite(rows.changes)
         return notes
     }

@@ -10,6 +10,11 @@ package struct Suspension: Equatable, Sendable {
     /// By the wall clock.
     package let since: Timestamp
 
+    package init(reason: String, since: Timestamp) {
+        self.reason = reason
+        self.since = since
+    }
+
     /// A reason is one line of text that every wire protocol can carry.
     package static func isValid(reason: String) -> Bool {
         reason.utf8.count <= maximumReasonBytes && reason.utf8.contains { $0 != UInt8(ascii: " ") }

@@ -72,6 +72,26 @@ struct SuspensionRecord: ResourceRecord, Equatable {
     }
 }
 
+/// The row of a suspension, for a store that no node runs.
+extension Suspension {
+    package static let minimumLogFormat: UInt8 = SuspensionRecord.minimumLogFormat
+
+    package static func key(of account: AccountID) -> String {
+        ResourceKey(SuspensionRecord.kind, region: ResourceKey.global, account: account, name: "account").text
+    }
+
+    /// The account's record with this suspension; nil if the account is suspended already.
+    package func row(replacing former: JSONObject?) -> [UInt8]? {
+        assert(Self.isValid(reason: reason), "the row must be readable")
+        // An unreadable record counts as a suspension.
+        guard var record = former.map(SuspensionRecord.init) ?? SuspensionRecord(), record.current == nil else {
+            return nil
+        }
+        record.current = SuspensionRecord.Current(reason: reason, start: since)
+        return JSONValue.object(record.object).bytes
+    }
+}
+
 extension SuspensionRecord {
     init?(_ object: JSONObject) {
         guard let periods = object["earlier"]?.array, periods.count <= Self.maximumPeriods else { return nil }

@@ -54,7 +54,8 @@ extension OffsiteRestore {
         try drain(past, isResumable: false)
         // A promoted cell may have completed its first checkpoint in between.
         guard past.chain.point.incarnation <= latest.chain.point.incarnation else { return (past, []) }
-        return (past, try past.change { try rules.carry(access, into: $0) })
+        let absent: AccountsWithoutData = AccountsWithoutData(homes: homesElsewhere, time: past.chain.point.time)
+        return (past, try past.change { try rules.carry(access, into: $0, adding: [absent]) })
     }
 
     /// Whether the bucket can supply a later state than that of a chain. The data does not need it, so damage is a warning.

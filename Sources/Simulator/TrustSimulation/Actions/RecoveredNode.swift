@@ -56,6 +56,9 @@ struct RecoveredNode: GroupNode {
 
     func remove(_ account: String) throws { try change { $0.remove(Self.id(account)) } }
 
+    /// These cells suspend nobody.
+    func clearSuspension(of account: String) {}
+
     private func change(_ edit: (inout CellState) -> Void) throws {
         try user.tell(place.start()) { $0.change(edit, completion: $1) }
     }

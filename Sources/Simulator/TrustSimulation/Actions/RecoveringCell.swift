@@ -50,7 +50,8 @@ final class RecoveringCell: RecoveryStepPort {
 
     func listCells(of setup: RecoverySetup) { if !setup.cells.isEmpty { copy.files.listedCells = setup.cells } }
 
-    func restore(until time: Timestamp?) throws -> RestoredTimes {
+    /// These cells take no events, so they suspend nobody.
+    func restore(until time: Timestamp?, homesElsewhere: [AccountID: String]) throws -> RestoredTimes {
         let times: RestoredTimes = try copy.restore(from: source, until: time)
         until = time
         point = times.data
@@ -200,7 +201,7 @@ extension RecoveringCell: RecoveryMachine {
             }
         } else if until == nil, content() == .copy {
             // A promotion first catches up.
-            _ = try restore(until: nil)
+            _ = try restore(until: nil, homesElsewhere: [:])
         }
         return copy.marker() == nil ? nil : try promotion.run(in: repository, id: id)
     }

@@ -2,6 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Backups
 import EventModel
+import Foundation
 import NodeSettings
 import NodeSupport
 
@@ -69,5 +70,17 @@ struct RecoveredNode: GroupNode {
         try node.checkCanSubmit(files)
         try files.remove(id)
         try node.apply(files, [id], isHosted: false)
+    }
+
+    func clearSuspension(of account: String) throws {
+        let id: AccountID = try AccountID.argument(account)
+        var status: PurgeView = try client.call(\.purgeStatus, id)
+        guard status.resources.object?.members.map(\.key) == ["records of suspensions"] else { return }
+        status = try client.call(\.purge, .with { $0.account = account })
+        while status.isPending {
+            if let fault: String = status.fault { throw RecoveryFailure(fault) }
+            Thread.sleep(forTimeInterval: 0.25)
+            status = try client.call(\.purgeStatus, id)
+        }
     }
 }

@@ -7,6 +7,8 @@ final class RecoveryCourse {
     let steps: any RecoveryStepPort
     var setup: RecoverySetup
     var progress: RecoveryProgress
+    /// See ``AccountFates/homes(ofAccountsIn:)``.
+    var homesElsewhere: [AccountID: String] = [:]
     /// Nil until this run has restored.
     private(set) var acquaintances: Acquaintances?
 
@@ -39,7 +41,8 @@ final class RecoveryCourse {
     /// Returns the recovery point.
     @discardableResult
     func restore() throws -> Timestamp {
-        let times: RestoredTimes = try steps.restore(until: progress.request.until.flatMap { Timestamp(rfc3339: $0) })
+        let goal: Timestamp? = progress.request.until.flatMap { Timestamp(rfc3339: $0) }
+        let times: RestoredTimes = try steps.restore(until: goal, homesElsewhere: homesElsewhere)
         progress.backupTime = times.access.milliseconds
         try readStore()
         return times.data

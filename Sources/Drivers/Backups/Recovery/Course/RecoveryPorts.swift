@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 
 // The ports of `busbar recover`, which the command and the simulator implement (decision 75). Their methods block, and decide nothing.
@@ -52,8 +53,8 @@ package protocol RecoveryStepPort: AnyObject {
     func install(_ setup: RecoverySetup) throws
     /// Corrects the cells of the group in the installed files.
     func listCells(of setup: RecoverySetup) throws
-    /// A bucket's copy goes on where it has ended.
-    func restore(until time: Timestamp?) throws -> RestoredTimes
+    /// A bucket's copy goes on where it has ended. The accounts whose data another cell has are suspended.
+    func restore(until time: Timestamp?, homesElsewhere: [AccountID: String]) throws -> RestoredTimes
     func acquaintances() throws -> Acquaintances
     /// The IP address of a host; nil if it has none.
     func resolve(_ host: String) -> String?

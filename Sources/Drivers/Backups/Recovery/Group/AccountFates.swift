@@ -46,6 +46,15 @@ package struct AccountFates: Equatable, Sendable {
         }
     }
 
+    /// The accounts that a cell hosts without their data, and the cell that has that data.
+    package func homes(ofAccountsIn cell: String) -> [AccountID: String] {
+        var homes: [AccountID: String] = [:]
+        for move in returns + stranded where move.holder == cell {
+            if let account = AccountID(move.account) { homes[account] = move.home }
+        }
+        return homes
+    }
+
     var plan: ChangePlan {
         var plan: ChangePlan = ChangePlan()
         plan.steps = Self.byRoute(returns).map { moves in
@@ -53,7 +62,7 @@ package struct AccountFates: Equatable, Sendable {
                 + "serves the data of that time, with the latest keys"
         }
         plan.losses = Self.byRoute(stranded).map { moves in
-            "\(moves[0].holder) serves \(Self.naming(moves.map(\.account))) without data, because of a later move. "
+            "\(moves[0].holder) suspends \(Self.naming(moves.map(\.account))): after a later move, it has no data. "
                 + "\(moves[0].home) has the only copy of that time: do not purge it. To serve it, see \"Accounts that have "
                 + "moved\" in docs/reference/recovery.md"
         }

@@ -48,10 +48,13 @@ struct GroupAccounts {
         guard let issuer: any GroupNode = node(of: first), let home: any GroupNode = node(of: move.home),
             let holder: any GroupNode = node(of: move.holder)
         else { throw RecoveryFailure("\(first), \(move.home) and \(move.holder) must run on this machine") }
-        guard let identities: [UInt8] = try holder.identities(of: move.account) else { return }
+        guard let identities: [UInt8] = try holder.identities(of: move.account) else {
+            return try holder.clearSuspension(of: move.account)
+        }
         try issuer.grant(move.account, organization: organization, to: move.home)
         try home.take(identities, of: move.account)
         try holder.remove(move.account)
+        try holder.clearSuspension(of: move.account)
         console.say("Account \(move.account) is back in \(move.home), with its data of that time.")
     }
 

@@ -61,4 +61,6 @@ package protocol GroupNode {
     func take(_ identities: [UInt8], of account: String) throws
     /// Removes them. The data stays.
     func remove(_ account: String) throws
+    /// Deletes the record of a removed account's suspensions if it has nothing else, because that would keep it from moving here.
+    func clearSuspension(of account: String) throws
 }

@@ -132,6 +132,7 @@ package final class GroupRecovery<Host: RecoveryHost> {
     private func recover(_ run: CellRecovery) throws {
         guard let survey: BackupSurvey = surveys[run.backup.cell] else { preconditionFailure("the plan has each cell") }
         run.course.setup = try setup(of: run)
+        run.course.homesElsewhere = try fates().homes(ofAccountsIn: run.backup.cell)
         let left: String? = try run.run(survey, name: machineName(for: run))
         run.options.setsAside = false
         setup.remove(run.course.progress.retiredCells ?? [])
