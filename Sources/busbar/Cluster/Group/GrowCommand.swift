@@ -84,14 +84,15 @@ struct GrowCommand: AsyncParsableCommand {
         for member in try issuer.read(\.members).members {
             guard let token = try inviter.inviteIfLacking(member.name) else { continue }
             isComplete = false
-            print("\n\(GroupInviter.summary(of: token)) On \(member.host):")
+            print()
+            print("\(GroupInviter.summary(of: token)) On \(member.host):")
             print("  sudo busbar join \(try token.text()) --start")
         }
+        guard !isComplete else { return print("All machines are members of \(names.joined(separator: ", ")).") }
+        print()
         print(
-            isComplete
-                ? "All machines are members of \(names.joined(separator: ", "))."
-                : "\nJoin one machine at a time. For one that is down, `busbar cell invite NODE` prints a token later. "
-                    + "Then `busbar cluster balance --apply` moves accounts to the new cells."
+            "Join one machine at a time. For one that is down, `busbar cell invite NODE` prints a token later. "
+                + "Then `busbar cluster balance --apply` moves accounts to the new cells."
         )
     }
 }
