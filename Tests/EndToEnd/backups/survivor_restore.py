@@ -57,6 +57,8 @@ def expect_only_the_later_key():
     serve()
     sqs(later).list_queues()
     fails("UnrecognizedClientException", "", sqs(deleted).list_queues)
+    # Only then can the next promotion read the keys of this incarnation.
+    await_checkpoint()
     survivor.stop()
 
 

@@ -148,7 +148,8 @@ def restore(operator, step):
     for member in world.site(cell):
         member.wipe(ring)
     machine.run("restore", BACKUP)
-    machine.run("promote")
+    # If the bucket has the later change already, the plan names the keys that are removed next.
+    machine.run("promote", "--yes")
     if has_move:
         machine.run("tenant", "remove", ROVER, "--yes")
     else:
