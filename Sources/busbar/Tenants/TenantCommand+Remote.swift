@@ -14,6 +14,7 @@ extension TenantCommand.Add {
         let token: String = clientToken ?? RandomText.make(32, of: RandomText.secret)
         var isComplete: Bool = true
         for tenant in wanted {
+            try requireOrganization(of: tenant.account, with: client.ifAvailable(\.purgeStatus, tenant.account))
             let added: AddedTenantView
             do {
                 added = try client.callUntilDecided(\.addTenant, input(for: tenant, token: token))
@@ -42,7 +43,8 @@ extension TenantCommand.Add {
             $0.account = tenant.account.description
             $0.clientToken = token
             $0.name = tenant.name
-            $0.organization = noOrganization ? "" : organization
+            $0.organization = organization
+            $0.noOrganization = noOrganization ? true : nil
             $0.organizationPaths = organizationPath.isEmpty ? nil : organizationPath
             $0.quotas = quotas.isEmpty ? nil : QuotaValues(quotas)
             $0.force = force ? true : nil

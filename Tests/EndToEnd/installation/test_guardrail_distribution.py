@@ -2,6 +2,8 @@
 
 import json
 import subprocess
+import urllib.error
+import urllib.request
 from pathlib import Path
 
 import boto3
@@ -64,6 +66,11 @@ def test_a_removed_account_leaves_its_guardrails_only_on_request(workspace, thro
     assert is_bound_after(add("--organization", ORGANIZATION))
     refused = add()
     assert refused.status == 1 and f"the guardrails of its organization {ORGANIZATION} bind" in refused.errors
+    assert "or with --no-organization" in refused.errors
+    body = json.dumps({"account": A, "clientToken": "t" * 16}).encode()
+    with pytest.raises(urllib.error.HTTPError) as conflict:
+        urllib.request.urlopen(urllib.request.Request(f"{node.admin_url}/tenants", body, {"Content-Type": "application/json"}), timeout=60)
+    assert conflict.value.code == 409 and b"noOrganization" in conflict.value.read()
     assert is_bound_after(add("--organization", ORGANIZATION))
     assert not is_bound_after(add("--no-organization"))
     assert not is_bound_after(add())

@@ -111,6 +111,7 @@ import Testing
 
     @Test(arguments: [
         (#""name":"a b""#, "a name is"), (#""organization":"""#, "an organization looks"),
+        (#""organization":"o-1","noOrganization":true"#, "exclude each other"),
         (#""organizationPaths":["o-1/r-1/"]"#, "begin with its organization"),
         (#""organization":"o-1","organizationPaths":["o-2/r-1/"]"#, "begin with its organization"),
         (#""quotas":{"queue":1}"#, "did you mean 'queues'"), (#""quotas":{"queues":0}"#, "from 1 to"),

@@ -71,19 +71,20 @@ package struct QuotasInput: AdminBody {
 package struct AddTenantInput: AdminBody {
     package static let usage: String = usage(
         #"{"account": ACCOUNT, "clientToken": TEXT}, optionally with "name", "organization", "organizationPaths", "#
-            + #""quotas" and "force""#
+            + #""quotas", "force" and "noOrganization""#
     )
     package static let isClosed: Bool = true
     package var account: String
     /// With it, a repetition gets the secret again, so it is a secret too.
     package var clientToken: String
     package var name: String?
-    /// Empty for none, if a removed account is to leave its former one.
     package var organization: String?
     package var organizationPaths: [String]?
     package var quotas: QuotaValues?
     /// Adds the account although another cell is known to host it.
     package var force: Bool?
+    /// Lets a removed account leave the organization whose guardrails bind it.
+    package var noOrganization: Bool?
 
     func addition() throws -> TenantChange.Addition {
         func isWord(_ text: String, _ lengths: ClosedRange<Int>) -> Bool {
@@ -95,7 +96,9 @@ package struct AddTenantInput: AdminBody {
         guard name.map(TenantChange.isName) != false else {
             throw AdminRefusal("a name is 1 to 64 letters, digits, '-' and '_'")
         }
-        let organization: String? = organization == "" ? nil : organization
+        guard organization == nil || noOrganization != true else {
+            throw AdminRefusal("'organization' and 'noOrganization' exclude each other")
+        }
         guard organization.map(TenantChange.isName) != false else {
             throw AdminRefusal("an organization looks like o-a1b2c3")
         }
