@@ -77,8 +77,12 @@ struct RecoveredNode: GroupNode {
         var status: PurgeView = try client.call(\.purgeStatus, id)
         guard status.resources.object?.members.map(\.key) == ["records of suspensions"] else { return }
         status = try client.call(\.purge, .with { $0.account = account })
+        let deadline: ContinuousClock.Instant = .now + .seconds(120)
         while status.isPending {
             if let fault: String = status.fault { throw RecoveryFailure(fault) }
+            guard .now < deadline else {
+                throw RecoveryFailure("\(cell) has not deleted the suspension of \(account) yet. Run the command again")
+            }
             Thread.sleep(forTimeInterval: 0.25)
             status = try client.call(\.purgeStatus, id)
         }
