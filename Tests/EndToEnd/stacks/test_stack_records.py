@@ -148,7 +148,7 @@ def test_stacks_are_refused_until_the_last_member_is_upgraded():
     upgrade(last)
     tenant = Tenant(cell.await_whole())
     tenant.expect_intact(tenant.furnish())
-    until("no store has a format of version 0.3.0", lambda: min(map(store_format, cell.members)) >= 5)
+    until("the standbys have format 6, and the leader 5 or 6", lambda: sorted(map(store_format, cell.members)) in ([5, 6, 6], [6, 6, 6]))
 
 
 @pytest.mark.former_release

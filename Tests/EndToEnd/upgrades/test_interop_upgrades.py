@@ -70,7 +70,7 @@ def test_new_settings_are_refused_until_the_last_member_is_upgraded(broker):
         setting.update(tenant, setting.value)
     for setting in CREATED:
         setting.create(tenant, setting.value)
-    until("no store has a format of version 0.3.0", lambda: min(map(store_format, cell.members)) >= 5)
+    until("the standbys have format 6, and the leader 5 or 6", lambda: sorted(map(store_format, cell.members)) in ([5, 6, 6], [6, 6, 6]))
 
     leader.kill()
     tenant = Tenant(cell.await_active(), broker)

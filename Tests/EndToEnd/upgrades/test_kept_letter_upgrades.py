@@ -39,7 +39,7 @@ def test_undeliverable_events_wait_until_the_last_member_is_upgraded():
 
     upgrade(last)
     until("the events are kept", lambda: kept(cell.await_active()) == 5, 120)
-    until("no store has a format of version 0.3.0", lambda: min(map(store_format, cell.members)) >= 5)
+    until("the standbys have format 6, and the leader 5 or 6", lambda: sorted(map(store_format, cell.members)) in ([5, 6, 6], [6, 6, 6]))
     first.kill()
     leader = cell.await_active()
     leader.run("dlq", "redrive", queue_arn(A, "kept:bus/default"))
