@@ -170,11 +170,13 @@ extension TenantCommand {
 
         /// A removed account leaves the guardrails of its organization only on request.
         func requireOrganization(of account: AccountID, with remains: PurgeView?) throws {
-            guard organization == nil, !noOrganization, let former = remains?.boundOrganization else { return }
-            let remedy: String = "Repeat the command with --organization \(former), or with --no-organization"
-            throw AdminClient.Failure(
-                description: FormerOrganization(id: former).refusal(toAdd: account, remedy: remedy)
-            )
+            guard !noOrganization, let id = remains?.boundOrganization else { return }
+            let former: FormerOrganization = FormerOrganization(id: id, paths: remains?.boundPaths ?? [])
+            guard former.isOmitted(organization: organization, paths: organizationPath) else { return }
+            let paths: String =
+                former.paths.isEmpty ? "" : " --organization-path \(former.paths.joined(separator: " "))"
+            let remedy: String = "Repeat the command with --organization \(id)\(paths), or with --no-organization"
+            throw AdminClient.Failure(description: former.refusal(toAdd: account, remedy: remedy))
         }
 
         /// Version 0.3.0 accepts any `--name`, so that form only warns.

@@ -75,6 +75,16 @@ def test_a_removed_account_leaves_its_guardrails_only_on_request(workspace, thro
     assert not is_bound_after(add("--no-organization"))
     assert not is_bound_after(add())
 
+    path = f"{ORGANIZATION}/r-1/ou-1/"
+    whole = ["--organization", ORGANIZATION, "--organization-path", path]
+    node.run("guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", path)
+    assert is_bound_after(add(*whole))
+    node.kill()
+    node.start()
+    refused = add("--organization", ORGANIZATION)
+    assert refused.status == 1 and " ".join(whole) in refused.errors
+    assert is_bound_after(add(*whole))
+
 
 def test_a_cell_with_an_outside_ca_waits_until_the_receiver_is_declared(cluster):
     west, east = cluster

@@ -74,12 +74,14 @@ struct AccountEndpoints {
         try Self.requireServing(router)
         let purges = node.moves.purges
         let inventory = router.durableServices.inventory(of: account).sorted { $0.key < $1.key }
+        let former: FormerOrganization? = FormerOrganization(of: account, in: router)
         return PurgeView(
             isPending: purges.isPending(account),
             resources: .object(inventory.reduce(into: JSONObject()) { $0[$1.key] = .integer($1.value) }),
             obstacle: purges.obstacle(for: account),
             fault: purges.faults[account],
-            boundOrganization: FormerOrganization(of: account, in: router)?.id
+            boundOrganization: former?.id,
+            boundPaths: former?.paths
         )
     }
 }

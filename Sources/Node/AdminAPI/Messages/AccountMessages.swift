@@ -25,6 +25,8 @@ package struct PurgeView: AdminView {
     package var obstacle, fault: String?
     /// The organization through which guardrails bind the account, if it is removed.
     package var boundOrganization: String?
+    /// Its paths there, if a guardrail depends on them.
+    package var boundPaths: [String]?
 }
 
 package struct IdentitiesView: AdminView {

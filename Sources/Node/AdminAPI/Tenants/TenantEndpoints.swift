@@ -161,10 +161,11 @@ extension TenantEndpoints {
         let account: AccountID = try Self.id(input.account)
         let addition: TenantChange.Addition = try input.addition()
         guard additions.count < Self.maximumWaiting else { throw Self.crowded }
-        if input.organization == nil, input.noOrganization != true,
-            let former = FormerOrganization(of: account, in: router)
+        if input.noOrganization != true, let former = FormerOrganization(of: account, in: router),
+            former.isOmitted(organization: input.organization, paths: input.organizationPaths ?? [])
         {
-            let remedy: String = #"Give it an "organization", or set "noOrganization" to true"#
+            let paths: String = former.paths.isEmpty ? "" : #" with "organizationPaths""#
+            let remedy: String = #"Give it an "organization"\#(paths), or set "noOrganization" to true"#
             throw AdminRefusal(former.refusal(toAdd: account, remedy: remedy), status: 409)
         }
         let respond: AddCompletion = Self.next(reply) { [self] (added: Added) in
