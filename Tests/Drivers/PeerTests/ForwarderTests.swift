@@ -160,6 +160,20 @@ import Testing
         #expect(forwarder.cells.first?.trouble?.contains("gone") == true)
     }
 
+    @Test func aFailureIsReportedUntilItsAccountHasMoved() throws {
+        links.answer = { _ in .failure(PeerLinkError(.broken, "gone", mayHaveArrived: true)) }
+        let forwarder = forwarder()
+        send(1, by: forwarder) { _ in }
+        shard.advance(by: .seconds(1))
+        let former = directory.routes.removeValue(forKey: PeerScene.b)
+        #expect(forwarder.cells.map { $0.trouble != nil } == [true], "a cell that is down loses its routes too")
+        let other = try #require(NodeIdentity(uri: "spiffe://example.com/cell/c/node/n1"))
+        directory.routes[PeerScene.b] = AccountRoute(cell: CellIdentity(of: other), nodes: [])
+        #expect(forwarder.cells.map(\.trouble) == [nil])
+        directory.routes[PeerScene.b] = former
+        #expect(forwarder.cells.map { $0.trouble != nil } == [true])
+    }
+
     @Test func anOlderNodeIsSpokenToInItsVersion() {
         links.answer = { request in
             guard request.version == 1 else {

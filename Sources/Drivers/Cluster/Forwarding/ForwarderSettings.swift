@@ -167,7 +167,7 @@ public struct CellStatus: Sendable, Equatable {
     public var allowedRequests: Int
     /// Whether the cell has an open uplink to this node.
     public var hasUplink: Bool
-    /// The latest failure, until a request succeeds.
+    /// The latest failure, until a request succeeds or the accounts of the failed events have moved to other cells.
     public var trouble: String?
     /// Whether requests to the cell are compressed now, if its nodes support it.
     public var isCompressing: Bool = false

@@ -66,7 +66,7 @@ extension PeerForwarder {
         let since = lane.failover.failingSince ?? clock.now
         lane.failover.failingSince = since
         guard clock.now < since + Self.failoverPatience else { return false }
-        lane.trouble = failure.description
+        lane.failure = LaneFailure(failure, of: request.items)
         lane.failover.held.append(request)
         if lane.failover.held.count == 1 {
             _ = clock.schedule(after: Self.holdInterval, for: .node) { [weak self] in self?.sendHeld(lane) }

@@ -307,13 +307,13 @@ extension PeerForwarder {
     }
 
     private func settle(_ request: PeerRequest, _ failure: ForwardFailure) {
-        request.lane.trouble = failure.description
+        request.lane.failure = LaneFailure(failure, of: request.items)
         returnWaiting(behind: request, after: failure)
         for item in request.items { fail(item, failure, request) }
     }
 
     private func settle(_ request: PeerRequest, _ verdicts: [PeerVerdict], _ scope: AccountScope) {
-        request.lane.trouble = nil
+        request.lane.failure = nil
         request.lane.failover.failingSince = nil
         // Adjacent events usually have the same verdict, so they are counted together.
         var run: (kind: String, count: UInt64) = ("", 0)
@@ -325,7 +325,7 @@ extension PeerForwarder {
                     "The certificate of cell \(request.lane.cell) does not cover account \(item.account).",
                     mayHaveArrived: true
                 )
-                request.lane.trouble = failure.description
+                request.lane.failure = LaneFailure(failure, of: [item])
                 fail(item, failure, request)
                 continue
             }

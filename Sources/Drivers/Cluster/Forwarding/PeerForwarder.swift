@@ -68,7 +68,7 @@ public final class PeerForwarder {
         var isGathering = false
         /// Whether an event was added since the last search for idle lanes.
         var isTouched = true
-        var trouble: String?
+        var failure: LaneFailure?
         var failover: LaneFailover = LaneFailover()
 
         init(_ cell: CellIdentity, _ settings: ForwarderSettings, clock: any ClockPort) {
@@ -278,7 +278,7 @@ public final class PeerForwarder {
                 requests: lane.batcher.inFlight + lane.large.inFlight,
                 allowedRequests: lane.batcher.allowedInFlight,
                 hasUplink: uplinks.hasSession(of: lane.cell),
-                trouble: lane.trouble,
+                trouble: currentFailure(of: lane),
                 isCompressing: isCompressing(lane),
                 slowness: slowness(of: lane)
             )
