@@ -64,8 +64,15 @@ extension Operator {
         }
     }
 
-    /// `busbar cell invite` and `busbar join` for a machine that has missed a cell.
+    /// A new machine joins the first cell, and then one of the others.
+    func addMachine() throws {
+        try addMember(to: hub)
+        if let gap = generator.pick(gaps) { try close(gap) }
+    }
+
+    /// `busbar cell invite` and `busbar join` for a machine that has missed a cell. Until then, its files are outdated.
     func close(_ gap: Gap) throws {
+        try commandGroup(on: gap.machine)
         try addMember(to: gap.site, named: gap.machine.name)
         list(installation.group.map(\.name), on: gap.machine)
     }

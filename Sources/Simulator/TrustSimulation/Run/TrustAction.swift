@@ -65,7 +65,7 @@ extension Operator {
     private func prepareGroup(_ action: TrustAction) -> Work? {
         switch action {
         case .growGroup: return on([nextGroupCell].compactMap { $0 }, growGroup)
-        case .joinGroup: return on(gaps, close)
+        case .joinGroup: return on(gaps, close) ?? (furtherCells.isEmpty || hub.seats.count == 3 ? nil : addMachine)
         case .shrinkGroup: return on(furtherCells, shrinkGroup)
         case .commandGroup: return on(installation.group.flatMap(\.hosts), commandGroup)
         case .recoverGroup: return prepareGroupRecovery()

@@ -155,11 +155,14 @@ extension TrustAction {
     /// Actions that need others before them would be rare otherwise.
     fileprivate var weight: Int {
         switch self {
-        case .enrollEdgeAgain, .restoreDirectory, .recoverFromDirectory, .switchBack: 5
-        case .putGuardrail, .growGroup, .joinGroup, .recoverGroup: 6
-        case .shrinkGroup, .commandGroup, .changeRetention, .holdEvents: 3
-        case .removeGuardrail, .addCell, .addMember, .enableBackup, .recover, .recoverUntil, .switchSites: 3
+        case .restoreDirectory: 30
+        case .recoverFromDirectory, .switchBack: 10
+        case .putGuardrail, .removeGuardrail, .growGroup, .joinGroup, .shrinkGroup, .recoverGroup: 6
+        case .enrollEdgeAgain: 5
+        case .commandGroup, .changeRetention, .holdEvents: 3
+        case .addCell, .addMember, .enableBackup, .recover, .recoverUntil, .switchSites: 3
         case .backUpToDirectory, .removeMember, .moveTenant, .rehearse, .changeSetting, .labelEdge: 2
+        case .retireCell, .replaceKit: 2
         default: 1
         }
     }
