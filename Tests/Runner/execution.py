@@ -7,12 +7,12 @@ import subprocess
 import tempfile
 import threading
 import time
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import processes
-from results import Result, declared_tests, read_results
+from results import Report, Result, declared_tests, read_results
 from selection import filter_for, name_of
 
 PROGRESS_LINE: re.Pattern[str] = re.compile(r"[◇✔➜] |↳ (Testing Library Version|Target Platform)|$")
@@ -36,13 +36,15 @@ class Executor:
             subprocess.run(command, env=self.environment, stdout=subprocess.DEVNULL, timeout=600, check=True)
             return declared_tests(Path(file.name))
 
-    def run_batches(self, batches: list[list[str]], workers: int) -> list[Result]:
+    def run_batches(self, batches: list[list[str]], workers: int, report: Report) -> None:
+        """Reports each batch when it ends, so that an interruption loses only those that are still running."""
         with ThreadPoolExecutor(workers) as pool:
             try:
                 futures: list[Future[list[Result]]] = [
                     pool.submit(self.run, ["--no-parallel", "--quiet", "--filter", filter_for(batch)], batch) for batch in batches
                 ]
-                return [result for future in futures for result in future.result()]
+                for future in as_completed(futures):
+                    report.results += future.result()
             except BaseException:
                 self.interrupted.set()
                 raise

@@ -266,7 +266,7 @@ class Run:
                 self.fail("selection", f"the build has no tests of {', '.join(sorted(missing))}")
             tests = self.pending_swift_tests(matching([test for test in built if target_of(test) in wanted], options.filter, options.skip))
         with self.phase("Swift tests"):
-            self.report.results += executor.run_batches(batches_of(tests), CORES + 1)
+            executor.run_batches(batches_of(tests), CORES + 1, self.report)
 
     def prepare_scenarios(self, marker: str) -> list[str]:
         """Selects the scenarios, and installs the programs that they run."""

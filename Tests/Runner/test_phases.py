@@ -41,8 +41,8 @@ class PhaseTests(unittest.TestCase):
         self.enterContext(mock.patch.object(Pytest, "running", self.pass_scenarios))
         self.script("lint/bin/ruff", "")
 
-    def pass_batches(self, batches, workers):
-        return [Result(test, "passed") for batch in batches for test in batch]
+    def pass_batches(self, batches, workers, report):
+        report.results += [Result(test, "passed") for batch in batches for test in batch]
 
     @contextlib.contextmanager
     def pass_scenarios(self, scenarios, workers, report):

@@ -31,7 +31,9 @@ def passes(test):
 def execute(stream, ending="", timeout=600):
     script = f"import os, pathlib, signal, sys; pathlib.Path(sys.argv[-3]).write_text({stream!r}); {ending}"
     executor = Executor([sys.executable, "-c", script], dict(os.environ), timeout)
-    return executor.run_batches([[FIRST, SECOND]], 1)
+    report = Report()
+    executor.run_batches([[FIRST, SECOND]], 1, report)
+    return report.results
 
 
 class ExecutionTests(unittest.TestCase):
@@ -59,6 +61,18 @@ class ExecutionTests(unittest.TestCase):
             results = execute("", "signal.pause()", timeout=0.1)
         stacks.assert_called_once()
         self.assertEqual({(r.status, r.reason) for r in results}, {("failed", "not run: the process hung for 0.1 s")})
+
+    def test_an_interruption_keeps_the_batches_that_have_ended(self):
+        class InterruptedResults(list):
+            def __iadd__(self, results):
+                self.extend(results)
+                raise KeyboardInterrupt
+
+        script = f"import pathlib, signal, sys; 'first' in str(sys.argv) and signal.pause(); pathlib.Path(sys.argv[-3]).write_text({passes(SECOND)!r})"
+        report = Report(InterruptedResults())
+        with self.assertRaises(KeyboardInterrupt):
+            Executor([sys.executable, "-c", script], dict(os.environ), 600).run_batches([[FIRST], [SECOND]], 2, report)
+        self.assertEqual([(r.name, r.status) for r in report.results], [(selection.name_of(SECOND), "passed")])
 
     def test_a_skipped_suite_skips_its_tests(self):
         results = execute(event("testSkipped", "ATests.Suite", text='Suite Suite skipped: "needs root"'))
