@@ -50,6 +50,25 @@ import Trust
         #expect(report.figures["ordered events"] == 4 * report.settlings)
     }
 
+    /// By the clock of the original, the member has enrolled while the switch was waiting for it.
+    @Test func aSwitchRevokesAMemberThatHasEnrolledAfterItsStart() throws {
+        let installation = Installation(seed: 1)
+        defer { installation.end() }
+        let user = Operator(installation, faults: [])
+        try user.initialize()
+        try user.writeKit(of: user.hub, isReplacing: false)
+        try user.enableBackup(of: user.hub)
+        let first = user.hub.hosts[0]
+        first.machine.clockOffset = .seconds(20)
+        try user.addMember(to: user.hub)
+        first.machine.clockOffset = .zero
+        let member = user.hub.hosts[1].name
+        var isRevoked = false
+        installation.narrate = { isRevoked = isRevoked || $0.contains("revoked=hub/\(member)") }
+        try user.switchSites(user.hub)
+        #expect(isRevoked)
+    }
+
     /// A sequence that once found a fault of a driver. A seed's meaning changes with the drivers, so the trace must show the situation.
     struct KeptSequence: Sendable, CustomTestStringConvertible {
         let testDescription: String

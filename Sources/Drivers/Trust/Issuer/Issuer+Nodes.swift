@@ -66,7 +66,9 @@ extension Issuer {
     {
         let members: [String] = kept + [caller.node]
         let first: Int64 = members.map { registry.nodes["\(caller.cell)/\($0)"]?.enrolled ?? 0 }.min() ?? 0
-        let since: Int64 = max(time ?? .max, first)
+        // The issuing cell does not enroll its recovered node, but its lost nodes were all in the registry when it was loaded.
+        let start: Int64 = caller.cell == own.cell ? max(first, loaded.milliseconds) : first
+        let since: Int64 = max(time ?? .max, start)
         return registry.records(of: caller.cell).filter { record in
             let enrolled: Int64 = record.enrolled ?? 0
             let isLater: Bool = since <= enrolled && enrolled <= now.milliseconds

@@ -35,7 +35,7 @@ package final class Issuer {
     /// The cells whose retirement the maintenance is finishing.
     private var retiring: Set<String> = []
     /// See ``IssuancePolicy/loaded``.
-    private let loaded: Timestamp
+    let loaded: Timestamp
     private var isMerging: Bool = false
     /// When the list of each CA began after the last ``refresh(_:revoking:completion:)``. Machines may have it in their files.
     private var listStarts: [AuthorityKind: Timestamp] = [:]
