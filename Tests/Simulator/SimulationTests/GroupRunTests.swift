@@ -16,6 +16,55 @@ import Trust
         #expect(report.figures["growGroup"] == 2 && report.figures["shrinkGroup"] == 1)
     }
 
+    @Test(arguments: UInt64(1)...3) func aMachineJoinsANewCellLate(_ seed: UInt64) {
+        let report = run(seed, [.growGroup, .joinGroup])
+        #expect(report.violations == [])
+        #expect(report.figures["commands on outdated machines"] == 1)
+    }
+
+    @Test func aRecoveryFailsIfAStartedNodeHasStopped() throws {
+        let installation = Installation(seed: 1)
+        defer { installation.end() }
+        let user = Operator(installation, faults: [])
+        try user.initialize()
+        try user.growGroup(by: "hub-b")
+        var stopped: Host?
+        var failures: [String] = []
+        installation.narrate = { [unowned installation] line in
+            if stopped == nil, line.contains("Promoted cell hub-b") {
+                stopped = installation.site("hub")?.hosts[0]
+                stopped?.stop()
+            } else if line.contains("has failed: ") {
+                failures.append(line)
+                if stopped?.process == nil { stopped?.start() }
+            }
+        }
+        try user.prepareGroupRecovery()?()
+        #expect(failures.contains { $0.contains("the node of hub has stopped") }, "\(failures)")
+    }
+
+    @Test func aRemovedMemberStaysOutAlthoughItsInvitationCouldNotBeClosedAtOnce() throws {
+        let installation = Installation(seed: 1)
+        defer { installation.end() }
+        let user = Operator(installation, faults: [])
+        try user.initialize()
+        let first = user.hub.hosts[0]
+        var hasFailed = false
+        installation.narrate = { line in
+            if line.contains("join, until it votes") { first.isDiskFailing = true }
+            if line.contains("an invitation cannot be closed") { hasFailed = true }
+        }
+        try user.addMember(to: user.hub)
+        installation.run(for: .seconds(2))
+        #expect(hasFailed)
+        first.isDiskFailing = false
+        installation.run(for: .seconds(1))
+        user.hub.seats.removeAll { $0.host !== first }
+        first.restart()
+        installation.run(for: .seconds(10))
+        #expect(user.hub.leader != nil && user.hub.seats.count == 1)
+    }
+
     @Test(arguments: UInt64(1)...3) func otherCellsKnowTheEdges(_ seed: UInt64) {
         let report = run(seed, [.changeRetention, .growGroup, .addTenant, .holdEvents, .changeRetention])
         #expect(report.violations == [])

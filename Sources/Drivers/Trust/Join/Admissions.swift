@@ -155,12 +155,20 @@ package final class Admissions {
 
     private func close(_ node: String) {
         obstacles[node] = nil
-        let changes: [ConfigurationChange] = invitations.close(for: node)
-        guard !changes.isEmpty else { return }
+        guard !invitations.close(for: node).isEmpty else { return }
         ports.log.notice("an invited node was added to the cell", ["member": node])
-        store.keep(changes) { [log = ports.log] error in
-            if let error {
-                log.warning("an invitation cannot be closed; the next leader does it", ["error": "\(error)"])
+        storeClosure(for: node, isRetry: false)
+    }
+
+    /// A failed write is retried. Otherwise the next leader would add the node again, even after its removal.
+    private func storeClosure(for node: String, isRetry: Bool) {
+        let changes: [ConfigurationChange] = invitations.closed(for: node)
+        guard !isStopped, !changes.isEmpty else { return }
+        store.keep(changes) { [weak self] error in
+            guard let self, let error else { return }
+            if !isRetry { ports.log.warning("an invitation cannot be closed yet", ["error": "\(error)"]) }
+            _ = ports.clock.schedule(after: Self.interval, for: .node) { [weak self] in
+                self?.storeClosure(for: node, isRetry: true)
             }
         }
     }

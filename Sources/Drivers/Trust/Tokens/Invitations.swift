@@ -185,6 +185,11 @@ package struct Invitations: Sendable {
         return changes(of: ids)
     }
 
+    /// The rows of the invitations that ``close(for:)`` has closed, as they are now.
+    func closed(for node: String) -> [ConfigurationChange] {
+        changes(of: all.filter { $0.value.use?.node == node && $0.value.use?.isClosed == true }.keys.sorted())
+    }
+
     /// The nodes that have used a token, and are not added yet.
     package func pending(now: Timestamp) -> [(id: String, use: Invitation.Use)] {
         all.compactMap { id, invitation -> (id: String, use: Invitation.Use)? in

@@ -20,6 +20,18 @@ extension Operator {
         if machines.count == 3, mishaps.allows(.pause), generator.chance(0.5) {
             mishaps.switchOff(installation.machine(of: machines.removeLast()))
         }
+        try growGroup(by: name, on: machines)
+    }
+
+    /// One machine joins the new cell only after the others.
+    func growGroupWithLateJoin(by name: String) throws {
+        if hub.seats.count == 1 { try addMember(to: hub) }
+        try settle()
+        try growGroup(by: name, on: Array(hub.hosts.shuffled(using: &generator).dropLast()))
+        for gap in gaps where gap.site.name == name { try close(gap) }
+    }
+
+    private func growGroup(by name: String, on machines: [Host]) throws {
         try setGateway(hub, isGranted: true)
         try addCell(name, on: machines[0].name)
         guard let site = installation.site(name) else { preconditionFailure("the cell was just founded") }
@@ -64,13 +76,7 @@ extension Operator {
         }
     }
 
-    /// A new machine joins the first cell, and then one of the others.
-    func addMachine() throws {
-        try addMember(to: hub)
-        if let gap = generator.pick(gaps) { try close(gap) }
-    }
-
-    /// `busbar cell invite` and `busbar join` for a machine that has missed a cell. Until then, its files are outdated.
+    /// `busbar cell invite` and `busbar join` for a machine that has missed a cell, after another command there.
     func close(_ gap: Gap) throws {
         try commandGroup(on: gap.machine)
         try addMember(to: gap.site, named: gap.machine.name)

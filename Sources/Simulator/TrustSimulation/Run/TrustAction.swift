@@ -65,7 +65,9 @@ extension Operator {
     private func prepareGroup(_ action: TrustAction) -> Work? {
         switch action {
         case .growGroup: return on([nextGroupCell].compactMap { $0 }, growGroup)
-        case .joinGroup: return on(gaps, close) ?? (furtherCells.isEmpty || hub.seats.count == 3 ? nil : addMachine)
+        case .joinGroup:
+            guard gaps.isEmpty, !furtherCells.isEmpty else { return on(gaps, close) }
+            return on([nextGroupCell].compactMap { $0 }, growGroupWithLateJoin)
         case .shrinkGroup: return on(furtherCells, shrinkGroup)
         case .commandGroup: return on(installation.group.flatMap(\.hosts), commandGroup)
         case .recoverGroup: return prepareGroupRecovery()

@@ -156,9 +156,8 @@ extension TrustAction {
     fileprivate var weight: Int {
         switch self {
         case .restoreDirectory: 30
-        case .recoverFromDirectory, .switchBack: 10
+        case .enrollEdgeAgain, .recoverFromDirectory, .switchBack: 10
         case .putGuardrail, .removeGuardrail, .growGroup, .joinGroup, .shrinkGroup, .recoverGroup: 6
-        case .enrollEdgeAgain: 5
         case .commandGroup, .changeRetention, .holdEvents: 3
         case .addCell, .addMember, .enableBackup, .recover, .recoverUntil, .switchSites: 3
         case .backUpToDirectory, .removeMember, .moveTenant, .rehearse, .changeSetting, .labelEdge: 2

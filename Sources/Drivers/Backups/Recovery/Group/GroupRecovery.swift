@@ -188,6 +188,11 @@ package final class GroupRecovery<Host: RecoveryHost> {
             let run: CellRecovery? = runs.first { $0.backup.cell == node.cell }
             guard try node.isRunning() else {
                 guard run != nil else { continue }
+                guard !options.starts else {
+                    throw RecoveryFailure(
+                        "the node of \(node.cell) has stopped, so the accounts are not compared yet. Run this command again"
+                    )
+                }
                 return console.say(
                     "When the nodes serve, run this command again. It then gives each account to one cell."
                 )
