@@ -155,7 +155,7 @@ hub.run("busbar cell set-address 10.99.0.21 --restart")
 second.run("busbar cell set-address 10.99.0.25")
 equal((hub.certified(), second.certified()), (["10.99.0.21", NAME], ["10.99.0.25", NAME]))
 edge_is_connected()
-# It may still be trying the former addresses in turn, and would get the certificate for a later grant only after that.
+# Until then, it cannot get the certificate for a later grant.
 until("east asks for renewals at a new address", lambda: any(east.is_connected_to(f"10.99.0.{number}:7410") for number in (21, 25)), 60)
 
 part("the cell's names change on all members")
