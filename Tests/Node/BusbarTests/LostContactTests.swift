@@ -47,6 +47,24 @@ import Testing
         #expect(try scene.refusal(of: edge.leaf, isEdge: true) == nil)
     }
 
+    @Test func aNodeAsksAtTheHostsOfItsAddressBookBeforeFormerOnes() throws {
+        let scene = try IssuerScene()
+        try scene.join("west", "west-1")
+        scene.stop("west-1")
+        scene.stop("hub-1")
+        scene.listener.host = "moved"
+        scene.skip(.seconds(150))
+        var table = IncarnationTable()
+        table.hosts[scene.registrar.cell] = ["moved"]
+        try scene["west-1"].files.peers.use(table)
+        let former = try Certificate(scene["west-1"].peer)
+        scene.unreachable = []
+        scene.start("west-1")
+        scene.wait(1)
+        #expect(try Certificate(scene["west-1"].peer) != former)
+        #expect(scene.unreachable == [])
+    }
+
     @Test func aReferralNamesOnlyAFewNodesOfTheSendersCell() {
         func follow(_ entries: String) -> [PeerAddress] {
             var walk = MemberWalk([PeerAddress(endpoint: .init(host: "first", port: 1), uri: nil)])

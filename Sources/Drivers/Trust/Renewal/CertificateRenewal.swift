@@ -152,11 +152,14 @@ package final class CertificateRenewal {
         let announced: [NodeEndpoint]
     }
 
-    /// The members may have been replaced, or the cell promoted, since the configuration was written.
+    /// The members may have been replaced, or the cell promoted, since the configuration was written. The hosts at which the cell
+    /// was last seen come first, because each former address can cost a connect timeout.
     private func listeners(announced: [NodeEndpoint]) -> [PeerAddress] {
         let hosts: [String] = learnedHosts() + (ports.trust.incarnations.hosts[registrar.cell] ?? [])
-        var all: [NodeEndpoint] = [leader].compactMap { $0 } + announced + registrar.addresses
+        let recorded: [NodeEndpoint] = announced + registrar.addresses
+        var all: [NodeEndpoint] = [leader].compactMap { $0 } + recorded.filter { hosts.contains($0.host) }
         all += hosts.flatMap { host in registrar.addresses.map { NodeEndpoint(host: host, port: $0.port) } }
+        all += recorded
         // This node may not reach its own listener at the address that others use.
         if let own = credentials.authority?.listener {
             all.append(NodeEndpoint(host: ["0.0.0.0": "127.0.0.1", "::": "::1"][own.host] ?? own.host, port: own.port))

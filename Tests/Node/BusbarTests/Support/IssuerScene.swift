@@ -103,6 +103,8 @@ final class IssuerScene: PeerLinkPort {
     var members = ["first"]
     /// What the listener of a standby responds, by its host.
     var standbys: [String: MemberReferral] = [:]
+    /// The hosts that were dialed in vain, in order.
+    var unreachable: [String] = []
     /// How the next requests for a recovery fail.
     var recoveryFailures: [PeerLinkError] = []
     /// Whether the TLS handshake of a request fails.
@@ -366,6 +368,7 @@ final class IssuerScene: PeerLinkPort {
                 return completion(.failure(failure))
             }
             guard let plane, peer.endpoint.host == listener.host else {
+                unreachable.append(peer.endpoint.host)
                 return completion(.failure(PeerLinkError(.unreachable, "connection refused")))
             }
             if RenewalRequest(json: body).map(failsHandshake) == true {
