@@ -1,3 +1,4 @@
+import Rollouts
 import Simulation
 import Testing
 import Trust
@@ -86,6 +87,28 @@ import Trust
         let leader = try user.leader(of: user.hub)
         #expect(leader.plane.group.record?.names == ["hub", "hub-b"])
         #expect(leader.labels(ofEdge: user.edges[0].name)["site"] != nil)
+    }
+
+    @Test func aLabelIsPublishedAfterAFailedWrite() throws {
+        let installation = Installation(seed: 1)
+        defer { installation.end() }
+        let user = Operator(installation, faults: [])
+        try user.initialize()
+        try user.addEdge()
+        try user.settle()
+        try user.backUpToDirectory(user.hub)
+        let backup = try #require(user.directories["hub"])
+        let leader = try user.leader(of: user.hub)
+        let edge = user.edges[0].name
+        let change = FleetChange.edit(edge: edge, labels: ["site": "berlin"], variables: [:], isInvited: false)
+        leader.rollouts?.make(change) { [unowned user] _ in user.hub.hosts[0].isDiskFailing = true }
+        installation.run(for: .seconds(1))
+        #expect(leader.plane.group.publishingProblem != nil)
+        user.hub.hosts[0].isDiskFailing = false
+        try user.settle()
+        try user.restoreInPlace(user.hub, from: backup)
+        try user.settle()
+        #expect(try user.leader(of: user.hub).labels(ofEdge: edge) == ["site": "berlin"])
     }
 
     @Test func anEdgeAloneBringsItsLabelsBack() throws {

@@ -60,6 +60,10 @@ extension StateChecker {
         where hub.labels(ofEdge: edge)["site"] != value {
             return Breach(.group, "\(edge) has the labels \(hub.labels(ofEdge: edge)) instead of \(value)")
         }
+        // Equal statements say nothing while the issuing cell has not signed the latest one.
+        if let problem = hub.plane.group.publishingProblem {
+            return Breach(.group, "\(hub.site.name) has not published its statements: \(problem)")
+        }
         for leader in leaders
         where leader.site.role == .node && leader.plane.group.relay.digest != hub.plane.group.relay.digest {
             return Breach(.group, "\(leader.site.name) has other statements than \(hub.site.name)")
