@@ -35,6 +35,9 @@ let optimizedModules: Set<String> =
         "AccessPolicy", "Checksums", "EventModel", "EventPattern", "Membership", "MemoryPorts", "SansIO", "Schedules",
         "SigV4", "StorePorts",
     ]
+/// `BUSBAR_OPTIMIZED=1` also optimizes these layers, in which the long simulations spend their time.
+let optimizedLayers: Set<Layer> =
+    Context.environment["BUSBAR_OPTIMIZED"] == "1" ? [.cores, .drivers, .services, .apis, .simulator] : []
 let optimized: SwiftSetting = .unsafeFlags(
     ["-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"],
     .when(configuration: .debug)
@@ -53,7 +56,8 @@ func library(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]
         name: name,
         dependencies: dependencies,
         path: "Sources/\(layer.rawValue)/\(name)",
-        swiftSettings: optimizedModules.contains(name) ? strict + [optimized] : strict,
+        swiftSettings: optimizedModules.contains(name) || optimizedLayers.contains(layer)
+            ? strict + [optimized] : strict,
         linkerSettings: name == "Consensus" ? [raft] : nil
     )
 }
