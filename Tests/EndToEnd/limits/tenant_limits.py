@@ -141,7 +141,8 @@ def responses():
     for response in stalled:
         response.close()
     before = evictions()
-    with tenant.begin_http2(50, *call, Rule="unread") as connection, contextlib.suppress(ConnectionResetError):
+    # The node must get all requests in one read. It would refuse later ones, and counts each of those under the same limit.
+    with tenant.begin_http2(20, *call, Rule="unread") as connection, contextlib.suppress(ConnectionResetError):
         while connection.recv(1 << 16):
             pass
     equal(evictions(), before + 1)
@@ -154,7 +155,8 @@ def receivers():
     for _ in range(10):
         tenant.ok("sqs", "SendMessage", QueueUrl=url, MessageBody="x" * 1_000_000)
     crowd = [tenant.begin("sqs", "ReceiveMessage", QueueUrl=url, MaxNumberOfMessages=10, VisibilityTimeout=0) for _ in range(150)]
-    equal(len(json.load(crowd[0].getresponse())["Messages"]), 10)
+    # The earlier ones have been stalled for longer, so the node may have closed them.
+    equal(len(json.load(crowd[-1].getresponse())["Messages"]), 10)
     for connection in crowd:
         connection.close()
     equal(len(tenant.ok("sqs", "ReceiveMessage", QueueUrl=url)["Messages"]), 1)
