@@ -6,7 +6,9 @@ import SansIO
 public struct StoreMark: Equatable, Sendable {
     /// The newest format of changes that this version of the program reads. A new ``ChangeKind`` or kind of rows comes with a
     /// higher one.
-    public static let newestFormat: UInt8 = 10
+    public static let newestFormat: UInt8 = 11
+    /// The format that all members must read before rows are stored that version 0.5.0 would misread or drop.
+    public static let formatWithKeeping: UInt8 = 11
     /// The format that all members must read before subscribers have letters apart, or dead-letter queues. An earlier leader would
     /// not find those letters, and would send events to the queues after a withdrawal.
     public static let formatWithSubscriberLetters: UInt8 = 10

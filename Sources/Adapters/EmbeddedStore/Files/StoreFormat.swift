@@ -6,7 +6,7 @@ import StorePorts
 /// corruption (docs/internals/store-formats.md).
 enum StoreFormat {
     /// The newest format that this version writes.
-    static let current: Int = 6
+    static let current: Int = 7
     /// The contents of the file for that format.
     static let text: String = "\(prefix)\(current)\n"
     /// The contents for a new store. During a rolling upgrade, members of the earlier release must be able to install its checkpoints.
@@ -21,6 +21,7 @@ enum StoreFormat {
         let path = directory + "/format"
         let needed: Int =
             switch logFormat {
+            case StoreMark.formatWithKeeping...: 7
             case StoreMark.formatWithSubscriberLetters...: 6
             case StoreMark.formatWithKeptLetters...: 5
             case StoreMark.formatWithLogs...: 4
