@@ -35,7 +35,6 @@ extension NetworkAccess {
                 .compactMap { HTTPClientRequest(method: "GET", url: "https://\($0.location)") }.map { ChosenServer($0) }
             return endpoints.servers(of: account) + brokers.chosenServers(of: account) + providers
         }
-        router.durableServices.add(needs.feature)
         return [.brokers(brokers)] + needs.requirements
     }
 }

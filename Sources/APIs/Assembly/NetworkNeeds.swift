@@ -20,11 +20,6 @@ struct NetworkNeeds {
         ]
     }
 
-    /// Keeps such an account from a release without the setting.
-    var feature: FeatureRequirement {
-        FeatureRequirement(name: "networks") { !limits(of: $0).isEmpty || !grants(of: $0).isEmpty }
-    }
-
     private func grants(of account: AccountID) -> [String] {
         guard access.hasRules(for: account) else { return [] }
         let chosen: [ChosenServer] = servers(account)

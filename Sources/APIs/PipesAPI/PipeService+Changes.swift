@@ -147,7 +147,6 @@ extension PipeService {
         }
         if let identifier = request.keyIdentifier { pipe.keyIdentifier = identifier.isEmpty ? nil : identifier }
         pipe.parameters = JSONValue.object(parameters).text
-        pipe.hasQuotedPaths = InputPath.hasQuotedName(in: .object(parameters))
         guard let bound = pipe.boundKey else { return }
         if let fault = router.keys.fault(of: bound, .send, for: scope, by: user) { throw .pipeKey(fault) }
         guard let sealed = router.keys.sealField(pipe.parameters, of: key.pipeARN, under: bound) else {

@@ -144,9 +144,6 @@ package final class StackRecordService: APIService {
             return AWSError(AWSErrorKind("LeaseHeldException"), text)
         case .resource(.quotaExceeded):
             return AWSError(.limitExceeded, "An account can have \(StackRecord.perRegion) stacks in a region.")
-        case .resource(.store(let error)) where error.message == StoreError.upgradeRequired:
-            // As a server error, this would leave the client in doubt whether the record was written.
-            return AWSError(.unsupported, "A member of the cell runs a release without stacks. \(error.reason)")
         case .resource(let error): return AWSError(error)
         }
     }

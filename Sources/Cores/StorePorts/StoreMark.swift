@@ -9,19 +9,8 @@ public struct StoreMark: Equatable, Sendable {
     public static let newestFormat: UInt8 = 11
     /// The format that all members must read before rows are stored that version 0.5.0 would misread or drop.
     public static let formatWithKeeping: UInt8 = 11
-    /// The format that all members must read before subscribers have letters apart, or dead-letter queues. An earlier leader would
-    /// not find those letters, and would send events to the queues after a withdrawal.
-    public static let formatWithSubscriberLetters: UInt8 = 10
-    /// The format that all members must read before letters are kept. An earlier leader would move or purge an account without them.
-    public static let formatWithKeptLetters: UInt8 = 9
-    /// The format that all members must read before log groups are stored. An earlier leader would move an account without them.
-    public static let formatWithLogs: UInt8 = 8
-    /// The same for the targets of ordered rules, whose order an earlier leader would ignore.
-    public static let formatWithOrder: UInt8 = 8
-    /// The format that all members must read before values are encrypted or customer keys are stored.
-    public static let formatWithEncryption: UInt8 = 7
-    /// The format that all members must read before rows of IAM, event sources or edge enrollment are stored.
-    public static let formatWithIAM: UInt8 = 6
+    /// The format of version 0.5.0. Every member of a cell reads it, so changes up to it need no check.
+    public static let oldestMemberFormat: UInt8 = 10
     /// From this format on, changes refer to earlier ones, back to the latest mark. So whoever repeats the log begins at a mark.
     public static let formatWithReferences: UInt8 = 5
 

@@ -83,9 +83,6 @@ package struct SourceDefinition: Sendable {
 
     package var deliversServiceEvents: Bool { kind == .s3 || kind == .aws }
 
-    /// Whether it keeps headers or has a quoted name in a path, which version 0.3.0 cannot read.
-    package var hasLaterSettings: Bool { keptHeaders != nil || InputPath.hasQuotedName(in: .object(settings)) }
-
     /// Whether the sender takes the body of a success for an instruction. Slack does for the forms of modals and commands.
     package func needsEmptyResponse(to request: HTTPRequest) -> Bool {
         kind == .slack && !FormPayload.beginsLikeJSON(request.body)

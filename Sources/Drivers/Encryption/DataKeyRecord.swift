@@ -8,7 +8,6 @@ struct DataKeyRecord: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("data-key")
     static let restoration: Restoration = .followsCustomerKey
     static let pluralName: String = "data keys"
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithEncryption
 
     var resourceKind: KeyedResource.Kind
     var resourceName: String

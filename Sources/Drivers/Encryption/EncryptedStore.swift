@@ -129,8 +129,7 @@ package final class EncryptedStore {
     ) {
         attempt(completion) { () throws(StoreError) in
             let value = try encrypt(Array(phase.rawValue.utf8), at: .configuration(Self.stateKey))
-            var state = ConfigurationChange(key: Self.stateKey, value: value)
-            state.minimumFormat = StoreMark.formatWithEncryption
+            let state = ConfigurationChange(key: Self.stateKey, value: value)
             base.configure(rows + [state], completion: completion)
         }
     }

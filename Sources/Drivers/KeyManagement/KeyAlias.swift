@@ -8,7 +8,6 @@ package struct KeyAlias: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("kms-alias")
     package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "KMS aliases"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithEncryption
     package static let maximumPerKey: Int = 50
 
     package let keyID: String

@@ -89,8 +89,6 @@ extension ManagedKey: TaggedRecord {
     package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "KMS keys"
     package static let maximumTags: Int = 50
-    /// An earlier leader would ignore that a key is disabled.
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithEncryption
 
     package init?(_ object: JSONObject) {
         let versions = object["material"]?.array ?? []

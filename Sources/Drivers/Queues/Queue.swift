@@ -55,12 +55,7 @@ extension Queue {
     }
 
     /// The write of a queue that no client creates: a kept one, or one that moves to this cell.
-    var creation: ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: configuration)
-        if key.isKept { change.minimumFormat = StoreMark.formatWithKeptLetters }
-        if key.receiver != nil { change.minimumFormat = StoreMark.formatWithSubscriberLetters }
-        return change
-    }
+    var creation: ConfigurationChange { ConfigurationChange(key: key.configurationKey, value: configuration) }
 
     /// Reads a configuration entry; nil when ``configuration`` did not write it.
     init?(_ entry: ConfigurationEntry) {

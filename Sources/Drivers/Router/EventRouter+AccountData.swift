@@ -33,26 +33,14 @@ extension EventRouter {
         resourceStorage.isSuspended = { [catalog] in catalog.state.suspended.contains($0) }
         queues.lifetime = { [suspensions = context.suspensions] in suspensions.extending($0, of: $1) }
         let queueData: QueueData = QueueData(context)
-        let quotedPaths: FeatureRequirement = FeatureRequirement(name: "quoted-paths") { [context] account in
-            context.catalog.state.usesQuotedPaths(account)
-        }
-        let subscribers: FeatureRequirement = FeatureRequirement(name: "subscribed-targets") { [context] account in
-            context.catalog.state.hasSubscribers(account)
-        }
-        let subscriberLetters: FeatureRequirement = FeatureRequirement(name: "subscriber-letters") {
-            [context] account in
-            let state: CatalogState = context.catalog.state
-            return context.queues.keptQueues(of: account).contains { $0.key.receiver != nil && $0.size.count > 0 }
-                || state.index.revisions(of: account).contains { state.revision($0)?.target.hasSubscriberQueue == true }
-        }
         let services: [any DurableService] = [
             context.suspensions, context.accounts,
             keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             context.movedRetentions, context.formerTargets,
             DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
-            KeptLetterData(keptLetters, queueData), keptLetters.optOuts, context.deletedBuses.table, quotedPaths,
-            context.roleBindings.table, subscribers, subscriberLetters, keptLetters.missing.table,
+            KeptLetterData(keptLetters, queueData), keptLetters.optOuts, context.deletedBuses.table,
+            context.roleBindings.table, keptLetters.missing.table,
         ]
         for service in services { durableServices.add(service) }
     }

@@ -15,11 +15,6 @@ struct CatalogWrite {
         self.deltas = deltas
         changes = deltas.map { delta in
             var change = delta.change
-            if case .revision(_, let revision?) = delta { change.minimumFormat = revision.minimumLogFormat }
-            // A rule can have its ordering key before its first target.
-            if case .rule(_, _, let rule?) = delta, isQuoted(orderingKey: rule.orderBy) {
-                change.minimumFormat = StoreMark.formatWithKeptLetters
-            }
             if case .record(let record) = delta { change.minimumFormat = record.minimumLogFormat }
             return change
         }

@@ -68,10 +68,3 @@ extension Rule {
             || former.state == .disabled && state != .disabled
     }
 }
-
-extension CatalogState {
-    /// Whether a target of an account's rules has a role of another account.
-    package func hasSubscribers(_ account: AccountID) -> Bool {
-        index.revisions(of: account).contains { revision($0)?.target.subscription != nil }
-    }
-}

@@ -203,7 +203,7 @@ extension AccountMoves {
                     + "Delete it there with `busbar tenant remove \(account) --purge`"
             )
         }
-        for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) {
+        for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) where !Self.features.contains(name) {
             if case .failure(let fault) = services.service(name, reading: format) { return completion(fault.text) }
         }
         let figures = context.store.statistics
@@ -216,6 +216,13 @@ extension AccountMoves {
         guard let keeper else { return completion("the cell keeps no identities") }
         keeper.check(account, isLeaving: false, completion: completion)
     }
+
+    /// The features that version 0.5.0 names among the services of an offer. They have no data of their own.
+    private static let features: Set<String> = [
+        "api-destination-settings", "function-destinations", "log-group-keys", "mqtt-destination-settings",
+        "mqtt-source-settings", "networks", "original-cloudevents", "paused-endpoints", "quoted-paths",
+        "quoted-pipe-paths", "signed-webhooks", "subscribed-targets", "subscriber-letters", "webhook-source-settings",
+    ]
 
     /// Disk space beyond the size of the account.
     private static let spareBytes: UInt64 = 64 << 20

@@ -34,10 +34,7 @@ public struct FunctionCatalog {
         port = LocalFunctions(router.context, workers: workers)
         catalog.register(FunctionRecord.self)
         catalog.register(VersionRecord.self)
-        let destinations: FeatureRequirement = FeatureRequirement(name: "function-destinations") {
-            catalog.state.usesAsyncSettings($0)
-        }
-        router.durableServices.add(code.manifests, code, FunctionData(router, workers), destinations)
+        router.durableServices.add(code.manifests, code, FunctionData(router, workers))
         router.roleSources.append { catalog.state.functionRoles(of: $0) }
         router.registerPolicies { [unowned router] in Self.policies(in: router) }
         router.inboxes["lambda"] = FunctionInbox(resources: router.resources, queues: queues)

@@ -20,22 +20,10 @@ public final class OutboundTargets {
         }
         external = ExternalServices(http: http, dispatcher: router.targets)
         endpoints = Endpoints(router, http: http, digest: digest)
-        let (signing, pausing) = endpoints.requirements
-        router.durableServices.add(endpoints.connections, endpoints.destinations, signing, pausing)
-        router.durableServices.add(endpoints.settingsRequirement)
-        router.durableServices.add(Self.originalCloudEvents(router.context))
+        router.durableServices.add(endpoints.connections, endpoints.destinations)
         router.register(ServiceTarget.self, backend: external)
         router.register(PublishTarget.self, backend: external)
         router.register(EndpointTarget.self, backend: endpoints)
-    }
-
-    /// Keeps an account with a target for unchanged CloudEvents from moving to a release that would change them.
-    private static func originalCloudEvents(_ context: RouterContext) -> FeatureRequirement {
-        FeatureRequirement(name: "original-cloudevents") { account in
-            let state: CatalogState = context.catalog.state
-            return state.index.revisions(of: account).lazy.compactMap { state.revision($0) }
-                .contains { OriginalCloudEvents.areChosen(by: $0.target.definition) }
-        }
     }
 
     /// The external services. New endpoints apply from the next attempt of each delivery.

@@ -11,7 +11,6 @@ package struct Mapping: TaggedRecord {
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "event source mappings"
     package static let maximumTags: Int = 50
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     package static let batchSizes: ClosedRange<Int> = 1...10_000
     package static let windows: ClosedRange<Int> = 0...300
     package static let concurrencies: ClosedRange<Int> = 2...1_000

@@ -53,7 +53,6 @@ struct EventSource: Equatable {
 extension EventSource: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("event-source")
     static let restoration: Restoration = .goesBack
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     static let pluralName: String = "event sources"
 
     init?(_ object: JSONObject) {

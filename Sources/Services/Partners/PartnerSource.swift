@@ -78,7 +78,6 @@ struct PartnerSource {
 extension PartnerSource: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("partner-source")
     static let restoration: Restoration = .goesBack
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     static let pluralName: String = "partner event sources"
 
     init?(_ object: JSONObject) {

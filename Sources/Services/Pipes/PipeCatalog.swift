@@ -27,10 +27,7 @@ package final class PipeCatalog {
         table = ResourceTable(router.resourceStorage, quota: Pipe.maximumPerRegion)
         table.onChange = { [weak self] in self?.review($0) }
         table.onAccountChange = { [weak self] in self?.reviewInTurn($0) }
-        let quotedPaths: FeatureRequirement = FeatureRequirement(name: "quoted-pipe-paths") { [table] account in
-            table.keys(of: account).contains { table[$0]?.hasQuotedPaths == true }
-        }
-        router.durableServices.add(table, quotedPaths)
+        router.durableServices.add(table)
         router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }
         router.registerResolver { [weak self] in ResourceKey(pipe: $0).flatMap { self?.resolve($0).resource } }
     }

@@ -53,9 +53,7 @@ extension StackCatalog: DurableService {
         var bodies: [ConfigurationChange] = []
         for row in piece.rows {
             if let record = records.last, Self.isBody(row, after: record) {
-                var change: ConfigurationChange = ConfigurationChange(key: row.key, value: row.value)
-                change.minimumFormat = StackRecord.minimumLogFormat
-                bodies.append(change)
+                bodies.append(ConfigurationChange(key: row.key, value: row.value))
             } else if let record = converted(row, in: move) {
                 records.append(record)
             } else {

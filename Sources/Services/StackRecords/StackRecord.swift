@@ -9,8 +9,6 @@ package struct StackRecord: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("stack")
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "stacks"
-    /// Version 0.3.0 would move or purge an account without its stacks.
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
 
     package static let perRegion: Int = 1_000
     package static let maximumBodyBytes: Int = 2 << 20

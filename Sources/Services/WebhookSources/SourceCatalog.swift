@@ -46,10 +46,7 @@ package final class SourceCatalog {
         receipts = ReceiptStore(router.context, table)
         table.onChange = { [weak self] in self?.changed($0) }
         intake.receiveNotes { [weak receipts] in receipts?.take(note: $0, recovered: $1) }
-        let later: FeatureRequirement = FeatureRequirement(name: "webhook-source-settings") { [table] account in
-            table.keys(of: account).contains { table[$0]?.definition.hasLaterSettings == true }
-        }
-        router.durableServices.add(table, grants, receipts, later)
+        router.durableServices.add(table, grants, receipts)
     }
 
     package var receiptCounts: (kept: Int, evicted: UInt64) { (receipts.index.count, receipts.index.evicted) }

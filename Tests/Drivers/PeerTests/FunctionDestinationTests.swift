@@ -77,21 +77,4 @@ import Testing
         // The crashes may have lost the notes that the event is done, and a repetition then has the same ID.
         #expect([nil, id].contains(fail(on: 1)))
     }
-
-    @Test func settingsAreKeptFromEarlierReleases() throws {
-        deploy()
-        let cell = peers.cell(0)
-        let format = {
-            CatalogWrite([.function(function, cell.parts.functions.function(function))]).changes.map(\.minimumFormat)
-        }
-        let offered = {
-            var offer = MoveOffer(now: .zero, origin: 1, bytes: 0)
-            for service in cell.router.durableServices.all { service.addRequirements(of: scene.a, to: &offer) }
-            return offer.services["function-destinations"]
-        }
-        #expect(format() == [StoreMark.formatWithKeptLetters] && offered() == 1)
-        cell.parts.functions.changeDeployment(of: function, change: { $0.deployment.invokeConfigs = [:] }) { _ in }
-        peers.run(.seconds(1))
-        #expect(format() == [0] && offered() == nil)
-    }
 }

@@ -62,18 +62,14 @@ import Testing
         return try #require(findings)
     }
 
-    private var needsTheFeature: Bool {
-        scene.peers.cell(0).parts.moves.offer(for: scene.a).services["networks"] != nil
-    }
-
     @Test func theGrantsInUseMustBeThere() throws {
         let grant = rule("10.20.0.0/16", ports: "443")
         let gap = "`networks` does not grant 10.20.0.0/16 on port 443 to the account, as networks.r does"
         for other in [nil, rule(to: "o-other", "10.0.0.0/8"), rule("10.20.1.0/24"), rule("10.0.0.0/8", ports: "80")] {
-            #expect(try check(grant, other).gaps == [gap] && needsTheFeature)
+            #expect(try check(grant, other).gaps == [gap])
         }
         #expect(try check(grant, rule("10.0.0.0/8")) == MoveFindings())
-        #expect(try check(rule("10.20.0.0/16", ports: "1883"), nil) == MoveFindings() && !needsTheFeature)
+        #expect(try check(rule("10.20.0.0/16", ports: "1883"), nil) == MoveFindings())
         #expect(try check(rule(authorities: ["a"]), rule(authorities: ["b"])).gaps.joined().contains("the same CAs"))
         #expect(try check(rule(authorities: ["a"]), rule(authorities: ["b", "a"])) == MoveFindings())
     }
@@ -81,7 +77,7 @@ import Testing
     @Test func noMoveWidensALimit() throws {
         let limit = rule(ports: "443", hosts: ["*.example.com"])
         for other in [nil, rule(hosts: ["*.example.com"]), rule(ports: "443", hosts: ["*.com"])] {
-            #expect(try check(limit, other).obstacles.count == 1 && needsTheFeature)
+            #expect(try check(limit, other).obstacles.count == 1)
         }
         try scene.peers.cell(0).parts.moves.move(scene.a, to: "c1", force: true)
         scene.peers.run(.seconds(30))
@@ -93,6 +89,6 @@ import Testing
     }
 
     @Test func aLimitOfTheReceiverMustAllowTheHostsInUse() throws {
-        #expect(try check(nil, rule(hosts: [])).gaps.joined().contains("lack auth.example.com") && !needsTheFeature)
+        #expect(try check(nil, rule(hosts: [])).gaps.joined().contains("lack auth.example.com"))
     }
 }

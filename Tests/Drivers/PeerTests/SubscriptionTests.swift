@@ -316,17 +316,4 @@ import Testing
         move.peers.run(.seconds(60))
         #expect(scene.outcome() == "delivered")
     }
-
-    @Test func anEarlierReleaseGetsNeitherSide() throws {
-        let scene = SubscriptionScene(.oneCell)
-        let router = scene.router(of: scene.owner)
-        for (account, service) in [(scene.owner, "subscribed-targets"), (scene.subscriber, "role-binding")] {
-            var offer = MoveOffer(now: router.now, origin: 1, bytes: 0)
-            for one in router.durableServices.all { one.addRequirements(of: account, to: &offer) }
-            #expect(offer.services[service] != nil)
-        }
-        let revision = try #require(router.catalog.state.revisions.values.first { $0.target.subscription != nil })
-        #expect(revision.minimumLogFormat == StoreMark.formatWithKeptLetters)
-        #expect(RoleBinding.minimumLogFormat == StoreMark.formatWithKeptLetters)
-    }
 }

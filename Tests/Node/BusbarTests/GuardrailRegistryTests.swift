@@ -114,7 +114,6 @@ import Testing
         #expect(outcome { keeper.put(guardrail("more"), completion: $0) }.contains("at most 100"))
         #expect(outcome { keeper.put(guardrail("g1", "events:*"), completion: $0) } == "changed")
         #expect(keeper.book.guardrails.guardrails.count == GuardrailSet.maximumCount)
-        #expect(GuardrailBook.marker.minimumFormat == StoreMark.formatWithKeptLetters)
     }
 
     @Test func anAccountMovesOnlyToACellWithItsGuardrails() {

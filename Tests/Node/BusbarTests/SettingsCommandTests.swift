@@ -88,11 +88,6 @@ import Testing
         #expect(settings.state.settingsHistory.map(\.name) == ["maximumHops", "regions", "regions", "maximumHops"])
     }
 
-    @Test func anEarlierReleaseCannotOpenWhatACommandHasSet() throws {
-        let draft = try settings.editor.draft(.set(name: "maximumHops", value: 3), on: settings.state, by: "", at: now)
-        #expect(Set(settings.accepting(draft).unsaved.map(\.minimumFormat)) == [StoreMark.formatWithKeptLetters])
-    }
-
     @Test func afterARestoreTheBackupPrevailsOverAnOlderFile() throws {
         try start("offsite: {url: 'file:///mnt/a', standby: [dr]}\nendpoints: {allowedNetworks: [10.0.0.0/8]}")
         try FileManager.default.removeItem(atPath: marker)

@@ -95,27 +95,4 @@ import Testing
         source.broker.publish("shop/a*", "1")
         #expect(source.details().map { $0["topic"]?.string } == ["shop/a*"])
     }
-
-    @Test(arguments: [
-        ("Source", "'Settings':{'DetailType':'t'}", false), ("Source", "'Dialect':'nats'", true),
-        ("Source", "'Settings':{'TrimNul':false}", true), ("Source", "'Settings':{'MinimumSessionSeconds':1}", true),
-        ("Destination", "'PayloadFormat':'json','Dialect':'auto'", false), ("Destination", "'Dialect':'nats'", true),
-        ("Destination", "'PayloadFormat':'text'", true), ("Destination", "'Topic':'{levels:$.a}'", true),
-    ])
-    func onlyLaterSettingsAreKeptFromTheLastRelease(kind: String, fields: String, isLater: Bool) throws {
-        let source = try BrokerSourceScene()
-        try source.call("CreateDestination", "'Name':'s','Topic':'{$.a}',\(BrokerSourceScene.url)")
-        try source.call("Update\(kind)", "'Name':'s',\(fields)")
-        let (sources, destinations) = (source.scene.parts.brokerSources, source.scene.parts.brokerDestinations)
-        let formats =
-            sources.table.keys(of: RouterScene.a).compactMap { sources.table[$0]?.minimumLogFormat }
-            + destinations.table.keys(of: RouterScene.a).compactMap { destinations.table[$0]?.minimumLogFormat }
-        #expect(formats.max() == (isLater ? StoreMark.formatWithKeptLetters : StoreMark.formatWithLogs))
-        var offer = MoveOffer(now: .zero, origin: 0, bytes: 0)
-        for service in source.scene.router.durableServices.all {
-            service.addRequirements(of: RouterScene.a, to: &offer)
-        }
-        let required = offer.services.keys.filter { $0.hasSuffix("-settings") }
-        #expect(required == (isLater ? ["mqtt-\(kind.lowercased())-settings"] : []))
-    }
 }

@@ -57,7 +57,6 @@ import Testing
     func aQuotedNameStaysWhole(path: String, name: String) throws {
         let value = "{\(JSONValue.string(name).text):3}"
         #expect(try topic("s/{\(path)}/{levels:\(path)}/{$.a}", value) == "s/3/3/x")
-        #expect(try TopicTemplate("{\(path)}").hasLaterSyntax && !TopicTemplate("it's/{$.a}").hasLaterSyntax)
     }
 
     @Test(arguments: [

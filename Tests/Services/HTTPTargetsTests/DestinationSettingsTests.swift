@@ -132,15 +132,6 @@ import Testing
         #expect(bench.endpoints.destination(EndpointScene.destination)?.settings == DestinationSettings())
     }
 
-    @Test func onlyARowWithSettingsIsKeptFromEarlierReleases() {
-        for seconds in [10, nil] {
-            set { $0.timeoutSeconds = seconds }
-            let format = bench.endpoints.destination(EndpointScene.destination)?.minimumLogFormat
-            #expect(format == (seconds == nil ? 0 : StoreMark.formatWithKeptLetters))
-            #expect(bench.endpoints.settings(of: RouterScene.a).isEmpty == (seconds == nil))
-        }
-    }
-
     @Test(arguments: [
         ScriptedHTTPClient.Reply.failure(HTTPClientFailure(.nameNotFound, "no address")),
         .response(HTTPResponse(status: 408)),

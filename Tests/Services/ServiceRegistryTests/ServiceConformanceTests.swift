@@ -24,9 +24,10 @@ import Testing
         #expect(Set(ServiceFixture.all.keys).isSubset(of: Self.registered))
     }
 
-    @Test(arguments: registered, TestScale.isLong ? [true, false] : [true])
+    @Test(arguments: registered + ServiceFixture.variants.keys.sorted(), TestScale.isLong ? [true, false] : [true])
     func dataLastsUntilItIsPurged(service: String, isEncrypted: Bool) throws {
-        let fixture = try #require(ServiceFixture.all[service], "add a fixture for \(service) to ServiceFixture.all")
+        let found = ServiceFixture.all[service] ?? ServiceFixture.variants[service]
+        let fixture = try #require(found, "add a fixture for \(service) to ServiceFixture.all")
         try TestCluster.run { cluster in
             cluster.isEncrypted = isEncrypted
             let (mover, purged, bystander) = (cluster.accounts[0], cluster.accounts[1], cluster.accounts[2])

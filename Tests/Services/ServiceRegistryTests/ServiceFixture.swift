@@ -20,7 +20,6 @@ struct ServiceFixture: Sendable {
     /// By the name of the service.
     static let all: [String: ServiceFixture] = [
         "function-code": functionCode, "function-code-parts": functionCode,
-        "function-destinations": functionDestinations,
         "partner-registration": eventSources, "event-source": eventSources, "partner-source": eventSources,
         "kms-key": keys, "kms-alias": keys, "kms-lifecycle": keys, "data-key": keys, "key-pause": keyPauses,
         "iam-identity": iam, "iam-policy": iam, "iam-key": iam, "iam-provider": iam, "iam-placeholders": iam,
@@ -31,20 +30,30 @@ struct ServiceFixture: Sendable {
         "mqtt-destination": brokerDestinations, "mqtt-destination-connections": brokerDestinations,
         "remote-targets": remoteTargets, "pipe": pipes, "pollers": mappings, "event-source-mapping": mappings,
         "log-group": logs, "log-stream": logs, "log-events": logs, "log-policy": logs, "log-delivery": logs,
-        "log-group-keys": logs,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "mqtt-source": brokerSources, "mqtt-subscriptions": brokerSources,
-        "mqtt-source-settings": brokerSources, "mqtt-destination-settings": brokerDestinations,
-        "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections, "calls": calls,
-        "original-cloudevents": originalCloudEvents, "networks": destinations,
-        "paused-endpoints": pausedEndpoints, "kept-letters": keptLetters, "keep-opt-out": keepOptOuts,
-        "api-destination-settings": destinationSettings, "deleted-bus-policy": deletedBusPolicies,
+        "service-event-grants": serviceEventGrants, "calls": calls,
+        "kept-letters": keptLetters, "keep-opt-out": keepOptOuts,
+        "deleted-bus-policy": deletedBusPolicies,
         "edge-retentions": edgeRetentions, "former-targets": formerTargets,
-        "quoted-paths": quotedPaths, "quoted-pipe-paths": quotedPipePaths,
-        "webhook-source-settings": webhookSourceSettings,
-        "role-binding": roleBindings, "subscribed-targets": subscribedTargets, "suspension": suspensions,
-        "subscriber-letters": subscriberLetters, "missing-periods": missingPeriods,
+
+        "role-binding": roleBindings, "suspension": suspensions,
+        "missing-periods": missingPeriods,
         "stack": stacks, "account": accountRecords, "target-health": health,
+    ]
+
+    /// Data with special settings, in services that ``all`` has too.
+    static let variants: [String: ServiceFixture] = [
+        "function-destinations": functionDestinations,
+        "signed-webhooks": signingConnections,
+        "original-cloudevents": originalCloudEvents,
+        "paused-endpoints": pausedEndpoints,
+        "api-destination-settings": destinationSettings,
+        "quoted-paths": quotedPaths,
+        "quoted-pipe-paths": quotedPipePaths,
+        "webhook-source-settings": webhookSourceSettings,
+        "subscribed-targets": subscribedTargets,
+        "subscriber-letters": subscriberLetters,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000

@@ -23,15 +23,13 @@ import Webhooks
         #expect(source.post("{'id':2}").text.contains("accepted"))
     }
 
-    @Test(arguments: ["bearer", "shopify"]) func onlyAPausedSourceIsKeptFromEarlierReleases(kind: String) throws {
+    @Test(arguments: ["bearer", "shopify"]) func aPausedSourceIsStoredWithItsKind(kind: String) throws {
         let stored: JSONObject = [
             "uuid": "u", "name": "s", "bus": "b", "kind": .string(kind), "settings": .object([:]), "created": 1,
             "secret": "x",
         ]
         var source = try #require(WebhookSource(stored))
-        #expect(source.minimumLogFormat == StoreMark.formatWithIAM)
         source.isPaused = true
-        #expect(source.minimumLogFormat == StoreMark.formatWithLogs)
         #expect(source.object["kind"]?.string.flatMap(SourceDefinition.Kind.init) == nil)
         let read = try #require(WebhookSource(source.object))
         #expect(read.isPaused && read.definition.kind.rawValue == kind)

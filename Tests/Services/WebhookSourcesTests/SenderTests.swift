@@ -113,7 +113,6 @@ import Testing
             created: .zero,
             sealedSecret: "x"
         )
-        #expect(source.minimumLogFormat == StoreMark.formatWithKeptLetters)
         #expect(source.object["settings"]?.object?["KeepHeaders"] != nil)
     }
 

@@ -43,10 +43,7 @@ extension FleetPlan {
                 }
             default: ["stamp": .integer(stamp)]
             }
-        var change = ConfigurationChange(key: key, value: row.map { JSONValue.object($0).bytes })
-        // An earlier leader would deliver backlogs to edges that have not converged.
-        change.minimumFormat = StoreMark.formatWithLogs
-        return change
+        return ConfigurationChange(key: key, value: row.map { JSONValue.object($0).bytes })
     }
 
     private static func parts(of key: String) -> (kind: Substring, name: String) {

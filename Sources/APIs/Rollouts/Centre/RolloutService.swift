@@ -207,7 +207,7 @@ package final class RolloutService {
                 if case .failure(let error) = stored {
                     let text = "the change cannot be stored: \(error.message)"
                     // Only after a failure of the disk is it unknown whether the rows were written.
-                    if error.code == .failed, error.message != StoreError.upgradeRequired {
+                    if error.code == .failed {
                         unsure = (Set(made.rows.map(\.key)), made.plan.stamp)
                     }
                     problem = text

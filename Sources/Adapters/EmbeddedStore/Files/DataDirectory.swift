@@ -67,7 +67,8 @@ final class DataDirectory {
         defer { Glibc.close(file) }
         let format = StoreFormat.initialText
         let found = DirectoryLock.text(of: file) ?? ""
-        if found.isEmpty {
+        // An earlier format is overwritten in place, which changes one digit and works on a full disk.
+        if found.isEmpty || StoreFormat.isReadable(found) && StoreFormat.number(in: found) ?? 0 < StoreFormat.base {
             let count = format.utf8.count
             let written = format.utf8CString.withUnsafeBytes { pwrite(file, $0.baseAddress, count, 0) }
             guard written == count, fsync(file) == 0 else { throw fileError(errno, "cannot write \(name)") }

@@ -9,27 +9,20 @@ enum StoreFormat {
     static let current: Int = 7
     /// The contents of the file for that format.
     static let text: String = "\(prefix)\(current)\n"
-    /// The contents for a new store. During a rolling upgrade, members of the earlier release must be able to install its checkpoints.
-    static let initialText: String = "\(prefix)1\n"
+    /// The format that a store gets when it is created or opened. Members of version 0.5.0 can still install its checkpoints.
+    static let base: Int = 6
+    /// The contents for a new store.
+    static let initialText: String = "\(prefix)\(base)\n"
     private static let prefix: String = "busbar embedded store, format "
 
     static func isReadable(_ contents: String) -> Bool { (1...current).contains { contents == "\(prefix)\($0)\n" } }
 
     /// Durably raises the format of a store, if changes of `logFormat` need that. Call it before writing them.
     static func raise(in directory: String, for logFormat: UInt8) throws(StoreError) {
-        guard logFormat >= StoreMark.formatWithIAM else { return }
+        guard logFormat >= StoreMark.formatWithKeeping else { return }
         let path = directory + "/format"
-        let needed: Int =
-            switch logFormat {
-            case StoreMark.formatWithKeeping...: 7
-            case StoreMark.formatWithSubscriberLetters...: 6
-            case StoreMark.formatWithKeptLetters...: 5
-            case StoreMark.formatWithLogs...: 4
-            case StoreMark.formatWithEncryption...: 3
-            default: 2
-            }
-        guard SmallFile.text(at: path).flatMap(number) ?? 0 < needed else { return }
-        try SmallFile.write(Array("\(prefix)\(needed)\n".utf8), to: path)
+        guard SmallFile.text(at: path).flatMap(number) ?? 0 < current else { return }
+        try SmallFile.write(Array(text.utf8), to: path)
     }
 
     /// The number in the contents of a file; nil for any other text.

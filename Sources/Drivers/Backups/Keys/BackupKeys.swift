@@ -74,10 +74,5 @@ package struct BackupKeys: Equatable, Sendable {
         generations = found
     }
 
-    var change: ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: Self.row, value: encoded)
-        // An earlier version would go on with generation 0, which the replaced kits can read.
-        if generation > 0 { change.minimumFormat = StoreMark.formatWithKeptLetters }
-        return change
-    }
+    var change: ConfigurationChange { ConfigurationChange(key: Self.row, value: encoded) }
 }

@@ -39,12 +39,7 @@ package struct KitTable: JSONRecord, Equatable, Sendable {
 
     package init() {}
 
-    /// A leader of version 0.3.0 would go on with the backup key that the replaced kits have.
-    var change: ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: Self.row, value: jsonBytes)
-        if replacement != nil { change.minimumFormat = StoreMark.formatWithKeptLetters }
-        return change
-    }
+    var change: ConfigurationChange { ConfigurationChange(key: Self.row, value: jsonBytes) }
 
     package func has(_ id: String) -> Bool { kits.contains { $0.recipient.id == id } }
 

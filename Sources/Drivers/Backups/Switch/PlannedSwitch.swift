@@ -13,10 +13,7 @@ package struct PlannedSwitch: Equatable, Sendable {
 
     package var change: ConfigurationChange {
         let text: String = ObjectName.text([incarnation.epoch, incarnation.id, id])
-        var change: ConfigurationChange = ConfigurationChange(key: Self.row, value: Array(text.utf8))
-        // An earlier version would ignore the row after a failover, and serve beside the standby.
-        change.minimumFormat = StoreMark.formatWithKeptLetters
-        return change
+        return ConfigurationChange(key: Self.row, value: Array(text.utf8))
     }
 
     package static var removal: ConfigurationChange { ConfigurationChange(key: row, value: nil) }

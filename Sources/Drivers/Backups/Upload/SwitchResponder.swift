@@ -67,9 +67,6 @@ struct SwitchResponder: Sendable {
         context.log.notice("a standby asks for a planned switch, so the node stops serving")
         do {
             try ports.pause(row)
-        } catch let error as StoreError where error.message.contains(StoreError.upgradeRequired) {
-            context.log.warning("the planned switch is refused, and the node serves on", ["reason": error.message])
-            return try repository.put(row.message(.refused, now), error.message)
         } catch let error as StoreError where error.code == .closed {
             // The node is stopping anyway, and must not start anew.
             throw error

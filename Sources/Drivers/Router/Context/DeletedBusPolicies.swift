@@ -9,7 +9,6 @@ struct DeletedBusPolicy: TaggedRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("deleted-bus-policy")
     static let restoration: Restoration = .goesBack
     static let pluralName: String = "policies of deleted buses"
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
     static let maximumTags: Int = .max
     static let replacesResource: Bool = true
 
@@ -78,8 +77,6 @@ final class DeletedBusPolicies {
         } completion: { (result: Result<DeletedBusPolicy, ResourceError>) in
             switch result {
             case .success: completion(nil)
-            // Until all members are upgraded, the cell keeps no letters either.
-            case .failure(.store(let error)) where error.message == StoreError.upgradeRequired: completion(nil)
             case .failure(.store(let error)): completion(.store(error))
             case .failure(.tooLarge(let text)): completion(.tooLarge(text))
             case .failure(let error): completion(.store(StoreError(.failed, "the policy cannot be stored: \(error)")))

@@ -9,7 +9,6 @@ package struct RoleBinding: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("role-binding")
     package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "role bindings"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
 
     /// The canonical ARNs.
     package let rule: String

@@ -18,7 +18,6 @@ struct SuspensionRecord: ResourceRecord, Equatable {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("suspension")
     static let restoration: Restoration = .staysLatestUnlessPurged
     static let pluralName: String = "records of suspensions"
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
     /// An account cannot escape a suspension by filling its memory.
     static let replacesResource: Bool = true
     static let maximumPeriods: Int = 32
@@ -74,8 +73,6 @@ struct SuspensionRecord: ResourceRecord, Equatable {
 
 /// The row of a suspension, for a store that no node runs.
 extension Suspension {
-    package static let minimumLogFormat: UInt8 = SuspensionRecord.minimumLogFormat
-
     package static func key(of account: AccountID) -> String {
         ResourceKey(SuspensionRecord.kind, region: ResourceKey.global, account: account, name: "account").text
     }

@@ -7,7 +7,6 @@ struct KeepOptOut: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("keep-opt-out")
     static let restoration: Restoration = .goesBack
     static let pluralName: String = "opt-outs from kept letters"
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithKeptLetters
 
     init() {}
     init?(_ object: JSONObject) {}

@@ -62,11 +62,6 @@ package final class KeptLetters {
         guard changing[queue] == nil, context.queues.keptQueue(queue) != nil else {
             let isFirst: Bool = changing[queue] == nil
             changing[queue, default: []].append { [self] result in
-                // Letters must not wait for the end of a rolling upgrade.
-                if case .failure(let error) = result, error.message == StoreError.upgradeRequired, queue != queue.whole
-                {
-                    return keep(letters, in: queue.whole, ending: attempts, completion: completion)
-                }
                 guard case .success = result else { return completion(result) }
                 keep(letters, in: queue, ending: attempts, completion: completion)
             }

@@ -51,7 +51,6 @@ package struct MissingPeriods: ResourceRecord, Equatable {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("missing-periods")
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "records of discarded events"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithSubscriberLetters
     /// A full account must not hide its losses.
     package static let replacesResource: Bool = true
     private static let maximumPeriods: Int = 8

@@ -37,15 +37,8 @@ extension GroupBook: FactSet {
     private static let offerBytes: Int = 512 << 10
     private static let maximumOffers: Int = 256
 
-    /// A row that only a cell without members of release 0.4.0 stores.
-    static var marker: ConfigurationChange { row(prefix + "in-use", Array("{}".utf8)) }
-
-    private static func row(_ key: String, _ value: [UInt8]?) -> ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: key, value: value)
-        // As the leader, release 0.4.0 would change cells, machines and labels without their statements.
-        change.minimumFormat = StoreMark.formatWithSubscriberLetters
-        return change
-    }
+    /// A row without content. Storing it shows that the store takes changes, before anything is signed.
+    static var marker: ConfigurationChange { ConfigurationChange(key: prefix + "in-use", value: Array("{}".utf8)) }
 
     package init(in context: FactContext) { self.init() }
 
@@ -63,7 +56,7 @@ extension GroupBook: FactSet {
     package func changes(from stored: [Bucket]) -> [ConfigurationChange] {
         zip(buckets, stored).filter { $0 != $1 }.flatMap { present, former in
             present.values.filter { $0.version != former[$0.key]?.version }.sorted { $0.key < $1.key }
-        }.map { Self.row(Self.statementPrefix + $0.key, $0.jsonBytes) }
+        }.map { ConfigurationChange(key: Self.statementPrefix + $0.key, value: $0.jsonBytes) }
     }
 
     package mutating func enforce(in context: FactContext) { index() }

@@ -27,7 +27,7 @@ extension GroupKeeper: GroupRecorder {
     /// The most statements in one write, and the most labels that one round restores.
     private static let batchSize: Int = 256
 
-    /// Why the statements lack something that the registry has; nil if they do not, or wait only for an upgrade.
+    /// Why the statements lack something that the registry has; nil if they do not.
     package var publishingProblem: String? { publication.problem ?? publication.labelProblem }
 
     func isLeaving(_ cell: String) -> Bool { book.cells[cell]?.state == .leaving }
@@ -144,9 +144,8 @@ extension GroupKeeper: GroupRecorder {
     }
 
     private func endRound(_ error: (any Error)?) {
-        let awaitsUpgrade: Bool = (error as? StoreError)?.message == StoreError.upgradeRequired
         publication.isBusy = false
-        publication.problem = awaitsUpgrade ? nil : error.map { "\($0)" }
+        publication.problem = error.map { "\($0)" }
         let served: [() -> Void] = exchange(&publication.served, with: [])
         // After a failure, the next tick tries again.
         if publication.isOutdated && error == nil || !publication.waiters.isEmpty { publish() }

@@ -28,15 +28,8 @@ extension GuardrailBook: FactSet {
     private static let offerBytes: Int = 512 << 10
     private static let maximumOffers: Int = 256
 
-    /// A row that only a cell without members of release 0.3.0 stores.
-    static var marker: ConfigurationChange { row(prefix + "in-use", Array("{}".utf8)) }
-
-    private static func row(_ key: String, _ value: [UInt8]?) -> ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: key, value: value)
-        // As the leader, release 0.3.0 would enforce nothing.
-        change.minimumFormat = StoreMark.formatWithKeptLetters
-        return change
-    }
+    /// A row without content. Storing it shows that the store takes changes, before anything is signed.
+    static var marker: ConfigurationChange { ConfigurationChange(key: prefix + "in-use", value: Array("{}".utf8)) }
 
     package init(in context: FactContext) { self.init() }
 
@@ -55,7 +48,7 @@ extension GuardrailBook: FactSet {
 
     package func changes(from stored: [String: RegistryStatement.Version]) -> [ConfigurationChange] {
         Set(known.keys).union(stored.keys).filter { self[$0]?.version != stored[$0] }.sorted().map {
-            Self.row(Self.statementPrefix + $0, self[$0]?.jsonBytes)
+            ConfigurationChange(key: Self.statementPrefix + $0, value: self[$0]?.jsonBytes)
         }
     }
 

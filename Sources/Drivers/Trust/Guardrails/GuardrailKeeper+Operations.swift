@@ -121,8 +121,7 @@ extension GuardrailKeeper {
     /// `consequence` is that of a failure of the store.
     private static func refusal(_ error: any Error, _ consequence: String) -> TrustRefusal {
         guard let failure = error as? StoreError else { return TrustRefusal(of: error) }
-        let isFinal: Bool = failure.message == StoreError.upgradeRequired
-        return TrustRefusal("\(consequence): \(failure.message)", status: isFinal ? 409 : 503)
+        return TrustRefusal("\(consequence): \(failure.message)", status: 503)
     }
 
     private func awaitSpreading(checks: Int, completion: @escaping ([GuardrailLag]) -> Void) {

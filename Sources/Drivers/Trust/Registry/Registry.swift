@@ -154,21 +154,12 @@ package struct Registry: Sendable {
     }
 
     static func gatewayRow(_ cell: String, isGranted: Bool) -> ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(
-            key: gatewayPrefix + cell,
-            value: isGranted ? Array("{}".utf8) : nil
-        )
-        // As the leader, release 0.3.0 would renew the certificates without the name.
-        if isGranted { change.minimumFormat = StoreMark.formatWithKeptLetters }
-        return change
+        ConfigurationChange(key: gatewayPrefix + cell, value: isGranted ? Array("{}".utf8) : nil)
     }
 
     mutating func set(_ holder: RecoveryHolder?, as id: String) -> ConfigurationChange {
         credentials[id] = holder
-        var change: ConfigurationChange = ConfigurationChange(key: Self.credentialPrefix + id, value: holder?.jsonBytes)
-        // As the leader, release 0.3.0 would revoke an edge without its credentials.
-        if holder != nil { change.minimumFormat = StoreMark.formatWithKeptLetters }
-        return change
+        return ConfigurationChange(key: Self.credentialPrefix + id, value: holder?.jsonBytes)
     }
 
     private mutating func put(_ record: Enrollee) {

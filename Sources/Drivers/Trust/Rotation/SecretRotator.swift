@@ -170,12 +170,10 @@ package final class SecretRotator {
             next.members = members
             // With the time, a cell that was restored from a backup repeats no version.
             next.version = max(max(given, changed.version) + 1, clock.wall.milliseconds)
-            var change: ConfigurationChange = ConfigurationChange(key: Self.row, value: Array("\(next.version)".utf8))
-            change.minimumFormat = StoreMark.formatWithKeptLetters
+            let change: ConfigurationChange = ConfigurationChange(key: Self.row, value: Array("\(next.version)".utf8))
             store.configure([change]) { [self, next] result in
                 if case .failure(let error) = result {
-                    let isLasting: Bool = error.message == StoreError.upgradeRequired
-                    return completion(RotationRefusal(error.message, isTemporary: !isLasting))
+                    return completion(RotationRefusal(error.message, isTemporary: true))
                 }
                 guard !isStopped, keeper.held.version == changed.version else { return fail("the cell has changed") }
                 keeper.store(next) { report in

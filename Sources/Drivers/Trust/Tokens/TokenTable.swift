@@ -70,10 +70,7 @@ package struct TokenTable: Sendable {
             node: token.edge?.name
         )
         invitation.accounts = token.edge?.accounts
-        var changes: [ConfigurationChange] = try invitations.add(invitation, id: token.id, kind: .edge, now: now)
-        // An earlier release would accept revoked edges.
-        for index in changes.indices { changes[index].minimumFormat = StoreMark.formatWithIAM }
-        return changes
+        return try invitations.add(invitation, id: token.id, kind: .edge, now: now)
     }
 
     /// Makes a token for a cell's leader. It replaces the earlier ones for that node, which could otherwise displace the member.
@@ -122,9 +119,7 @@ package struct TokenTable: Sendable {
             node: name
         )
         invitation.hosts = order.hosts + [order.address].compactMap { $0 }
-        var changes: [ConfigurationChange] = try invitations.add(invitation, id: token.id, kind: .node, now: issuer.now)
-        // As the leader, release 0.3.0 would redeem the token without the grant.
-        if order.isGateway == true { changes[changes.count - 1].minimumFormat = StoreMark.formatWithKeptLetters }
+        let changes: [ConfigurationChange] = try invitations.add(invitation, id: token.id, kind: .node, now: issuer.now)
         return Made(token: text, changes: changes + invitations.cancel(replaced))
     }
 

@@ -17,7 +17,7 @@ extension MemberProblem {
 extension CellView {
     /// The members that are known to run version 0.3.0 or an earlier one.
     package var outdatedMembers: [String] {
-        members.filter { $0.format ?? .max < Int(StoreMark.formatWithKeptLetters) }.map(\.name)
+        members.filter { $0.format ?? .max < Int(StoreMark.oldestMemberFormat) }.map(\.name)
     }
 }
 

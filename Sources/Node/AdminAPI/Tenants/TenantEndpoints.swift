@@ -356,7 +356,7 @@ extension TenantEndpoints {
 
 extension SuspensionFault {
     fileprivate var isTemporary: Bool {
-        if case .store(let text) = self { text != StoreError.upgradeRequired } else { false }
+        if case .store = self { true } else { false }
     }
 }
 

@@ -96,7 +96,7 @@ extension MemberState {
             covers: local.coverage
         )
         context.hasEarlierMember = board.status.members.contains { member in
-            member.member.id != id && member.format.map { $0 < StoreMark.formatWithKeptLetters } == true
+            member.member.id != id && member.format.map { $0 < StoreMark.oldestMemberFormat } == true
         }
         return StateMerge(submission, into: state, context)
     }

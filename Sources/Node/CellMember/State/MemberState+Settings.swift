@@ -28,7 +28,7 @@ extension MemberState {
         SharedOffsite.requireLocation(in: &draft.state)
         if draft.state.revision != former.revision {
             do {
-                try leader.commit(draft.state, after: former, isOfCommand: true)
+                try leader.commit(draft.state, after: former)
             } catch let error as StoreError where error.message == StoreError.upgradeRequired {
                 throw AdminRefusal(upgradeAdvice, status: 409)
             }
@@ -46,7 +46,7 @@ extension MemberState {
 
     private var upgradeAdvice: String {
         let behind: [String] = board.status.members
-            .filter { $0.member.id != id && $0.format ?? 0 < StoreMark.formatWithKeptLetters }.map(\.member.name)
+            .filter { $0.member.id != id && $0.format ?? 0 < StoreMark.oldestMemberFormat }.map(\.member.name)
         let who: String = behind.isEmpty ? "all members" : behind.joined(separator: ", ")
         return "upgrade \(who) first, because an earlier release would undo this; until then, edit a file and reload"
     }

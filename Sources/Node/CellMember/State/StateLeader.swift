@@ -41,9 +41,8 @@ final class StateLeader {
     }
 
     /// Returns when a quorum has the next state.
-    func commit(_ next: CellState, after former: CellState, isOfCommand: Bool = false) throws {
-        let changed = try former.rowChanges(to: next)
-        let rows = isOfCommand ? changed.requiringHeldSettings : changed
+    func commit(_ next: CellState, after former: CellState) throws {
+        let rows = try former.rowChanges(to: next)
         let stored = node.eventLoop.makePromise(of: Void.self)
         node.eventLoop.execute { [core = node.core] in
             core.value.store.configure(rows) { stored.completeWith($0.mapError { $0 }) }

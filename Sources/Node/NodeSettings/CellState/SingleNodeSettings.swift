@@ -134,10 +134,7 @@ package struct SingleNodeSettings: Sendable {
     }
 
     /// What the store lacks.
-    package var unsaved: [ConfigurationChange] {
-        let rows: [ConfigurationChange] = stored.rowChanges(to: state, keys: Self.keys)
-        return state.ledger.held.isEmpty ? rows : rows.requiringHeldSettings
-    }
+    package var unsaved: [ConfigurationChange] { stored.rowChanges(to: state, keys: Self.keys) }
 
     /// Call it when the store has ``unsaved``.
     package mutating func noteSaved() throws {

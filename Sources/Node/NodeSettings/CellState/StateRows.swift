@@ -71,17 +71,6 @@ extension CellState {
     }
 }
 
-extension [ConfigurationChange] {
-    /// The same changes for what a command has set, which version 0.3.0 would ignore or undo.
-    package var requiringHeldSettings: [ConfigurationChange] {
-        map { change in
-            var change: ConfigurationChange = change
-            change.minimumFormat = StoreMark.formatWithKeptLetters
-            return change
-        }
-    }
-}
-
 extension StandbyStore {
     /// Reads the rows of the cell state.
     package func stateRows() throws(StoreError) -> [ConfigurationEntry] {

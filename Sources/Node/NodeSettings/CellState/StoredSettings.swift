@@ -74,7 +74,7 @@ package struct StoredSettings: Sendable {
         } else if present?.endpoint != bucket.endpoint {
             next.setBucketAccess(nil, by: author, at: now)
         }
-        return state.rowChanges(to: next, keys: state.entries.keysDiffering(from: next.entries)).requiringHeldSettings
+        return state.rowChanges(to: next, keys: state.entries.keysDiffering(from: next.entries))
     }
 
     private var held: CellState {

@@ -15,20 +15,13 @@ package struct BrokerDestination {
     package var isPaused: Bool = false
     /// When the last pause ended.
     var resumed: Timestamp?
-
-    /// Whether version 0.3.0 would ignore a setting, or could not read the topic.
-    var hasLaterSettings: Bool { payloadFormat != .json || access.dialect != .auto || topic.hasLaterSyntax }
 }
 
 extension BrokerDestination: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("mqtt-destination")
     package static let restoration: Restoration = .goesBackWithSecrets(title: "MQTT destinations")
     package static let pluralName: String = "MQTT destinations"
-    /// An earlier leader would fail its deliveries, and move the account without it.
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let sealedFields: [String] = BrokerAccess.sealedFields
-
-    package var minimumLogFormat: UInt8 { hasLaterSettings ? StoreMark.formatWithKeptLetters : Self.minimumLogFormat }
 
     package init?(_ object: JSONObject) {
         guard let access = BrokerAccess(stored: object), let text = object["topic"]?.string,

@@ -49,10 +49,7 @@ package final class DestinationCatalog {
         table.onChange = { [weak self] in self?.changed($0) }
         table.onAccountChange = table.onChange
         links.track(table, access: \.access)
-        let settings: FeatureRequirement = FeatureRequirement(name: "mqtt-destination-settings") { [table] account in
-            table.keys(of: account).contains { table[$0]?.hasLaterSettings == true }
-        }
-        router.durableServices.add(table, self, settings)
+        router.durableServices.add(table, self)
         router.register(BrokerTarget.self, backend: self)
     }
 

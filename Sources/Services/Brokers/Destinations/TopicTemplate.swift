@@ -42,8 +42,6 @@ package struct TopicTemplate {
     private static let levelsHint: String = "Only {levels:PATH} may have several levels"
 
     package let text: String
-    /// Whether it has several levels in a value or a quoted name in a path, which version 0.3.0 cannot read.
-    private(set) var hasLaterSyntax: Bool = false
     private var parts: [Part] = []
     private var paths: InputPathSet?
 
@@ -64,7 +62,6 @@ package struct TopicTemplate {
             let end: String.Index = try Self.closingBrace(in: rest)
             let inner: Substring.UTF8View = rest[..<end].dropFirst()
             let placeholder: Placeholder = try Self.placeholder(inner)
-            if placeholder.allowsLevels || placeholder.path.hasQuotedName { hasLaterSyntax = true }
             parts.append(.value(placeholder))
             found.append(placeholder.path)
             rest = rest[end...].dropFirst()

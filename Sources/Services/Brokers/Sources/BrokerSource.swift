@@ -21,9 +21,6 @@ package struct BrokerSource: Sendable {
     /// A paused source is disconnected, and its session at the broker collects the messages.
     package internal(set) var isPaused: Bool = false
 
-    /// Whether version 0.3.0 would ignore a setting, or could not read it.
-    var hasLaterSettings: Bool { settings.hasLaterSettings || access.dialect != .auto }
-
     /// Whether a change that was authorized for one may be applied to the other.
     func hasSameDefinition(as other: BrokerSource) -> Bool {
         created == other.created && bus == other.bus && access == other.access
@@ -35,11 +32,7 @@ extension BrokerSource: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("mqtt-source")
     package static let restoration: Restoration = .goesBackWithSecrets(title: "MQTT sources")
     package static let pluralName: String = "MQTT sources"
-    /// An earlier leader would not connect, and would move the account without its sources.
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let sealedFields: [String] = BrokerAccess.sealedFields
-
-    package var minimumLogFormat: UInt8 { hasLaterSettings ? StoreMark.formatWithKeptLetters : Self.minimumLogFormat }
 
     package init?(_ object: JSONObject) {
         guard let name = object["name"]?.string, let bus = object["bus"]?.string,

@@ -52,10 +52,7 @@ package final class BrokerSourceCatalog {
         table = ResourceTable(router.context.secretStorage, quota: Self.quota)
         table.onChange = { [weak self] in self?.changed($0) }
         links.track(table) { $0.access }
-        let settings: FeatureRequirement = FeatureRequirement(name: "mqtt-source-settings") { [table] account in
-            table.keys(of: account).contains { table[$0]?.hasLaterSettings == true }
-        }
-        router.durableServices.add(table, self, settings)
+        router.durableServices.add(table, self)
         router.deadLetters.plans[.sourceMessage] = { [weak self] in
             self?.handover(of: $0, work: $1) ?? .failure(LetterFault(text: "the node is stopping"))
         }

@@ -56,9 +56,6 @@ package struct BrokerSourceSettings: Sendable {
         overlapAtNATS = hasWildcards ? MQTTDialect.nats.overlap(among: topics) : nil
     }
 
-    /// Whether version 0.3.0 could not read them.
-    var hasLaterSettings: Bool { object["TrimNul"] != nil || minimumSessionSeconds != nil }
-
     /// Why a broker of this dialect cannot have the filters; nil if it can.
     package func problem(at dialect: MQTTDialect) -> String? {
         guard dialect == .rabbitmq || dialect == .nats, let overlap = dialect.overlap(among: topics) else { return nil }

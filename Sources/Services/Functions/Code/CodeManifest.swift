@@ -9,8 +9,6 @@ struct CodeManifest: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("function-code")
     static let restoration: Restoration = .goesBack
     static let pluralName: String = "zips of functions"
-    /// Version 0.1.0 would ignore the tags of a function, and drop its deployment with the next change of its policy.
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     static let partPrefix: String = Catalog.bulkPrefix + "function-code/"
     /// Small enough to encrypt, replicate and write without delaying others.
     static let partBytes: Int = 256 << 10

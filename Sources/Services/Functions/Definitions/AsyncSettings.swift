@@ -48,17 +48,4 @@ extension CatalogState {
         guard config != nil || found.version.deadLetterTarget != nil else { return nil }
         return AsyncSettings(config: config, version: found.version)
     }
-
-    /// Whether an account has such settings, or deliveries that still wait after their settings or their function have gone.
-    func usesAsyncSettings(_ account: AccountID) -> Bool {
-        let hasRevision: Bool = index.revisions(of: account).contains { key in
-            revision(key).map { $0.isInvocation && $0.target.id != Function.plainTargetID } == true
-        }
-        return hasRevision
-            || functions.contains { address, function in
-                address.account == account
-                    && (function.hasAsyncSettings
-                        || versions(of: address).values.contains { $0.deadLetterTarget != nil })
-            }
-    }
 }

@@ -43,11 +43,6 @@ public struct Function: Sendable, Equatable {
     func targetKey(_ id: String) -> UInt64? { id == Self.plainTargetID ? invocations : targets[id] }
 
     var targetKeys: Set<UInt64> { Set(targets.values).union(invocations.map { [$0] } ?? []) }
-
-    /// Whether version 0.3.0 would ignore a setting, or take a result for an invocation.
-    var hasAsyncSettings: Bool {
-        !targets.isEmpty || deployment.map { !$0.invokeConfigs.isEmpty || $0.latest.deadLetterTarget != nil } == true
-    }
 }
 
 extension CatalogCoding {

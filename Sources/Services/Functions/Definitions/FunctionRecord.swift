@@ -15,7 +15,6 @@ struct FunctionRecord: CatalogRecord {
     var path: [String] { [address.region, address.account.description, address.name] }
     var value: JSONValue? { function.map(CatalogCoding.encode) }
     var owner: AccountID? { address.account }
-    var minimumLogFormat: UInt8 { function?.hasAsyncSettings == true ? StoreMark.formatWithKeptLetters : 0 }
 
     func apply(to state: inout CatalogState) {
         let former: Set<UInt64> = state.functions[address]?.targetKeys ?? []

@@ -16,7 +16,6 @@ struct VersionRecord: CatalogRecord {
     var path: [String] { [address.region, address.account.description, address.name, String(number)] }
     var value: JSONValue? { version?.json }
     var owner: AccountID? { address.account }
-    var minimumLogFormat: UInt8 { version?.deadLetterTarget == nil ? 0 : StoreMark.formatWithKeptLetters }
 
     func apply(to state: inout CatalogState) {
         state.update(VersionSection.self) { section in

@@ -58,8 +58,6 @@ public struct Connection: Sendable, Equatable {
     var sealed: String?
     /// The UUID in `SecretArn`. Connections of earlier releases have none, and use ``uuid``.
     package var secretUUID: String?
-    /// Whether ``sealed`` has a secret for ``WebhookSigning``.
-    var isSigning: Bool = false
     /// The ARN of the key that ``keyIdentifier`` named. The secrets are encrypted under it before they are sealed.
     package var boundKey: String?
     package var pause: EndpointPause = EndpointPause()
@@ -70,9 +68,6 @@ extension Connection: ResourceRecord {
     package static let restoration: Restoration = .goesBackWithSecrets(title: "Connections")
     package static let pluralName: String = "connections"
     package static let sealedFields: [String] = ["secret"]
-
-    /// An earlier leader would use up the retries of deliveries that it cannot sign.
-    package var minimumLogFormat: UInt8 { max(isSigning ? StoreMark.formatWithIAM : 0, pause.minimumLogFormat) }
 
     /// The ARN of the connection of this name.
     public func arn(_ key: ResourceKey) -> String { key.arn(uuid: uuid) }
@@ -91,7 +86,6 @@ extension Connection: ResourceRecord {
         object["secret"] = sealed.map(JSONValue.string)
         object["secretUuid"] = secretUUID.map(JSONValue.string)
         object["boundKey"] = boundKey.map(JSONValue.string)
-        if isSigning { object["signing"] = true }
         pause.write(to: &object)
         return object
     }
@@ -116,7 +110,6 @@ extension Connection: ResourceRecord {
             shown: shown,
             sealed: object["secret"]?.string,
             secretUUID: object["secretUuid"]?.string,
-            isSigning: object["signing"]?.bool ?? false,
             boundKey: object["boundKey"]?.string,
             pause: EndpointPause(stored: object)
         )
@@ -169,11 +162,6 @@ extension APIDestination: ResourceRecord {
     package static let kind: ResourceKey.Kind = .apiDestination
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "API destinations"
-
-    /// An earlier leader would ignore the settings, and drop them with the next update.
-    package var minimumLogFormat: UInt8 {
-        settings.isDefault ? pause.minimumLogFormat : StoreMark.formatWithKeptLetters
-    }
 
     /// Reads the form in the store.
     package init?(_ object: JSONObject) {

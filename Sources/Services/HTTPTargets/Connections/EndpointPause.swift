@@ -21,9 +21,6 @@ package struct EndpointPause: Sendable, Equatable {
         object["resumed"] = ended.map { .integer($0.milliseconds) }
     }
 
-    /// An earlier leader would deliver.
-    var minimumLogFormat: UInt8 { isOn ? StoreMark.formatWithLogs : 0 }
-
     mutating func set(_ isPaused: Bool, now: Timestamp) {
         if isOn, !isPaused { ended = now }
         isOn = isPaused

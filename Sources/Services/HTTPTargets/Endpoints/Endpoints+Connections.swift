@@ -71,7 +71,6 @@ extension Endpoints {
             connection.stateReason = "DeauthorizeConnection was called."
             connection.modified = now
             connection.sealed = nil
-            connection.isSigning = false
             connection.shown = JSONObject()
             return connection
         }
@@ -156,7 +155,6 @@ extension Endpoints {
             throw .invalid("Parameter AuthParameters is not valid. Reason: \(fault)")
         }
         connection.sealed = try seal(complete, key, under: connection.boundKey)
-        connection.isSigning = !WebhookSigning.secrets(in: complete).isEmpty
         connection.shown = ConnectionParameters.shown(complete)
         connection.stateReason = nil
         if authorization == .oauth {

@@ -28,16 +28,4 @@ extension Endpoints {
         guard let destination = destination(key) else { return [] }
         return [destination.pause, connection(arn: destination.connection)?.connection.pause ?? EndpointPause()]
     }
-
-    /// What another cell must support to take over an account.
-    var requirements: (signing: FeatureRequirement, pausing: FeatureRequirement) {
-        let signing = FeatureRequirement(name: "signed-webhooks") { [connections] account in
-            connections.keys(of: account).contains { connections[$0]?.isSigning == true }
-        }
-        let pausing = FeatureRequirement(name: "paused-endpoints") { [connections, destinations] account in
-            connections.keys(of: account).contains { connections[$0]?.pause.isOn == true }
-                || destinations.keys(of: account).contains { destinations[$0]?.pause.isOn == true }
-        }
-        return (signing, pausing)
-    }
 }

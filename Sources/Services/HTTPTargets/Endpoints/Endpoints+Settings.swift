@@ -24,9 +24,4 @@ extension Endpoints {
     package func settings(of account: AccountID) -> [DestinationSettings] {
         destinations.keys(of: account).compactMap { destinations[$0]?.settings }.filter { !$0.isDefault }
     }
-
-    /// Keeps an account with settings from moving to a release that lacks them.
-    var settingsRequirement: FeatureRequirement {
-        FeatureRequirement(name: "api-destination-settings") { [self] account in !settings(of: account).isEmpty }
-    }
 }

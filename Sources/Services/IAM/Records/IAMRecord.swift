@@ -2,11 +2,10 @@ import EventModel
 import ServiceKit
 import StorePorts
 
-/// A row of IAM. A leader that skipped these rows would take every role for a placeholder, so they need a newer log format.
+/// A row of IAM.
 package protocol IAMRecord: ResourceRecord {}
 
 extension IAMRecord {
-    package static var minimumLogFormat: UInt8 { StoreMark.formatWithIAM }
     package static var maximumTags: Int { 50 }
 }
 

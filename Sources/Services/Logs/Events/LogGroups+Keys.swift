@@ -7,13 +7,8 @@ import StorePorts
 
 /// The keys of log groups (spec: logs §8). A binding names the ID of its group, so a later group of the same name inherits nothing.
 extension LogGroups {
-    func connectKeys(to services: ServiceList) {
+    func connectKeys() {
         context.keys.logGroupARN = { [weak self] in LogStorage.row(of: $0).flatMap { self?.owners[$0]?.logsARN } }
-        let requirement: FeatureRequirement = FeatureRequirement(name: "log-group-keys") { [weak self] account in
-            guard let self else { return false }
-            return table.keys(of: account).contains { table[$0]?.keyIdentifier != nil || boundKey(of: $0) != nil }
-        }
-        services.add(requirement)
     }
 
     /// The groups of an account whose owner has asked for a key.

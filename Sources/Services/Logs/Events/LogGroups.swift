@@ -33,7 +33,7 @@ package final class LogGroups {
         streams.onReplace = { [weak self] in self?.index($0, from: $1, to: $2) }
         storage.onStart = { [weak self] in self?.startExpiry() }
         router.durableServices.add(table, streams, storage)
-        connectKeys(to: router.durableServices)
+        connectKeys()
     }
 
     static func storageKey(_ group: LogGroup, at key: ResourceKey) -> ResourceKey {

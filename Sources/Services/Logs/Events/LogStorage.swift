@@ -14,7 +14,6 @@ final class LogStorage: DurableService {
     struct Row: ResourceRecord {
         static let kind: ResourceKey.Kind = ResourceKey.Kind("log-events")
         static let restoration: Restoration = .goesBack
-        static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
         static let pluralName: String = "log events"
         let number: UInt64
 

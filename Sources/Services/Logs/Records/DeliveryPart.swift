@@ -18,7 +18,6 @@ package struct DeliveryPart: TaggedRecord {
 
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-delivery")
     package static let restoration: Restoration = .goesBack
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log deliveries with their sources and destinations"
     package static let maximumTags: Int = 50
     package static let maximumPerRegion: Int = 1_000

@@ -7,7 +7,6 @@ import StorePorts
 package struct LogGroup: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-group")
     package static let restoration: Restoration = .goesBack
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log groups"
     package static let maximumTags: Int = 50
     package static let maximumPerRegion: Int = 10_000
@@ -21,11 +20,6 @@ package struct LogGroup: TaggedRecord {
     /// The `kmsKeyId` as it was given. The binding of the group's storage says which key that is.
     package var keyIdentifier: String?
     package var tags: [Tag] = []
-
-    /// An earlier leader would serve the events while the key is disabled.
-    package var minimumLogFormat: UInt8 {
-        keyIdentifier == nil ? Self.minimumLogFormat : StoreMark.formatWithKeptLetters
-    }
 
     init(id: String, created: Timestamp) { (self.id, self.created) = (id, created) }
 

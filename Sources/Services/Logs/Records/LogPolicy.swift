@@ -8,7 +8,6 @@ import StorePorts
 package struct LogPolicy: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-policy")
     package static let restoration: Restoration = .goesBack
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "resource policies of log groups"
     package static let maximumPerRegion: Int = 10
 

@@ -27,7 +27,6 @@ package struct LogStream: ResourceRecord {
 
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-stream")
     package static let restoration: Restoration = .goesBack
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log streams"
     package static let maximumPerRegion: Int = 100_000
     package static let maximumPerGroup: Int = 10_000

@@ -9,8 +9,6 @@ package struct Pipe: TaggedRecord {
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "pipes"
     package static let maximumTags: Int = 50
-    /// An earlier release would move the account without its pipes.
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     package static let maximumPerRegion: Int = 1_000
 
     package let source: ARN
@@ -20,8 +18,6 @@ package struct Pipe: TaggedRecord {
     package var description: String?
     /// `SourceParameters`, `EnrichmentParameters` and `TargetParameters` as a JSON text, which ``boundKey`` encrypts.
     package var parameters: String = "{}"
-    /// Whether a path in the parameters has a name in quotes, which version 0.3.0 would take for text.
-    package var hasQuotedPaths: Bool = false
     /// `KmsKeyIdentifier` as given.
     package var keyIdentifier: String?
     /// The ARN of the key that it named.
@@ -33,8 +29,6 @@ package struct Pipe: TaggedRecord {
     package let created: Timestamp
     package var modified: Timestamp
     package var tags: [Tag] = []
-
-    package var minimumLogFormat: UInt8 { hasQuotedPaths ? StoreMark.formatWithKeptLetters : Self.minimumLogFormat }
 
     /// The patterns of its filters; none if a key protects them.
     package var unencryptedPatterns: [String] {
@@ -66,7 +60,6 @@ package struct Pipe: TaggedRecord {
         self.state = state
         enrichment = arn("enrichment")
         description = object["description"]?.string
-        hasQuotedPaths = object["hasQuotedPaths"] == .bool(true)
         keyIdentifier = object["keyIdentifier"]?.string
         boundKey = object["boundKey"]?.string
         logConfiguration = object["logConfiguration"]
@@ -81,7 +74,6 @@ package struct Pipe: TaggedRecord {
         ]
         object["enrichment"] = enrichment.map { .string($0.description) }
         object["description"] = description.map(JSONValue.string)
-        object["hasQuotedPaths"] = hasQuotedPaths ? .bool(true) : nil
         object["keyIdentifier"] = keyIdentifier.map(JSONValue.string)
         object["boundKey"] = boundKey.map(JSONValue.string)
         object["logConfiguration"] = logConfiguration

@@ -27,17 +27,9 @@ extension WebhookSource: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("webhook-source")
     package static let restoration: Restoration = .goesBackWithSecrets(title: "Webhook sources")
     package static let pluralName: String = "webhook sources"
-    /// An earlier leader would refuse webhooks, and move the account without its sources.
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
-    /// No earlier release reads this kind, so its cells refuse the account rather than resume the source.
+    /// The stored kind of a paused source.
     private static let pausedKind: String = "paused"
     package static let sealedFields: [String] = ["secret", "previousSecret"]
-
-    /// An earlier leader would accept the requests to a paused source, and could not read one with later settings.
-    package var minimumLogFormat: UInt8 {
-        if definition.hasLaterSettings { return StoreMark.formatWithKeptLetters }
-        return isPaused ? StoreMark.formatWithLogs : Self.minimumLogFormat
-    }
 
     package init?(_ object: JSONObject) {
         guard let uuid = object["uuid"]?.string, let name = object["name"]?.string, let bus = object["bus"]?.string,

@@ -124,7 +124,6 @@ extension APIScene {
         scene.router.note(.purge, of: scene.accounts[1]) { _ in }
         scene.shard.run()
         #expect(scene.suspend(1) == .failure(.notHosted(scene.accounts[1])))
-        #expect(SuspensionRecord.minimumLogFormat == StoreMark.formatWithKeptLetters)
         #expect(SuspensionRecord.restoration == .staysLatestUnlessPurged)
     }
 

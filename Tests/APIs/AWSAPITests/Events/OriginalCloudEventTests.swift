@@ -135,15 +135,4 @@ import Testing
     @Test func anotherValueIsRefused() {
         #expect(target(choice: "'busbar-cloudevent':'yes'").text.contains("its value must be original"))
     }
-
-    @Test func theChoiceIsKeptFromEarlierReleases() throws {
-        let formats = {
-            let deltas = scene.router.catalog.state.revisions.map { CatalogDelta.revision(key: $0.key, $0.value) }
-            return CatalogWrite(deltas).changes.map(\.minimumFormat)
-        }
-        target(choice: "'a':'b'")
-        #expect(formats().max() == 0)
-        target()
-        #expect(formats().max() == StoreMark.formatWithKeptLetters)
-    }
 }

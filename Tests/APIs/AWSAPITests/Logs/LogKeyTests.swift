@@ -184,19 +184,4 @@ import Testing
         scene.wait(60)
         #expect(scene.messages() == ["one"])
     }
-
-    @Test func onlyAKeyNeedsTheNewFormats() {
-        let table = scene.base.parts.logs.groups.table
-        let formats = { () -> [UInt8?] in
-            var offer = MoveOffer(now: .zero, origin: 1, bytes: 0)
-            scene.base.router.durableServices["log-group-keys"]?.addRequirements(of: account, to: &offer)
-            return [
-                table[table.key("g", of: account, region: scene.base.region)]?.minimumLogFormat,
-                offer.services["log-group-keys"],
-            ]
-        }
-        #expect(formats() == [StoreMark.formatWithKeptLetters, 1])
-        scene.call("DisassociateKmsKey")
-        #expect(formats() == [StoreMark.formatWithLogs, nil])
-    }
 }

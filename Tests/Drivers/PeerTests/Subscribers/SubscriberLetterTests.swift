@@ -150,7 +150,7 @@ import Testing
         move.peers.run(.seconds(3))
         var offer = MoveOffer(now: scene.ownerRouter.now, origin: 1, bytes: 0)
         for one in scene.ownerRouter.durableServices.all { one.addRequirements(of: move.a, to: &offer) }
-        #expect(offer.services["subscriber-letters"] != nil && offer.services["missing-periods"] != nil)
+        #expect(offer.services["missing-periods"] != nil)
         try move.begin()
         move.peers.run(.seconds(60))
         try #require(move.hosts == [1])

@@ -153,12 +153,7 @@ import Testing
         #expect(scene.text("events:PutTargets", withoutRole).contains("needs a RoleArn"))
     }
 
-    @Test func anEarlierReleaseGetsNeitherTheTargetNorItsLetters() throws {
-        let scene = make(.oneCell)
-        let revision = try #require(
-            scene.ownerRouter.catalog.state.revisions.values.first { $0.target.hasSubscriberQueue }
-        )
-        #expect(revision.minimumLogFormat == StoreMark.formatWithSubscriberLetters)
+    @Test func aLetterOfASubscriberIsMarkedBetweenCells() throws {
         var message = TargetMessage(payload: [])
         message.isSubscriberLetter = true
         #expect(try TargetMessage(decoding: message.encoded) == message)

@@ -186,7 +186,7 @@ import Testing
         #expect(throws: StoreError.self) { try scene.edit { $0.add(recipient: [1], completion: $1) } }
         try replace(in: scene)
         let row = scene.keyring.keys.encoded
-        #expect(BackupKeys(row: row) == scene.keyring.keys && scene.keyring.keys.change.minimumFormat == 9)
+        #expect(BackupKeys(row: row) == scene.keyring.keys)
         #expect(BackupKeys(row: row.dropLast()) == nil && BackupKeys(row: [2] + row.dropFirst()) == nil)
     }
 }

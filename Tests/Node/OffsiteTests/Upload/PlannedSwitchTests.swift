@@ -103,15 +103,6 @@ import Testing
         #expect(try repository.highestIncarnation() == (isSuperseded ? Self.next : .first))
     }
 
-    @Test func aCellWithAnEarlierVersionRefusesAndServesOn() throws {
-        let (scene, request) = try asked()
-        scene.shared.pauseFailure.withLock { $0 = StoreError(.failed, StoreError.upgradeRequired) }
-        try pause(scene)
-        #expect(throws: SwitchFailure.refused(StoreError.upgradeRequired)) { try request.poll(now: scene.now) }
-        #expect(!scene.status.isPausedForSwitch && scene.shared.restarts.withLock { $0 } == [])
-        #expect(PlannedSwitch(incarnation: .first, id: 1).change.minimumFormat == 9)
-    }
-
     @Test(arguments: ["old", "altered", "replaced"]) func onlyAFreshAndAuthenticRequestStopsTheNode(fault: String)
         throws
     {

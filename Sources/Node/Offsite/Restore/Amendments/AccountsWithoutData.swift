@@ -20,7 +20,7 @@ struct AccountsWithoutData: RestoreAmendment {
             let reason: String = "After a recovery, the data of this account is in cell \(home)"
             let former: JSONObject? = try rows.object(key, at: .latest)
             guard let row = Suspension(reason: reason, since: time).row(replacing: former) else { continue }
-            try rows.write(row, at: key, format: Suspension.minimumLogFormat)
+            try rows.write(row, at: key)
             suspended.append(account.description)
         }
         return Self.note("Accounts that are suspended here, because another cell has their data", suspended)

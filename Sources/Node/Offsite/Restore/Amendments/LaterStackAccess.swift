@@ -34,7 +34,7 @@ struct LaterStackAccess: RestoreAmendment {
                 row["bodyBytes"] = .integer(body.utf8.count)
                 row["leaseEnd"] = 0
                 assert(StackRecord(row) != nil, "the record of \(name) would not load")
-                try rows.write(JSONValue.object(row).bytes, at: key, format: StackRecord.minimumLogFormat)
+                try rows.write(JSONValue.object(row).bytes, at: key)
                 try rows.write(Array(body.utf8), at: bodyKey)
             }
         }
