@@ -168,13 +168,14 @@ let modules: [Target] = [
     library(.drivers, "History", ["Arrivals", "KeyManagement"]),
     library(.drivers, "KeyManagement", ["Authorization", "Encryption"]),
     library(.drivers, "Polling", ["Router"]),
+    library(.drivers, "QueueAccess", ["Arrivals", "Checksums", "KeyManagement"]),
     library(
         .drivers,
         "Queues",
         ["Accounting", "Metrics", "StorePorts", collections("DequeModule"), collections("HeapModule")]
     ),
     library(.drivers, "Replication", ["Consensus", "EventModel", "StorePorts"]),
-    library(.drivers, "Router", ["Cluster", "Deduplication", "EventTransform", "History"]),
+    library(.drivers, "Router", ["Cluster", "Deduplication", "EventTransform", "History", "QueueAccess"]),
     library(.drivers, "RuleCatalog", ["Encryption", "EventPattern", "EventTransform", "Scheduler"]),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
     library(.drivers, "ServiceKit", ["Accounting", "PeerProtocol"]),

@@ -80,15 +80,12 @@ struct QueueGroupRules {
             throw QueueInput.invalid(delay.milliseconds / 1_000, "DelaySeconds", Self.otherType)
         }
         message.delay = nil
-        guard let id = given ?? (attributes.deduplicatesByContent ? Self.text(hash(message.body)) : nil) else {
+        let rule: DeduplicationRule = DeduplicationRule(of: attributes, sha256: hash)
+        guard let id = given ?? (attributes.deduplicatesByContent ? rule.id(ofBody: message.body) : nil) else {
             throw Self.missingDeduplicationID
         }
         message.deduplicationID = id
-        // The zero byte, which no id contains, separates the group.
-        let scope = attributes.deduplicatesByGroup ? Array(group.utf8) + [0] : []
-        let bytes = hash(scope + Array(id.utf8))
-        let words = [bytes[..<8], bytes[8..<16]].map { $0.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
-        message.deduplication = WordPair(words[0], words[1])
+        message.deduplication = rule.digest(of: id, in: group)
     }
 
     /// An id of a group, of a message, or of a receive.
@@ -108,9 +105,5 @@ struct QueueGroupRules {
         var result = [UInt8](repeating: 0, count: 32)
         result.withUnsafeMutableBytes { result in bytes.withUnsafeBytes { digest.sha256($0, into: result) } }
         return result
-    }
-
-    private static func text(_ hash: [UInt8]) -> String {
-        String(decoding: hash.flatMap { [Hexadecimal.digit($0 >> 4), Hexadecimal.digit($0 & 15)] }, as: UTF8.self)
     }
 }

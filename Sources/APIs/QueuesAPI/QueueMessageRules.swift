@@ -1,4 +1,5 @@
 import AWSWire
+import EventModel
 import Queues
 
 /// Reads and checks the messages that clients send (spec: control §13.3, §13.6).
@@ -44,18 +45,6 @@ struct QueueMessageRules {
         characters text: String,
         _ kind: AWSErrorKind = .invalidMessageContents
     ) throws(AWSError) {
-        let isValid = text.unicodeScalars.allSatisfy { scalar in
-            switch scalar.value {
-            case 0x9, 0xA, 0xD, 0x20...0xD7FF, 0xE000...0xFFFD, 0x1_0000...0x10_FFFF: return true
-            default: return false
-            }
-        }
-        guard isValid else {
-            throw AWSError(
-                kind,
-                "Invalid characters found. Valid unicode characters are #x9, #xA, #xD, #x20 to #xD7FF, "
-                    + "#xE000 to #xFFFD, #x10000 to #x10FFFF"
-            )
-        }
+        guard MessageCharacters.areValid(in: text) else { throw AWSError(kind, MessageCharacters.refusal) }
     }
 }

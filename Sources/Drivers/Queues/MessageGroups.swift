@@ -18,6 +18,7 @@ extension QueueState {
     func deduplication(of delivery: QueueDelivery, _ id: MessageID) -> Deduplication? {
         if let deduplication = delivery.deduplication { return deduplication }
         guard queue.attributes.isFIFO else { return nil }
+        if let digest = delivery.digest { return Deduplication(digest: digest, id: WordPair(id.high, id.low)) }
         let target = delivery.ref.target
         let event = delivery.deduplicationID.flatMap { MessageID($0) }
         let digest = WordPair(event?.high ?? delivery.ref.event, (event?.low ?? 0) ^ target &* 0x9E37_79B9_7F4A_7C15)

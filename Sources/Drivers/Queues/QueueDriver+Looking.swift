@@ -109,7 +109,7 @@ extension QueueDriver {
                                 key: message.key,
                                 sentAt: clock.wallTime(of: message.sentAt),
                                 isReceived: message.receiveCount > 0 && message.visibleAt > now,
-                                content: QueueMessageContent(encoded: message.content)
+                                content: state.content(of: message.content)
                             )
                         }
                     }

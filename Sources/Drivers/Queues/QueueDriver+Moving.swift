@@ -156,7 +156,7 @@ extension QueueDriver {
         var fault: String?
         let now = clock.now
         for message in messages {
-            guard fault == nil, var content = QueueMessageContent(encoded: message.content) else {
+            guard fault == nil, var content = move.state.content(of: message.content) else {
                 fault = fault ?? "CouldNotReadMessage"
                 left.append(message.key)
                 continue
@@ -208,7 +208,7 @@ extension QueueDriver {
             done(failure)
         }
         guard let message = messages.first, move.task.status == .running else { return stop(messages, nil) }
-        guard let content = QueueMessageContent(encoded: message.content) else {
+        guard let content = move.state.content(of: message.content) else {
             return stop(messages, "CouldNotReadMessage")
         }
         outlet(content) { [self] failure in

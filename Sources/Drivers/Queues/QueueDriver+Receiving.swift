@@ -395,7 +395,7 @@ extension QueueDriver {
         in state: QueueState,
         receivedAt: Timestamp
     ) -> ReceivedQueueMessage? {
-        guard let content = QueueMessageContent(encoded: stored.content, likelyHome: state.arn) else {
+        guard let content = state.content(of: stored.content) else {
             statistics.unreadable += 1
             return nil
         }

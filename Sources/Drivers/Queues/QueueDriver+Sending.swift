@@ -73,6 +73,8 @@ public struct QueueDelivery: Sendable {
     public var keptDelivery: [UInt8]?
     /// What the repeats of a delivery from another cell have in common, whose `ref` differs each time.
     public var deduplication: Deduplication?
+    /// What the message has in common with those of the same content, from any sender (``DeduplicationRule``).
+    package var digest: WordPair?
 
     /// Creates a delivery.
     public init(
@@ -94,6 +96,9 @@ public struct QueueDelivery: Sendable {
         self.acceptedAt = acceptedAt
         self.keptDelivery = keptDelivery
     }
+
+    /// The size that counts for `MaximumMessageSize`.
+    package var byteCount: Int { messageAttributes.reduce(payload.count) { $0 + $1.byteCount } }
 
     var messageAttributes: [MessageAttribute] {
         attributes.map { MessageAttribute(name: $0.name, dataType: "String", value: .text($0.value)) }

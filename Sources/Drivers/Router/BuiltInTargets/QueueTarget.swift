@@ -1,6 +1,7 @@
 import Authorization
 import Delivery
 import EventModel
+import QueueAccess
 import Queues
 import SansIO
 import StorePorts
@@ -10,7 +11,7 @@ final class QueueTarget: TargetKind {
     private struct Message {
         /// The index of the attempt.
         var index: Int
-        var delivery: QueueDelivery
+        var message: AdmittedMessage
     }
 
     static let name = "queues (sqs)"
@@ -21,17 +22,15 @@ final class QueueTarget: TargetKind {
     /// A batch is one write, and a single message fails only for good.
     let takesChains: Bool = true
     private let host: any TargetHost
-    private let queues: QueueDriver
+    private let entrance: QueueEntrance
     private let form: QueueMessageForm
     let key: QueueKey?
-    /// The queue as it is now; nil if it does not exist.
-    private var queue: Resolved<QueueKey>? { key.flatMap(queues.queue).map { Resolved($0) } }
     private var arn: String { target.revision.target.arn }
 
     init(_ target: RuleTarget, host: any TargetHost, backend queues: QueueDriver) {
         self.target = target
         self.host = host
-        self.queues = queues
+        entrance = QueueEntrance(queues: queues, keys: host.keys)
         form = QueueMessageForm(target)
         key = ARN(target.revision.target.arn).flatMap { QueueKey($0) }
     }
@@ -63,23 +62,31 @@ final class QueueTarget: TargetKind {
     var destinationKey: NeededKey? {
         guard let key, let needed = host.keys.needed(by: key, from: target) else { return nil }
         guard needed.fault != nil else { return needed }
-        return queue.flatMap {
-            host.authorizer.refusal(of: Self.action, on: $0.resource, from: target) == nil ? needed : nil
-        }
+        guard case .failure(.key) = open() else { return nil }
+        return needed
     }
+
+    private func open() -> Result<OpenQueue, QueueRefusal<DeliveryFailure>> {
+        entrance.open(key, for: TargetWriter(target: target, isDeadLetter: false, authorizer: host.authorizer))
+    }
+
+    private var kind: OpenQueue.MessageKind { target.isPiped ? .record(of: target.account) : .event }
 
     /// Renders the payloads and puts them into the queue with one write.
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
-        guard let queue else {
-            return report(.all(attempts.count, .failed(.missingQueue(arn))))
-        }
-        if let failure = host.authorizer.refusal(of: Self.action, on: queue.resource, from: target) {
-            return report(.all(attempts.count, .failed(failure)))
+        let queue: OpenQueue
+        switch open() {
+        case .success(let opened): queue = opened
+        case .failure(let refusal): return report(.all(attempts.count, .failed(DeliveryFailure(refusal, by: arn))))
         }
         var batch: [Message] = []
         batch.reserveCapacity(attempts.count)
+        // The records of a pipe that follow a refused one in its FIFO group fail with it.
+        var failedGroups: [TextKey: DeliveryFailure] = [:]
         let results = target.takePayloads(of: attempts, host: host) { index, payload in
-            if host.hasTaken(payload.attempt, of: target.account, on: queue.resource.arn) { return .delivered }
+            if host.hasTaken(payload.attempt, of: target.account, on: queue.queue.arnText) { return .delivered }
+            let group: TextKey? = payload.piped?.sourceGroup.map { TextKey($0) }
+            if let group, let failure = failedGroups[group] { return .failed(failure) }
             var delivery = QueueDelivery(
                 ref: payload.attempt.ref,
                 payload: payload.body,
@@ -87,27 +94,30 @@ final class QueueTarget: TargetKind {
                 acceptedAt: payload.attempt.acceptedAt
             )
             if let failure = form.complete(&delivery, for: payload) { return .failed(failure) }
-            if target.isPiped, form.isFIFO {
-                delivery.deduplicateAmongPipes(of: target.account, in: queues.queue(queue.address))
+            switch queue.admit(delivery, as: kind) {
+            case .success(let message):
+                batch.append(Message(index: index, message: message))
+                return nil
+            case .failure(let unfit):
+                if let group { failedGroups[group] = DeliveryFailure(unfit) }
+                return .failed(DeliveryFailure(unfit))
             }
-            batch.append(Message(index: index, delivery: delivery))
-            return nil
         }
-        if !batch.isEmpty { send(batch, attempts, to: queue.address.arn, report: report) }
+        if !batch.isEmpty { send(batch, attempts, to: queue, report: report) }
         if !results.isEmpty { report(results) }
     }
 
     private func send(
         _ batch: [Message],
         _ attempts: [DeliveryAttempt],
-        to queue: ARN,
+        to queue: OpenQueue,
         report: @escaping ([DeliveryResult]) -> Void
     ) {
         let sent = batch.map { attempts[$0.index] }
-        let all = { (outcome: DeliveryOutcome) in batch.map { DeliveryResult($0.index, outcome) } }
-        queues.deliver(
-            batch.map(\.delivery),
-            to: queue,
+        let indices: [Int] = batch.map { $0.index }
+        let all = { (outcome: DeliveryOutcome) in indices.map { DeliveryResult($0, outcome) } }
+        queue.write(
+            batch.map { $0.message },
             settling: sent.settling,
             finishing: sent.finishing,
             mayRepeat: sent.contains(where: \.mayRepeat),
@@ -117,43 +127,26 @@ final class QueueTarget: TargetKind {
             switch result {
             case .success: report(all(.settled))
             case .failure(.noSuchQueue): report(all(.failed(.missingQueue(arn))))
+            case .failure(.tooLarge(_, let limit)): report(all(.failed(DeliveryFailure(.tooLarge(limit: limit)))))
             case .failure(.overQuota(let excess)): report(all(.failed(DeliveryFailure(excess))))
             case .failure(.store(let error)):
                 host.notice(.storeFailed(error))
                 report(all(.failed(DeliveryFailure(error))))
-            case .failure(.tooLarge(let refs, let limit)):
-                let failure = DeliveryFailure.messageTooLong(limit)
-                let large = addingSuccessors(to: Set(refs), in: batch)
-                let rest = batch.filter { !large.contains($0.delivery.ref) }
-                if !rest.isEmpty { send(rest, attempts, to: queue, report: report) }
-                report(
-                    batch.filter { large.contains($0.delivery.ref) }.map { DeliveryResult($0.index, .failed(failure)) }
-                )
             }
         }
     }
 
-    /// Adds the records of a pipe that follow a refused one in its FIFO group.
-    private func addingSuccessors(to refused: Set<DeliveryRef>, in batch: [Message]) -> Set<DeliveryRef> {
-        var (refused, groups) = (refused, Set<String>())
-        for ref in batch.map(\.delivery.ref) {
-            guard let group = target.piped[ref.event]?.sourceGroup, refused.contains(ref) || groups.contains(group)
-            else { continue }
-            groups.insert(group)
-            refused.insert(ref)
-        }
-        return refused
-    }
-
     func foresee(_ event: ForeseenEvent) -> TargetForecast {
-        guard let queue else {
-            return .failed(.missingQueue(arn))
-        }
-        if let failure = host.authorizer.refusal(of: Self.action, on: queue.resource, from: target) {
-            return .failed(failure)
-        }
-        return target.foresee(event, at: host.clock.wall) { bytes in
-            .delivered(["a message of \(bytes.count) bytes"])
+        switch open() {
+        case .failure(let refusal): return .failed(DeliveryFailure(refusal, by: arn))
+        case .success(let queue):
+            return target.foresee(event, at: host.clock.wall) { bytes in
+                let ref: DeliveryRef = DeliveryRef(event: 0, target: 0)
+                switch queue.admit(QueueDelivery(ref: ref, payload: bytes[...], acceptedAt: .zero), as: kind) {
+                case .success(let message): return .delivered(["a message of \(message.delivery.payload.count) bytes"])
+                case .failure(let unfit): return .failed(DeliveryFailure(unfit))
+                }
+            }
         }
     }
 }

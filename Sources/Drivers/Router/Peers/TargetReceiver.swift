@@ -3,6 +3,7 @@ import EventModel
 import KeyManagement
 import Membership
 import PeerProtocol
+import QueueAccess
 import Queues
 import SansIO
 
@@ -43,11 +44,37 @@ final class TargetReceiver {
         var setup: EdgeSetup?
         /// See ``RemoteQueueKey/text``.
         var key: String = ""
+        var queue: OpenQueue?
 
         /// Names the key to a sender that checks keys, and has not checked this one.
         func keyToCheck(for message: TargetMessage) -> PeerVerdict? {
             guard !key.isEmpty, let checked = message.checkedKey, TextKey(checked) != TextKey(key) else { return nil }
             return .target(.resend, key)
+        }
+    }
+
+    /// The principal of another cell, with its request for a resource of this one.
+    private final class Sender: QueueWriter {
+        private let request: AccessRequest
+        private let decider: any AccessDecider
+        private let work: WorkBudget
+        private(set) var keyWork: WorkBudget?
+
+        init(request: AccessRequest, decider: any AccessDecider, work: WorkBudget) {
+            (self.request, self.decider, self.work) = (request, decider, work)
+        }
+
+        var denial: String? {
+            if case .denied(let text) = decider.decide(request, work: work) { text } else { nil }
+        }
+
+        func denial(on queue: PolicyResource) -> String? { denial }
+
+        func keyUser(for queue: PolicyResource) -> KeyUser {
+            keyWork = work.successor()
+            var user: KeyUser = KeyUser(request.subject, from: request.origin, work: keyWork)
+            user.sourceOrganization = request.sourceOrganization
+            return user
         }
     }
 
@@ -144,22 +171,34 @@ final class TargetReceiver {
             let work: WorkBudget = context.work(of: resource.account)
             defer { steps += work.total }
             let request = principal.request(inbox.action, on: resource, organization: organization, host: context)
-            if case .denied(let text) = context.decider.decide(request, work: work) {
-                destination.refusal = .refusal(text)
-                destination.setup = context.edgeSetup(of: owner)
-            } else if let queue = QueueKey(arn) {
-                var user = KeyUser(request.subject, from: request.origin, work: work.successor())
-                defer { steps += user.work?.total ?? 0 }
-                user.sourceOrganization = request.sourceOrganization
-                let fault = context.keys.fault(of: queue, .send, by: user)
-                destination.refusal = fault.map { PeerVerdict($0) }
-                destination.key = RemoteQueueKey.text(of: queue, in: context.keys)
-            }
+            let sender: Sender = Sender(request: request, decider: context.decider, work: work)
+            defer { steps += sender.keyWork?.total ?? 0 }
+            admit(sender, to: &destination, of: owner)
         }
         if destination.refusal != nil, let queue = QueueKey(arn), context.unfinished.queues.contains(queue) {
             destination.refusal = .busPending(retryAfter: receiver.settings.retryAfterPending)
         }
         return .success(destination)
+    }
+
+    /// Asks the policies, and the key of a queue.
+    private func admit(_ sender: Sender, to destination: inout Destination, of owner: AccountID) {
+        var denial: String?
+        if let queue = QueueKey(destination.arn) {
+            switch context.queueEntrance.open(queue, for: sender) {
+            case .success(let opened): destination.queue = opened
+            // The inbox has just resolved the queue, and would tell the sender.
+            case .failure(.missing): break
+            case .failure(.denied(let text)): denial = text
+            case .failure(.key(let fault)): destination.refusal = PeerVerdict(fault)
+            }
+            if denial == nil { destination.key = RemoteQueueKey.text(of: queue, in: context.keys) }
+        } else {
+            denial = sender.denial
+        }
+        guard let denial else { return }
+        destination.refusal = .refusal(denial)
+        destination.setup = context.edgeSetup(of: owner)
     }
 
     private func deliver(_ run: ArraySlice<Entry>, to destination: Destination, _ batch: Batch) {
@@ -210,6 +249,7 @@ final class TargetReceiver {
                 payload: message.payload ?? [],
                 traceHeader: entry.traceHeader,
                 isOrdered: entry.epoch != 0,
+                queue: destination.queue,
                 mayBegin: permission(for: key, to: destination)
             ) { [self] verdict in
                 running.remove(key)

@@ -3,6 +3,7 @@ import Authorization
 import Delivery
 import EventModel
 import PeerProtocol
+import QueueAccess
 import Queues
 import SansIO
 import StorePorts
@@ -13,7 +14,7 @@ struct QueueInbox: TargetInbox {
     let action: String = DeliveryAuthorizer.sendMessage
     let isLongRunning: Bool = false
 
-    private typealias Item = (incoming: IncomingDelivery, message: QueueDelivery)
+    private typealias Item = (incoming: IncomingDelivery, message: AdmittedMessage)
 
     func resource(_ arn: ARN) -> Result<PolicyResource, InboxRefusal> {
         guard let queue = context.resources.queue(arn.description) else { return .failure(InboxRefusal(missing(arn))) }
@@ -27,6 +28,10 @@ struct QueueInbox: TargetInbox {
     }
 
     func accept(_ deliveries: [IncomingDelivery], to arn: ARN) {
+        guard let queue = deliveries.first?.queue else {
+            for incoming in deliveries { incoming.finish(missing(arn)) }
+            return
+        }
         var items: [Item] = []
         for incoming in deliveries {
             if let fault = Self.fault(in: incoming, isFIFO: arn.resource.hasSuffix(".fifo")) {
@@ -53,13 +58,19 @@ struct QueueInbox: TargetInbox {
                 account: incoming.principal.account,
                 event: incoming.message.id.flatMap { MessageID($0) }
             )
-            if message.deduplicationID != nil, ARN(incoming.principal.sourceARN)?.service == "pipes" {
-                let queue = QueueKey(arn).flatMap(context.queues.queue)
-                message.deduplicateAmongPipes(of: incoming.principal.account, in: queue)
+            let kind: OpenQueue.MessageKind = Self.kind(of: incoming)
+            switch queue.admit(message.truncated(to: queue.maximumBytes) ?? message, as: kind) {
+            case .success(let admitted): items.append((incoming, admitted))
+            case .failure(.invalidCharacters): incoming.finish(.malformed(MessageCharacters.refusal))
+            case .failure(let unfit): incoming.finish(.tooLarge(unfit.description))
             }
-            items.append((incoming, message))
         }
-        write(items, to: arn)
+        write(items, to: queue)
+    }
+
+    private static func kind(of incoming: IncomingDelivery) -> OpenQueue.MessageKind {
+        if ARN(incoming.principal.sourceARN)?.service == "pipes" { return .record(of: incoming.principal.account) }
+        return incoming.message.keptDelivery == nil ? .event : .letter
     }
 
     /// Why this account was not entitled to the event of a subscription's dead letter; nil if it was, and for other messages.
@@ -83,13 +94,13 @@ struct QueueInbox: TargetInbox {
         return entitlement.refusal(of: kept.event.envelope).map { .refusal($0.message.withoutQuotes) }
     }
 
-    private func write(_ items: [Item], to arn: ARN) {
+    private func write(_ items: [Item], to queue: OpenQueue) {
         guard !items.isEmpty else { return }
         let number = context.writes.begin()
-        context.inboxWindow.hold(arn.canonical.description) { result in
+        context.inboxWindow.hold(queue.queue.arnText) { result in
             switch result {
             case .success(let hold):
-                store(items, in: arn) {
+                store(items, in: queue) {
                     context.inboxWindow.release(hold)
                     context.writes.end(number)
                 }
@@ -101,15 +112,9 @@ struct QueueInbox: TargetInbox {
         }
     }
 
-    private func store(_ items: [Item], in arn: ARN, then: @escaping () -> Void) {
-        context.queues.deliver(
-            items.map { $0.message },
-            to: arn,
-            settling: [],
-            finishing: [],
-            mayRepeat: false,
-            isDurable: true
-        ) { result in
+    private func store(_ items: [Item], in queue: OpenQueue, then: @escaping () -> Void) {
+        let arn: ARN = queue.queue.arn
+        queue.write(items.map { $0.message }, isDurable: true) { result in
             defer { then() }
             let verdict: PeerVerdict
             switch result {
@@ -117,12 +122,11 @@ struct QueueInbox: TargetInbox {
                 verdict = .accepted
                 record(items, in: arn)
             case .failure(.noSuchQueue): verdict = missing(arn)
+            case .failure(.tooLarge): verdict = .failed("The queue has changed.")
             case .failure(.overQuota(let excess)): verdict = .target(.overQuota, excess.description)
             case .failure(.store(let error)):
                 context.notice(.storeFailed(error))
                 verdict = .failed(error.reason)
-            case .failure(.tooLarge(let refs, let limit)):
-                return write(items.compactMap { refs.contains($0.message.ref) ? fit($0, limit) : $0 }, to: arn)
             }
             for item in items { item.incoming.finish(verdict) }
         }
@@ -137,17 +141,10 @@ struct QueueInbox: TargetInbox {
                 delivery: id,
                 body: incoming.payload,
                 from: incoming.principal.account,
-                as: message.ref,
+                as: message.delivery.ref,
                 in: queue
             )
         }
-    }
-
-    /// Truncates the dead letter of a schedule, and refuses any other message.
-    private func fit(_ item: Item, _ limit: Int) -> Item? {
-        if let truncated = item.message.truncated(to: limit) { return (item.incoming, truncated) }
-        item.incoming.finish(.tooLarge(DeliveryFailure.messageTooLong(limit).message.exposed(for: .sender)))
-        return nil
     }
 
     private static func fault(in incoming: IncomingDelivery, isFIFO: Bool) -> String? {

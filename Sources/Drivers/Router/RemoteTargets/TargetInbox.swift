@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import PeerProtocol
+import QueueAccess
 
 /// Takes the deliveries that other cells send to one kind of resource. The receiver has checked the certificate, the policy,
 /// duplicates and the sender's limits.
@@ -36,6 +37,8 @@ package struct IncomingDelivery {
     package let traceHeader: String
     /// Whether it comes from an ordered rule.
     package var isOrdered: Bool = false
+    /// The queue that the receiver has opened for it; nil for other resources.
+    package var queue: OpenQueue?
     /// Whether it may still begin after a wait: its sender has not withdrawn it, and the policies of this cell allow it.
     package let mayBegin: () -> Bool
     package let finish: (PeerVerdict) -> Void

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import EventTransform
 import PeerProtocol
+import QueueAccess
 import Queues
 import SansIO
 import StorePorts
@@ -57,16 +58,6 @@ struct QueueMessageForm {
     }
 }
 
-extension QueueDelivery {
-    /// Makes a FIFO queue compare the deduplication id, which may be any text, with those of all pipes of the sending account.
-    mutating func deduplicateAmongPipes(of account: AccountID, in queue: Queue?) {
-        guard let id = deduplicationID, let attributes = queue?.attributes, attributes.isFIFO else { return }
-        let text = "\(attributes.deduplicatesByGroup ? groupID ?? "" : "") \(id)".utf8
-        let digest = WordPair(Fingerprint.of(text), account.number << 24 | Fingerprint.of(text.reversed()) >> 40)
-        deduplication = Deduplication(digest: digest, id: deduplication?.id ?? digest)
-    }
-}
-
 extension TargetMessage {
     init(_ delivery: QueueDelivery) {
         self.init(payload: delivery.payload, groupID: delivery.groupID, id: delivery.deduplicationID)
@@ -92,8 +83,13 @@ extension DeliveryFailure {
         return .permanent("NO_RESOURCE", text)
     }
 
-    static func messageTooLong(_ limit: Int) -> DeliveryFailure {
-        let text = "One or more parameters are invalid. Reason: Message must be shorter than \(limit) bytes."
-        return .permanent("INVALID_PARAMETER", text)
+    init(_ unfit: UnfitMessage) { self = .permanent("INVALID_PARAMETER", unfit.description) }
+
+    init(_ refusal: QueueRefusal<DeliveryFailure>, by queue: String) {
+        switch refusal {
+        case .missing: self = .missingQueue(queue)
+        case .denied(let failure): self = failure
+        case .key(let fault): self.init(fault)
+        }
     }
 }

@@ -4,6 +4,7 @@ import Authorization
 import EventModel
 import KeyManagement
 import MQTT
+import QueueAccess
 import Queues
 import Router
 import SansIO
@@ -12,7 +13,7 @@ import StorePorts
 
 /// Writes the unusable messages of a source to its dead-letter queue, or keeps them.
 struct SourceLetters {
-    enum Outcome: Equatable {
+    enum Outcome: Error, Equatable {
         case written
         /// No queue takes them, for this reason.
         case refused(String)
@@ -22,6 +23,29 @@ struct SourceLetters {
         case unkept(String)
         /// The queue may take them later.
         case delayed(String)
+    }
+
+    /// Whoever chose the queue was allowed to send to it, so its policy need not allow the source. A Deny holds.
+    private struct Writer: QueueWriter {
+        let route: SourceRoute
+        let decider: any AccessDecider
+        let work: WorkBudget
+
+        private var origin: RequestOrigin { .service(sourceARN: route.arn, account: route.key.account) }
+
+        func denial(on queue: PolicyResource) -> String? {
+            let action: String = DeliveryAuthorizer.sendMessage
+            var request = AccessRequest(subject: route.sender.subject, action: action, resource: queue, origin: origin)
+            request.needsAllow = false
+            guard case .denied(let text) = decider.decide(request, work: work) else { return nil }
+            return text
+        }
+
+        func keyUser(for queue: PolicyResource) -> KeyUser {
+            var user = KeyUser(route.sender.subject, from: origin, work: work)
+            user.needsAllow = false
+            return user
+        }
     }
 
     typealias Letter = (message: MQTTMessage, rejection: MessageRejection)
@@ -39,34 +63,26 @@ struct SourceLetters {
     }
 
     /// Why the source's queue takes no letters now; nil if it does, or if there is none.
-    ///
-    /// Whoever chose the queue was allowed to send to it, so its policy need not allow the source. A Deny holds.
     func obstacle(work: WorkBudget) -> Outcome? {
-        guard let queue else { return nil }
-        guard let resource = ports.context.resources.queue(queue.description)?.resource else {
-            return .refused("The dead-letter queue \(queue.name) does not exist")
-        }
-        let (subject, origin) = (
-            route.sender.subject, RequestOrigin.service(sourceARN: route.arn, account: queue.account)
-        )
-        var request = AccessRequest(
-            subject: subject,
-            action: DeliveryAuthorizer.sendMessage,
-            resource: resource,
-            origin: origin
-        )
-        request.needsAllow = false
-        if case .denied(let text) = ports.decider.decide(request, work: work) {
-            if let guardrail = GuardrailRefusal.denier(in: text) {
+        guard let queue, case .failure(let outcome) = open(queue, work: work) else { return nil }
+        return outcome
+    }
+
+    private func open(_ queue: QueueKey, work: WorkBudget) -> Result<OpenQueue, Outcome> {
+        let writer: Writer = Writer(route: route, decider: ports.decider, work: work)
+        return ports.context.queueEntrance.open(queue, for: writer).mapError { refusal in
+            switch refusal {
+            case .missing: return .refused("The dead-letter queue \(queue.name) does not exist")
+            case .denied(let text):
+                guard let guardrail = GuardrailRefusal.denier(in: text) else {
+                    return .refused("The policy of the dead-letter queue \(queue.name) denies the source")
+                }
                 return .refused("\(guardrail) denies the source its dead-letter queue \(queue.name)")
+            case .key(let fault):
+                let text: String = "The key of the dead-letter queue \(queue.name) \(fault.summary)"
+                return fault.isFinal ? .refused(text) : .delayed(text)
             }
-            return .refused("The policy of the dead-letter queue \(queue.name) denies the source")
         }
-        var user = KeyUser(subject, from: origin, work: work)
-        user.needsAllow = false
-        guard let fault = ports.context.keys.fault(of: queue, .send, by: user) else { return nil }
-        let text = "The key of the dead-letter queue \(queue.name) \(fault.summary)"
-        return fault.isFinal ? .refused(text) : .delayed(text)
     }
 
     /// Completes with `written` or `kept` only when all letters are durable.
@@ -101,22 +117,21 @@ struct SourceLetters {
 
     private func send(_ letters: [Letter], completion: @escaping (Outcome) -> Void) {
         let context = ports.context
-        if let obstacle = obstacle(work: context.work(of: route.key.account)) { return completion(obstacle) }
-        guard let queue, let arn = ARN(queue.description), let attributes = ports.queues.queue(queue)?.attributes else {
-            return completion(.refused("The source has no dead-letter queue"))
+        guard let queue else { return completion(.refused("The source has no dead-letter queue")) }
+        let opened: OpenQueue
+        switch open(queue, work: context.work(of: route.key.account)) {
+        case .success(let found): opened = found
+        case .failure(let outcome): return completion(outcome)
         }
-        // As for targets, a queue without a limit of its own takes every event.
-        let limit =
-            attributes.maximumMessageBytes < QueueAttributes.highestMessageBytes ? attributes.maximumMessageBytes : .max
+        var messages: [AdmittedMessage] = []
+        for letter in letters {
+            switch opened.admit(delivery(of: letter, limit: opened.maximumBytes), as: .letter) {
+            case .success(let message): messages.append(message)
+            case .failure(let unfit): return completion(.refused(unfit.description))
+            }
+        }
         let write = context.writes.begin()
-        ports.queues.deliver(
-            letters.map { delivery(of: $0, limit: limit) },
-            to: arn,
-            settling: [],
-            finishing: [],
-            mayRepeat: false,
-            isDurable: true
-        ) { result in
+        opened.write(messages, isDurable: true) { result in
             context.writes.end(write)
             switch result {
             case .success: completion(.written)

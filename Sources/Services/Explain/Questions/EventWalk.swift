@@ -4,6 +4,7 @@ import Delivery
 import EventModel
 import EventPattern
 import PeerProtocol
+import QueueAccess
 import Queues
 import Router
 import SansIO
@@ -257,20 +258,14 @@ struct EventWalk {
             return step
         default: break
         }
-        guard let queue = router.resources.queue(text) else {
-            return WalkStep(.deadLetterQueue, text, .lost, reasons: ["the dead-letter queue does not exist"])
+        let (isWaiting, reason): (Bool, String)
+        switch router.context.openDeadLetterQueue(of: target) {
+        case .success: return WalkStep(.deadLetterQueue, text, .kept)
+        case .failure(.missing): (isWaiting, reason) = (false, "the dead-letter queue does not exist")
+        case .failure(.denied(let failure)): (isWaiting, reason) = (failure.isUndecided, failure.message.withoutQuotes)
+        case .failure(.key(let fault)): (isWaiting, reason) = (!fault.isFinal, fault.detail)
         }
-        let authorizer = router.context.authorizer
-        let action = DeliveryAuthorizer.sendMessage
-        if let failure = authorizer.refusal(of: action, on: queue.resource, from: target, isDeadLetter: true) {
-            return WalkStep(
-                .deadLetterQueue,
-                text,
-                failure.isUndecided ? .waiting : .lost,
-                reasons: [failure.message.withoutQuotes]
-            )
-        }
-        return WalkStep(.deadLetterQueue, text, .kept)
+        return WalkStep(.deadLetterQueue, text, isWaiting ? .waiting : .lost, reasons: [reason])
     }
 }
 

@@ -1,0 +1,113 @@
+import Arrivals
+import Checksums
+import EventModel
+import Queues
+import SansIO
+import StorePorts
+
+/// Why a queue will never take a message as it is.
+package enum UnfitMessage: Error, Equatable, CustomStringConvertible {
+    case tooLarge(limit: Int)
+    case invalidCharacters
+
+    /// The reason as SendMessage gives it.
+    package var description: String {
+        switch self {
+        case .tooLarge(let limit):
+            "One or more parameters are invalid. Reason: Message must be shorter than \(limit) bytes."
+        case .invalidCharacters: MessageCharacters.refusal
+        }
+    }
+}
+
+/// A message that ``OpenQueue/admit(_:as:)`` has checked.
+package struct AdmittedMessage {
+    package let delivery: QueueDelivery
+
+    fileprivate init(_ delivery: QueueDelivery) { self.delivery = delivery }
+}
+
+/// A queue to which ``QueueEntrance`` lets a writer send.
+package struct OpenQueue {
+    /// What a message is. It decides which repetitions a FIFO queue drops.
+    package enum MessageKind {
+        /// The payload of a rule or a schedule. It obeys `ContentBasedDeduplication`.
+        case event
+        /// A dead letter, of which only retries are dropped.
+        case letter
+        /// A record of a pipe. Its deduplication id, which may be any text, counts among all pipes of the account.
+        case record(of: AccountID)
+    }
+
+    package let queue: Queue
+    private let driver: QueueDriver
+
+    init(_ queue: Queue, in driver: QueueDriver) {
+        self.queue = queue
+        self.driver = driver
+    }
+
+    /// The most bytes of a message with its attributes. An accepted event must fit into a queue without a limit of its own, although
+    /// its envelope and the attributes of a dead letter add to the 1 MB that its sender may use.
+    package var maximumBytes: Int {
+        let limit: Int = queue.attributes.maximumMessageBytes
+        return limit < QueueAttributes.highestMessageBytes ? limit : .max
+    }
+
+    /// Applies the rules of SendMessage. Invalid characters are escaped in a body of JSON, and replaced in attributes.
+    package func admit(_ given: QueueDelivery, as kind: MessageKind) -> Result<AdmittedMessage, UnfitMessage> {
+        guard let body = MessageCharacters.body(for: given.payload) else { return .failure(.invalidCharacters) }
+        var delivery: QueueDelivery = given
+        delivery.payload = body
+        for (index, attribute) in given.attributes.enumerated() where !MessageCharacters.areValid(in: attribute.value) {
+            delivery.attributes[index].value = MessageCharacters.replacingInvalid(in: attribute.value)
+        }
+        if let header = given.traceHeader, !MessageCharacters.areValid(in: header) {
+            delivery.traceHeader = MessageCharacters.replacingInvalid(in: header)
+        }
+        guard delivery.byteCount <= maximumBytes else { return .failure(.tooLarge(limit: maximumBytes)) }
+        switch kind {
+        case .event where queue.attributes.deduplicatesByContent: deduplicateByContent(&delivery)
+        case .record(let account) where queue.attributes.isFIFO: deduplicate(&delivery, amongPipesOf: account)
+        default: break
+        }
+        return .success(AdmittedMessage(delivery))
+    }
+
+    /// Writes all messages or none, as ``QueueDriver/deliver(_:to:settling:finishing:mayRepeat:payer:isDurable:completion:)`` describes.
+    package func write(
+        _ messages: [AdmittedMessage],
+        settling: [DeliveryRef] = [],
+        finishing: [ParkedRef] = [],
+        mayRepeat: Bool = false,
+        payer: AccountID? = nil,
+        isDurable: Bool,
+        completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
+    ) {
+        driver.deliver(
+            messages.map { $0.delivery },
+            to: queue.arn,
+            settling: settling,
+            finishing: finishing,
+            mayRepeat: mayRepeat,
+            payer: payer,
+            isDurable: isDurable,
+            completion: completion
+        )
+    }
+
+    private func deduplicateByContent(_ delivery: inout QueueDelivery) {
+        let rule: DeduplicationRule = DeduplicationRule(of: queue.attributes) { SHA256Lanes.digests(of: [$0])[0] }
+        let id: String = rule.id(ofBody: Array(delivery.payload))
+        delivery.deduplicationID = id
+        delivery.deduplication = nil
+        delivery.digest = rule.digest(of: id, in: delivery.groupID ?? "")
+    }
+
+    private func deduplicate(_ delivery: inout QueueDelivery, amongPipesOf account: AccountID) {
+        guard let id = delivery.deduplicationID else { return }
+        let text: String.UTF8View = "\(queue.attributes.deduplicatesByGroup ? delivery.groupID ?? "" : "") \(id)".utf8
+        let digest: WordPair = .init(Fingerprint.of(text), account.number << 24 | Fingerprint.of(text.reversed()) >> 40)
+        delivery.deduplication = Deduplication(digest: digest, id: delivery.deduplication?.id ?? digest)
+    }
+}
