@@ -9,6 +9,11 @@ import { empty, failure, link, skeleton } from "./ui/widgets.js";
 let controller = new AbortController();
 
 async function render() {
+  const secret = document.querySelector("dialog.secret[open]");
+  if (secret) {
+    secret.addEventListener("close", render);
+    return;
+  }
   controller.abort();
   controller = new AbortController();
   const { signal } = controller;

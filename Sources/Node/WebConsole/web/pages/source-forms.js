@@ -2,7 +2,7 @@
 import { listBuses, listStandardQueues, ownArn } from "../api/catalog.js";
 import { brokerChanges, brokerFields, textArea } from "../ui/broker-fields.js";
 import { choice } from "../ui/choice.js";
-import { dialog, formDialog } from "../ui/dialog.js";
+import { formDialog, secretDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { advanced, field, input, pair, required, secret, select } from "../ui/forms.js";
 import { href } from "../ui/names.js";
@@ -206,7 +206,7 @@ function reveal(source, then) {
     then();
     return;
   }
-  const element = dialog(
+  const element = secretDialog(
     `Connect the sender to ${source.Name}`,
     notice(
       "warn",
@@ -218,8 +218,6 @@ function reveal(source, then) {
     actions(button("Done", () => element.close(), "primary")),
   );
   element.addEventListener("close", then);
-  // On Close, a repeated Enter from the form would dismiss the secret unseen.
-  element.querySelector("input")?.focus();
 }
 
 /** @param {View} view */

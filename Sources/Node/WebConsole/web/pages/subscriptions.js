@@ -10,7 +10,7 @@ import { changesDialog } from "../subscriptions/dialog.js";
 import { letterQueueOf, partsOf, partsOfInbox, prefix, readLocal, readRule } from "../subscriptions/parts.js";
 import { unsubscribe } from "../subscriptions/removal.js";
 import { subscribe } from "../subscriptions/setup.js";
-import { dialog } from "../ui/dialog.js";
+import { dialog, secretDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { patternField } from "../ui/editing.js";
 import { number } from "../ui/format.js";
@@ -32,7 +32,7 @@ import { recordsOfTarget, targetState } from "./subscribers.js";
 
 /** @param {string} secret */
 const showSecret = (secret) =>
-  dialog(
+  secretDialog(
     "Signing secret",
     notice("warn", "The secret is shown only this once", "The receiver verifies each request with it."),
     copyable("Secret", "Secret", secret),

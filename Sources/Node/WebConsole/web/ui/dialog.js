@@ -26,6 +26,19 @@ export function dialog(title, ...body) {
 }
 
 /**
+ * A dialog with a secret that is shown only once. No page is drawn until its reader closes it.
+ * @param {string} title
+ * @param {Content[]} body
+ */
+export function secretDialog(title, ...body) {
+  const element = dialog(title, ...body);
+  element.classList.add("secret");
+  // On Close, a repeated Enter from the form would dismiss the secret unseen.
+  element.querySelector("input")?.focus();
+  return element;
+}
+
+/**
  * @param {string} title
  * @param {Content} body
  * @param {string} label
