@@ -54,8 +54,8 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 class PrivateServer(ThreadingHTTPServer):
-    def __init__(self, host: str, authority: Authority | None = None) -> None:
-        super().__init__((host, 0), _Handler)
+    def __init__(self, host: str, authority: Authority | None = None, port: int = 0) -> None:
+        super().__init__((host, port), _Handler)
         self.port: int = self.server_address[1]
         self.bodies: list[str] = []
         self.open: set[socket.socket] = set()

@@ -10,6 +10,7 @@ import cluster
 import harness
 import namespaces
 import settings_tools as tools
+import unit_restrictions
 import webhook
 from harness import A, B, check, entry, equal, part, put, until
 from namespaces import HUB
@@ -31,6 +32,7 @@ erp, plain, hooks = PrivateServer("0.0.0.0", private), PrivateServer(HUB), Priva
 node = cluster.Node("west", "west-1", [A, B], extra={"endpoints": {**tools.sealing(), "authorities": public.file}})
 node.extra["accounts"] = node.configuration["accounts"]
 node.extra["accounts"][0]["organization"] = {"id": "o-shop"}
+unit_restrictions.apply()
 node.start()
 events, sqs = ({account: node.client(name, account) for account in (A, B)} for name in ("events", "sqs"))
 dead = {account: harness.make_queue(sqs[account], account, "dead") for account in (A, B)}
@@ -76,6 +78,13 @@ grant("all", "--to", "*", "--network", "10.99.0.0/24", "--network", "127.0.0.0/8
 refused("erp", "certificate verify failed", B)
 plain.expect(send("plain"))
 refused("self", "over https only")
+
+part("under the restrictions of the systemd unit, another machine is reached on the port of one of the node's listeners")
+place = namespaces.Place(5)
+with place:
+    neighbour = PrivateServer(place.host, port=node.ports["admin"])
+webhook.route(events[A], A, "neighbour", f"http://{place.host}:{neighbour.port}/")
+neighbour.expect(send("neighbour"))
 
 part("a limit stops other public hosts, also on an open connection")
 hooks.expect(send("leak"))

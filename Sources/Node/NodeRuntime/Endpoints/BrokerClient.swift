@@ -2,6 +2,7 @@ import Accounting
 import Authorization
 import Brokers
 import EventModel
+import Logging
 import MQTT
 import NIOCore
 import NodeSettings
@@ -50,9 +51,9 @@ final class BrokerClient: BrokerNetwork {
     /// The attempts that wait behind the one whose TLS context is being made. Hundreds at once would occupy the threads of all accounts.
     private var attempts: [AccountID: [Attempt]] = [:]
 
-    init(_ configuration: NodeConfiguration, shard: any EventLoop, on eventLoop: any EventLoop) {
+    init(_ configuration: NodeConfiguration, shard: any EventLoop, on eventLoop: any EventLoop, log: Logger) {
         (side, self.eventLoop, proxy) = (SideWork(eventLoop: shard), eventLoop, configuration.proxy)
-        listeners = OwnListeners(configuration)
+        listeners = OwnListeners(configuration, log: log)
         // More than the ledger lets rules and pipes have in flight, so only a broker that breaks the protocol reaches it.
         unsentBuffers = SharedBuffers(limit: configuration.memory.scaled(256 << 20) + (16 << 20))
     }

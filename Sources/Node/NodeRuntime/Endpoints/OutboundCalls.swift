@@ -30,7 +30,7 @@ final class OutboundCalls {
 
     init(_ configuration: NodeConfiguration, shard: any EventLoop, clock: any ClockPort, log: Logger) {
         issuers = IssuerClient(configuration, shard: shard, clock: clock, on: eventLoop)
-        brokers = BrokerClient(configuration, shard: shard, on: eventLoop)
+        brokers = BrokerClient(configuration, shard: shard, on: eventLoop, log: log)
         let tls: TLSContext
         do {
             tls = try TLSContext(
@@ -85,7 +85,7 @@ final class OutboundCalls {
             guarded: guarded,
             plain: plain,
             configured: configured,
-            listeners: OwnListeners(configuration)
+            listeners: OwnListeners(configuration, log: log)
         )
         issuers.clients = clients
         brokers.trusted = tls

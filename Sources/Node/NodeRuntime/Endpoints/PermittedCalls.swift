@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import HTTPTargets
+import Logging
 import NIOCore
 import NodeSettings
 import SansIO
@@ -9,18 +10,29 @@ import Transport
 /// The listeners of this node, which no grant opens to accounts.
 struct OwnListeners: Sendable {
     private let ports: Set<Int>
+    private let log: Logger
 
-    init(_ configuration: NodeConfiguration) { ports = Set(configuration.allListeners.map(\.port)) }
+    init(_ configuration: NodeConfiguration, log: Logger) {
+        ports = Set(configuration.allListeners.map(\.port))
+        self.log = log
+    }
 
     /// Decides about each address before a connection under a permit is made.
     func filter(for permit: NetworkPermit) -> @Sendable (String) -> Bool {
         let isOwnPort: Bool = ports.contains(Int(permit.port))
-        return { address in permit.allows(address) { isOwnPort && Self.isOwn(address) } }
+        return { address in permit.allows(address) { isOwnPort && isOwn(address) } }
     }
 
     /// Whether an address leads to this machine; also true if that cannot be found out.
-    private static func isOwn(_ address: String) -> Bool {
-        guard let devices = try? System.enumerateDevices() else { return true }
+    private func isOwn(_ address: String) -> Bool {
+        let devices: [NIONetworkDevice]
+        do { devices = try System.enumerateDevices() } catch {
+            log.error(
+                "a call on the port of a listener is refused, because the node cannot list its own addresses",
+                metadata: ["error": "\(error)", "remedy": "allow AF_NETLINK in RestrictAddressFamilies"]
+            )
+            return true
+        }
         let own: [String] = devices.compactMap { $0.address?.ipAddress }.map { String($0.prefix { $0 != "%" }) }
         let texts: [String] = own + ["127.0.0.0/8", "0.0.0.0", "::", "::1"]
         return AddressGuard(allowed: texts.compactMap(AddressGuard.network)).leadsIntoAllowedNetwork(address)
