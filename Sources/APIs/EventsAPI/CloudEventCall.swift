@@ -51,17 +51,28 @@ package struct CloudEventCall {
         for member in object.members {
             if CombiningMarks.exceedLimit(in: member.key) { throw .excessMarksInName }
             switch TextKey(member.key) {
-            case "data":
-                event.data = member.value.isNull ? nil : member.value.bytes
-                event.origin.shape = member.value.isNull ? .absent : member.value.object == nil ? .value : .object
-            case "data_base64":
-                event.data = JSONValue.object(["data_base64": member.value]).bytes
-                event.origin.shape = .base64
+            case "data", "data_base64":
+                try take(member, into: &event)
             default: event.append(member.key, member.value)
             }
         }
         event.origin.contentType = event["datacontenttype"]
         return try checked(event)
+    }
+
+    /// A null is the same as a missing member. Of two members with data, one would be lost.
+    private static func take(_ member: JSONObject.Member, into event: inout CloudEvent) throws(AWSError) {
+        guard !member.value.isNull else { return }
+        guard event.data == nil else {
+            throw .validation("A CloudEvent has either data or data_base64, and only once.")
+        }
+        if member.key == "data" {
+            event.data = member.value.bytes
+            event.origin.shape = member.value.object == nil ? .value : .object
+        } else {
+            event.data = JSONValue.object(["data_base64": member.value]).bytes
+            event.origin.shape = .base64
+        }
     }
 
     private static func binary(_ request: HTTPRequest, type: String) throws(AWSError) -> CloudEvent {
