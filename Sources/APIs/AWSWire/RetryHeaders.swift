@@ -7,7 +7,7 @@ import SigV4
 ///
 /// They need not be signed, so the token also covers the principal and the request.
 package struct RetryHeaders {
-    private let id: String
+    private let id: HTTPField
     /// 0 if every repetition is a retry.
     private let attempt: Int
     /// Whether the id is an `Idempotency-Key`, which must not come with another request.
@@ -16,24 +16,24 @@ package struct RetryHeaders {
     /// Nil without such headers. An SDK's id is useless without a number, which tells a retry from an equal call, unless the SDK is
     /// known to draw a new id for each call.
     package init?(_ request: HTTPRequest) {
-        var invocation: String = ""
+        var invocation: HTTPField?
         var number: Int?
         // It compares lengths first, because every call comes here.
         for field in request.headers {
             switch field.name.utf8.count {
             case 15 where field.name == "idempotency-key" && !field.value.isEmpty:
-                // The server marks a value that it has read as Latin-1, and no value has a carriage return.
-                id = request.header("idempotency-key latin-1") == nil ? field.value : "\(field.value)\rlatin-1"
+                id = field
                 attempt = 0
                 isKey = true
                 return
             case 15 where field.name == "amz-sdk-request": number = Self.attempt(in: field.value)
             case 21 where field.name == "amz-sdk-invocation-id" || field.name == "aws-sdk-invocation-id":
-                invocation = field.value
+                invocation = field
             default: break
             }
         }
-        guard !invocation.isEmpty, let found: Int = number ?? Self.attempt(ofUnnumbered: request) else { return nil }
+        guard let invocation, !invocation.value.isEmpty, let found: Int = number ?? Self.attempt(ofUnnumbered: request)
+        else { return nil }
         id = invocation
         attempt = found
         isKey = false
@@ -84,7 +84,7 @@ package struct RetryHeaders {
         append(call.caller.arn)
         append(call.region)
         append(operation)
-        append(id)
+        if let bytes: [UInt8] = id.opaqueBytes { text += bytes + [UInt8(ascii: "\n")] } else { append(id.value) }
         let key = isKey ? hash() : nil
         append(target)
         text.append(contentsOf: body)

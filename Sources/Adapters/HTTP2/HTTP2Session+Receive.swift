@@ -151,10 +151,6 @@ extension HTTP2Session {
             slot.pointee.expectsContinue = true
         }
         slot.pointee.append(field)
-        // Only a value that was read as Latin-1 has grown.
-        if field.value.utf8.count != valueBytes.len, role == .server {
-            slot.pointee.append(HeaderRules.latin1Mark(of: field.name))
-        }
         return 0
     }
 

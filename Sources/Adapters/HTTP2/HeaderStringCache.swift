@@ -44,6 +44,9 @@ final class HeaderStringCache {
     func field(_ name: OpaquePointer, _ value: OpaquePointer) -> HTTPField {
         let entry = entry(name)
         let text = self.text(value, entry)
+        let bytes: UnsafeBufferPointer<UInt8> = Self.bytes(value)
+        // Only a value that was read as Latin-1 has grown.
+        guard text.utf8.count == bytes.count else { return HTTPField(entry.pointee.name, bytes: bytes.span) }
         return HTTPField(entry.pointee.name, text)
     }
 

@@ -64,7 +64,7 @@ struct CertificateFileContents: Equatable {
                 try InputFile.bytes(at: path, limit: .document)
             }
             // OpenSSL finds no PEM header behind a byte-order mark, or in UTF-16.
-            return try UTF8Converter.convert(bytes)
+            return try InputText.utf8(bytes)
         } catch {
             throw TLSError(operation: "reading \(path)", reason: error.description)
         }

@@ -21,7 +21,7 @@ package enum TextFile {
     }
 
     /// Decodes the content of a file.
-    package static func text(_ bytes: [UInt8]) throws(Failure) -> String { try SavedText.decode(bytes) }
+    package static func text(_ bytes: [UInt8]) throws(Failure) -> String { try InputText.decode(bytes) }
 }
 
 extension String {

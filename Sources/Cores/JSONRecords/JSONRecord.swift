@@ -32,6 +32,6 @@ package enum RecordCoding {
     }
 
     package static func decode<Value: Decodable>(_ type: Value.Type, from json: [UInt8]) throws -> Value {
-        try RecordDecoder(value: JSONValue(parsing: json, maximumDepth: maximumDepth)).decode(type)
+        try RecordDecoder(JSONValue(parsing: json, maximumDepth: maximumDepth), .exact).decode(type)
     }
 }

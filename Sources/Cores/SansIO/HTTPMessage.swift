@@ -49,6 +49,17 @@ public struct HTTPField: Hashable, Sendable {
     public var name: String
     /// The field value without surrounding white space.
     public var value: String
+    /// The value as it was received, if that is not UTF-8. `value` then reads it as Latin-1 (RFC 9110 §5.5).
+    public var opaqueBytes: [UInt8]?
+
+    /// The value as bytes, which is what identifies a key.
+    public var bytes: [UInt8] { opaqueBytes ?? Array(value.utf8) }
+
+    /// Creates a field from the bytes that were received.
+    public init(_ name: String, bytes: Span<UInt8>) {
+        self.init(name, String(utf8OrLatin1: bytes))
+        if value.utf8.count != bytes.count { opaqueBytes = [UInt8](copying: bytes) }
+    }
 
     /// Creates a field.
     public init(_ name: String, _ value: String) {
@@ -59,6 +70,7 @@ public struct HTTPField: Hashable, Sendable {
     /// Compares bytes.
     public static func == (left: HTTPField, right: HTTPField) -> Bool {
         TextKey(left.name) == TextKey(right.name) && TextKey(left.value) == TextKey(right.value)
+            && left.opaqueBytes == right.opaqueBytes
     }
 
     /// Hashes bytes.

@@ -23,7 +23,7 @@ extension String {
         self.init(copying: text)
     }
 
-    /// Decodes UTF-8, or else Latin-1. Use it for text that may serve as a key: replacing invalid bytes makes different keys equal.
+    /// Decodes UTF-8, or else Latin-1. It is for forms and headers, which senders write in either.
     public init(utf8OrLatin1 bytes: Span<UInt8>) {
         if let text = String(validating: bytes) {
             self = text

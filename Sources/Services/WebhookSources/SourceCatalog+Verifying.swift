@@ -97,7 +97,7 @@ extension SourceCatalog {
     private func compose(_ event: InboundEvent, of source: ActiveSource, now: Timestamp, digest: any SigV4Digest)
         throws(WebhookRefusal) -> VerifiedWebhook.Event
     {
-        let receipt = event.deliveryID.map { digest.fingerprint(of: Array((source.record.uuid + $0).utf8)) }
+        let receipt = event.deliveryID.map { digest.fingerprint(of: Array(source.record.uuid.utf8) + $0) }
         let id = event.id ?? receipt.map(Self.eventID) ?? EventID.make(using: &context.generator)
         let envelope = EventEnvelope(
             id: id,

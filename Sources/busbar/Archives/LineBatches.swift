@@ -1,6 +1,6 @@
 import EventModel
 import Foundation
-import TypedInput
+import InputFiles
 
 /// Cuts a text into batches of whole lines.
 struct LineBatches {
@@ -12,15 +12,30 @@ struct LineBatches {
 
     private var rest: [UInt8] = []
     private var line = 1
-    private var converter: UTF8Converter = UTF8Converter()
+    /// What is not decoded yet. In UTF-16, it always begins with the byte-order mark.
+    private var undecoded: [UInt8] = []
+    private var isPlain: Bool = false
     /// How much of a text to read at a time.
     static let bytes = 256 << 10
 
     /// No data means that the text has ended.
     mutating func add(_ data: Data) throws {
-        do { rest += try converter.convert([UInt8](data), isLast: data.isEmpty) } catch {
+        guard !isPlain else { return rest += data }
+        undecoded += data
+        guard undecoded.count > 2 || data.isEmpty else { return }
+        isPlain = !InputText.isUTF16(undecoded)
+        let end: Int = isPlain || data.isEmpty ? undecoded.count : endOfWholeCharacters
+        do { rest += try InputText.utf8(Array(undecoded[..<end])) } catch {
             throw AdminClient.Failure(description: "The input cannot be read from line \(line) on: \(error).")
         }
+        undecoded.removeSubrange((isPlain ? 0 : 2)..<end)
+    }
+
+    /// A piece of UTF-16 may end within a code unit, or behind the first half of a surrogate pair.
+    private var endOfWholeCharacters: Int {
+        let end: Int = undecoded.count & ~1
+        let highByte: UInt8 = undecoded[undecoded[0] == 0xFE ? end - 2 : end - 1]
+        return (0xD8...0xDB).contains(highByte) ? end - 2 : end
     }
 
     /// The lines that are complete; nil when there is none. The last line of a text may have no end.

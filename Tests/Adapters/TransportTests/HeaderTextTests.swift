@@ -2,6 +2,8 @@ import HTTP2
 import SansIO
 import Testing
 
+@testable import Transport
+
 /// Header values are read without loss, and long runs of combining marks are refused.
 @Suite struct HeaderTextTests {
     private static let latin1: [UInt8] = [0x4D, 0xFC, 0x6C, 0x6C, 0x65, 0x72]
@@ -12,7 +14,7 @@ import Testing
     }
 
     /// The value that a handler gets; nil if the request is refused.
-    private func http2(key: [UInt8], header: String = "k") throws -> String? {
+    private func http2(key: [UInt8]) throws -> HTTPField? {
         let info: HTTPConnectionInfo = HTTPConnectionInfo(remoteAddress: "", isSecure: false, majorVersion: 2)
         let session: HTTP2Session = try HTTP2Session(role: .server, settings: HTTP2Settings(), connection: info)
         // GET http://h/ with the field `k`, in HPACK.
@@ -26,7 +28,7 @@ import Testing
         bytes += block
         if let error = bytes.withUnsafeBytes({ session.receive($0, now: 0) }) { throw error }
         while let event = session.nextEvent() {
-            if case .request(_, let request) = event { return request.header(header) }
+            if case .request(_, let request) = event { return request.headers.first { $0.name == "k" } }
         }
         return nil
     }
@@ -46,14 +48,14 @@ import Testing
     }
 
     @Test func http2KeepsHeaders() throws {
-        #expect(try http2(key: Self.latin1) == "Müller")
-        #expect(try http2(key: Array("Möller日".utf8)) == "Möller日")
+        #expect(try http2(key: Self.latin1)?.value == "Müller")
+        #expect(try http2(key: Array("Möller日".utf8))?.value == "Möller日")
     }
 
-    @Test(arguments: [true, false]) func onlyAValueInLatin1IsMarked(isLatin1: Bool) throws {
+    @Test(arguments: [true, false]) func aValueKeepsItsBytes(isLatin1: Bool) throws {
         let key: [UInt8] = isLatin1 ? Self.latin1 : Array("Müller".utf8)
-        #expect(HTTP1FuzzCheck.answers([http1(key: key)[...]]).contains("idempotency-key latin-1=") == isLatin1)
-        #expect(try (http2(key: key, header: "k latin-1") != nil) == isLatin1)
+        #expect(DecoderInput.restored("k", String(decoding: key.map { UInt16($0) }, as: UTF16.self)).bytes == key)
+        #expect(try http2(key: key)?.bytes == key)
     }
 
     @Test func longRunsOfMarksAreRefused() throws {

@@ -100,7 +100,7 @@ import Testing
         try folder.write("large", [UInt8](repeating: 0x23, count: TemplateDocument.maximumBytes + 1))
         mkfifo(folder["pipe"], 0o600)
         let cases: [(String, String)] = [
-            (folder["zip"], "binary file"), (folder["latin"], "line 2 is not UTF-8"),
+            (folder["zip"], "not text in UTF-8"), (folder["latin"], "not text in UTF-8"),
             (folder["large"], "more than 1048576 bytes"), (folder["pipe"], "nothing was written"),
             (folder["none"], "No such file"), (folder.path, "is a folder"), ("/dev/zero", "device"),
         ]

@@ -117,10 +117,10 @@ def test_every_command_reads_the_same_variants_of_a_file(node, workspace):
             expect(reader, "a folder", folder, "it is a folder")
         expect(reader, "3 GB", huge, "longer than any event" if reader.is_streamed else "which is the limit", memory=1_500_000)
         if not reader.is_streamed:
-            expect(reader, "DER", der, "is DER, not PEM")
+            expect(reader, "DER", der, "is DER, not PEM" if "--ca" in reader.command else "not text in UTF-8")
         # OpenSSL skips whatever stands before a certificate.
         if not reader.is_streamed and "--ca" not in reader.command:
-            expect(reader, "Latin-1", b"\n# Z\xfcrich\n" + reader.text.encode(), "line 2 is not UTF-8")
+            expect(reader, "Latin-1", b"\n# Z\xfcrich\n" + reader.text.encode(), "not text in UTF-8")
         if reader.is_json:
             expect(reader, "a trailing comma", reader.text.replace("\n}", ",\n}").encode(), "remove the comma")
     assert not failures, "\n".join(failures)

@@ -76,7 +76,7 @@ import Testing
             "AWS_PROFILE": "a", "AWS_CONFIG_FILE": "\(folder)/none", "AWS_SHARED_CREDENTIALS_FILE": file,
         ]
         let failure = #expect(throws: AWSSettings.Missing.self) { try AWSSettings(.init(), environment: variables) }
-        let cause = "line 1 is not UTF-8, but probably Latin-1; save the file as UTF-8"
+        let cause = "it is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8"
         #expect(failure?.description == "\(file) cannot be read: \(cause)")
     }
 

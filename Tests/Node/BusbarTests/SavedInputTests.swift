@@ -139,7 +139,7 @@ import Testing
             (Array("a\rb".utf8), "a\nb"),
             (
                 Array("x\n# Z".utf8) + [0xFC] + Array("rich\n".utf8),
-                "line 2 is not UTF-8, but probably Latin-1; save the file as UTF-8"
+                "it is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8"
             ),
             ([0xFF, 0xFE, 0x61, 0x00], "a"),
             ([0x00, 0x61, 0x00, 0x0A], "a\n"),
@@ -161,7 +161,7 @@ import Testing
         #expect(Self.problems(text, in: folder) == [place + "No such file or directory; a path belongs here"])
         let file = "\(folder)/orders-service.secret"
         try Data([0x61, 0xFC]).write(to: URL(fileURLWithPath: file))
-        let cause = "line 1 is not UTF-8, but probably Latin-1; save the file as UTF-8"
+        let cause = "it is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8"
         #expect(Self.problems(text, in: folder) == [place + "\(file): \(cause)"])
     }
 

@@ -47,7 +47,7 @@ struct SecretFileTests {
     @Test func anEdgeNamesTheEncodingOfASecret() throws {
         let folder = try folder(with: Data([0x61, 0xFC]))
         let fleet = try fleet("secrets: \(folder)")
-        let cause = "line 1 is not UTF-8, but probably Latin-1; save the file as UTF-8"
+        let cause = "it is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8"
         #expect(throws: TemplateError(line: nil, "the edge cannot read the file \(folder)/till: \(cause)")) {
             try fleet.secret("till").get()
         }

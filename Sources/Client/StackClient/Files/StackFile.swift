@@ -5,7 +5,7 @@ import TemplateTree
 enum StackFile {
     static func text(at path: String, maximumBytes: Int) throws(TemplateError) -> String {
         let bytes: [UInt8] = try bytes(at: path, maximumBytes: maximumBytes)
-        do { return try SavedText.decode(bytes) } catch { throw unreadable(error) }
+        do { return try InputText.decode(bytes) } catch { throw unreadable(error) }
     }
 
     static func bytes(at path: String, maximumBytes: Int) throws(TemplateError) -> [UInt8] {

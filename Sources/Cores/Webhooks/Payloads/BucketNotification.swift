@@ -84,7 +84,8 @@ private struct Record {
             source: BucketNotification.source,
             detailType: change.detailType,
             detail: JSONValue.object(detail).bytes,
-            deliveryID: marks.allSatisfy { $0 == nil } ? nil : identity.map { $0 ?? "" }.joined(separator: "\n"),
+            deliveryID: marks.allSatisfy { $0 == nil }
+                ? nil : Array(identity.map { $0 ?? "" }.joined(separator: "\n").utf8),
             resources: ["arn:\(ARN.partition(of: path.region)):s3:::\(bucket)"],
             time: self["eventTime"].flatMap(Timestamp.init(eventTime:))
         )

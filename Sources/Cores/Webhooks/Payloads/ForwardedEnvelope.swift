@@ -6,6 +6,7 @@ import SansIO
 /// The event is written anew from these fields, so rules see exactly the source that was checked.
 struct ForwardedEnvelope {
     private var texts: [String: String] = [:]
+    private var id: [UInt8]?
     private var resources: [String] = []
     private var detail: [UInt8]?
     /// The first field with a wrong type, and what it must be.
@@ -35,7 +36,8 @@ struct ForwardedEnvelope {
             guard value.kind == .string, (1...InboundEvent.maximumNameBytes).contains(value.range.count) else {
                 return mistyped = (name, "a string of 1 to \(InboundEvent.maximumNameBytes) bytes")
             }
-            texts[name] = name == "id" ? reader.identifier(value) : JSONStrings.text(reader.bytes, value)
+            texts[name] = JSONStrings.text(reader.bytes, value)
+            if name == "id" { id = reader.identifier(value) }
         case "detail":
             guard value.kind == .objectStart else { return mistyped = (name, "an object") }
             try reader.skip(value)
@@ -56,7 +58,7 @@ struct ForwardedEnvelope {
         guard let source = texts["source"], let type = texts["detail-type"], let detail else {
             throw .malformed("The body must be a whole event, with the fields source, detail-type and detail.")
         }
-        var event = InboundEvent(source: source, detailType: type, detail: detail, deliveryID: texts["id"])
+        var event = InboundEvent(source: source, detailType: type, detail: detail, deliveryID: id)
         event.resources = resources
         event.id = texts["id"].flatMap { Self.isUUID($0) ? $0 : nil }
         event.time = texts["time"].flatMap(Timestamp.init(eventTime:))

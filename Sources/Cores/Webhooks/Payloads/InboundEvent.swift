@@ -7,7 +7,7 @@ package struct InboundEvent: Equatable {
     /// JSON text, which is validated when the envelope is written.
     package var detail: [UInt8]
     /// What is the same when the sender repeats the event; nil if repetitions cannot be recognized.
-    package var deliveryID: String?
+    package var deliveryID: [UInt8]?
     package var resources: [String] = []
     /// These three are nil unless the sender chooses them.
     package var time: Timestamp?

@@ -14,7 +14,7 @@ struct JSONPayload {
         -> InboundEvent
     {
         let json: [UInt8] = try FormPayload.json(of: request) ?? request.body
-        let id = try idField?.value(in: request, json: json, isID: true)
+        let id = try idField?.identifier(in: request, json: json)
         if let idField, id == nil, typeFieldWithoutID == nil {
             throw .malformed("The \(idField), which identifies the delivery, is missing.")
         }

@@ -19,12 +19,12 @@ extension JSONReader {
         return value
     }
 
-    /// The text of a delivery id. Unpaired surrogates are not replaced, so ids that differ only in them stay different.
-    func identifier(_ token: JSONToken) -> String {
-        guard token.hasEscapes else { return JSONStrings.text(bytes, token) }
+    /// The bytes of a delivery id. Unpaired surrogates are not replaced, so ids that differ only in them stay different.
+    func identifier(_ token: JSONToken) -> [UInt8] {
+        guard token.hasEscapes else { return Array(bytes[token.range]) }
         var decoded: [UInt8] = []
         JSONStrings.decode(bytes, token, into: &decoded)
-        return String(utf8OrLatin1: decoded.span)
+        return decoded
     }
 }
 

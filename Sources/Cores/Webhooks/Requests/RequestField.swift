@@ -38,16 +38,27 @@ enum RequestField: Equatable, CustomStringConvertible {
     }
 
     /// Nil unless the value is a number or a string that is not empty.
-    func value(in request: HTTPRequest, json: [UInt8], isID: Bool = false) throws(WebhookRefusal) -> String? {
+    func value(in request: HTTPRequest, json: [UInt8]) throws(WebhookRefusal) -> String? {
         switch self {
-        case .header(let name): return isID ? request.webhookID(name) : request.webhookHeader(name)
-        case .body(let path):
-            var reader = JSONReader(json)
-            let token: JSONToken?
-            do { token = try reader.seek(path) } catch { throw WebhookRefusal(error) }
-            guard let token, token.kind == .string || token.kind == .number, !token.range.isEmpty else { return nil }
-            return isID ? reader.identifier(token) : JSONStrings.text(json, token)
+        case .header(let name): request.webhookHeader(name)
+        case .body(let path): try Self.token(at: path, in: json).map { JSONStrings.text(json, $0) }
         }
+    }
+
+    /// The same value as bytes. Nothing in it is repaired, so that different ids stay different.
+    func identifier(in request: HTTPRequest, json: [UInt8]) throws(WebhookRefusal) -> [UInt8]? {
+        switch self {
+        case .header(let name): request.webhookField(name)?.bytes
+        case .body(let path): try Self.token(at: path, in: json).map { JSONReader(json).identifier($0) }
+        }
+    }
+
+    private static func token(at path: [String], in json: [UInt8]) throws(WebhookRefusal) -> JSONToken? {
+        var reader = JSONReader(json)
+        let token: JSONToken?
+        do { token = try reader.seek(path) } catch { throw WebhookRefusal(error) }
+        guard let token, token.kind == .string || token.kind == .number, !token.range.isEmpty else { return nil }
+        return token
     }
 
     var description: String {
@@ -59,16 +70,13 @@ enum RequestField: Equatable, CustomStringConvertible {
 }
 
 extension HTTPRequest {
-    /// A header as a key. The server marks a value that it has read as Latin-1, and no value has a line feed.
-    fileprivate func webhookID(_ name: String) -> String? {
-        guard let value = webhookHeader(name) else { return nil }
-        let given: String = header(name) == nil ? "svix-\(name.dropFirst("webhook-".count))" : name
-        return header("\(given) latin-1") == nil ? value : "\(value)\nlatin-1"
+    /// A header that is not empty. Svix sends the headers of Standard Webhooks under its own name.
+    fileprivate func webhookField(_ name: String) -> HTTPField? {
+        if let field = headers.first(where: { TextKey($0.name) == TextKey(name) }) {
+            return field.value.isEmpty ? nil : field
+        }
+        return name.hasPrefix("webhook-") ? webhookField("svix-\(name.dropFirst("webhook-".count))") : nil
     }
 
-    /// A header that is not empty. Svix sends the headers of Standard Webhooks under its own name.
-    func webhookHeader(_ name: String) -> String? {
-        if let value = header(name) { return value.isEmpty ? nil : value }
-        return name.hasPrefix("webhook-") ? webhookHeader("svix-\(name.dropFirst("webhook-".count))") : nil
-    }
+    func webhookHeader(_ name: String) -> String? { webhookField(name)?.value }
 }

@@ -1,4 +1,5 @@
 import EventModel
+import JSONRecords
 import NodeSupport
 import SansIO
 import StorePorts
@@ -31,7 +32,7 @@ package struct EventLines<Head: JSONFields>: AdminInput, AdminOutput, TextMessag
     }
 
     package init(response: HTTPResponse) throws {
-        guard response.body.contains(0x0A), let lines = Self(response.body) else { throw JSONTree.Mismatch() }
+        guard response.body.contains(0x0A), let lines = Self(response.body) else { throw RecordDecoder.Mismatch() }
         self = lines
     }
 

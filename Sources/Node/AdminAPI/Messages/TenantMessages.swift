@@ -1,5 +1,6 @@
 import Accounting
 import EventModel
+import JSONRecords
 import NodeSettings
 import NodeSupport
 
@@ -15,7 +16,7 @@ package struct QuotaValues: RawRepresentable, SelfDescribingField, Sendable {
 
     package init(from decoder: any Decoder) throws {
         let value: JSONValue = try JSONValue(from: decoder)
-        guard value.isNull || value.object != nil else { throw JSONTree.Mismatch() }
+        guard value.isNull || value.object != nil else { throw RecordDecoder.Mismatch() }
         rawValue = value.object ?? [:]
     }
 

@@ -1,4 +1,5 @@
 import EventModel
+import JSONRecords
 import SansIO
 
 /// The request of an admin route, as the node reads it and a command sends it.
@@ -78,8 +79,8 @@ extension AdminBody {
     package init(_ request: HTTPRequest, rest: String) throws {
         guard let object = Self.object(in: request) else { throw AdminRefusal(Self.usage) }
         if object.hasExcessMarks(outside: ["event"]) { throw AdminRefusal("a field has \(CombiningMarks.excess)") }
-        do { self = try Self(from: JSONTree(value: .object(object), fillsGaps: false)) } catch {
-            guard Self.isClosed, let field = (error as? JSONTree.Mismatch)?.field else {
+        do { self = try Self(from: RecordDecoder(.object(object), .lenient)) } catch {
+            guard Self.isClosed, let field = (error as? RecordDecoder.Mismatch)?.field else {
                 throw AdminRefusal(Self.usage)
             }
             throw Self.refusal(of: field, object[field]?.isNull == false ? "has the wrong type" : "is missing")
@@ -125,7 +126,7 @@ extension AdminView {
 
 extension AdminOutput where Self: JSONRecord {
     package init(response: HTTPResponse) throws {
-        guard let record = Self(json: response.body) else { throw JSONTree.Mismatch() }
+        guard let record = Self(json: response.body) else { throw RecordDecoder.Mismatch() }
         self = record
     }
 
@@ -136,7 +137,7 @@ extension AdminOutput where Self: JSONRecord {
 
 extension JSONObject: AdminOutput {
     package init(response: HTTPResponse) throws {
-        guard let object = try JSONValue(parsing: response.body).object else { throw JSONTree.Mismatch() }
+        guard let object = try JSONValue(parsing: response.body).object else { throw RecordDecoder.Mismatch() }
         self = object
     }
 

@@ -9,6 +9,7 @@ import Webhooks
 /// Ids that are not valid Unicode stay different.
 @Suite struct DistinctKeyTests {
     private let scene: APIScene = APIScene()
+    private static let keys: [[UInt8]] = [Array("Müller".utf8), [0x4D, 0xFC, 0x6C, 0x6C, 0x65, 0x72]]
 
     @Test func cloudEventIDsInLatin1() throws {
         var request: HTTPRequest = scene.plain("", "{}")
@@ -22,14 +23,13 @@ import Webhooks
 
     @Test func idempotencyKeysInLatin1AndUTF8() {
         scene.queues("CreateQueue", #"{"QueueName":"q"}"#)
-        func send(_ marks: [HTTPField]) -> String {
+        func send(_ key: [UInt8]) -> String {
             var request: HTTPRequest = scene.plain("AmazonSQS.SendMessage", #"{"QueueUrl":"q","MessageBody":"m"}"#)
             request = scene.signed(request, service: "sqs")
-            request.headers += [HTTPField("idempotency-key", "Müller")] + marks
+            request.headers.append(HTTPField("idempotency-key", bytes: key.span))
             return scene.call(request).text
         }
-        let marks: [HTTPField] = [HTTPField("idempotency-key latin-1", "")]
-        let texts: [String] = [[], marks, [], marks].map(send)
+        let texts: [String] = (Self.keys + Self.keys).map(send)
         #expect(texts.allSatisfy { $0.contains("MessageId") })
         #expect(texts[0] != texts[1] && texts[0] == texts[2] && texts[1] == texts[3])
     }
@@ -37,11 +37,11 @@ import Webhooks
     @Test(arguments: ["webhook-id", "svix-id"]) func deliveryIDsInLatin1AndUTF8(name: String) throws {
         let definition: SourceDefinition = try SourceDefinition(.standard, name: "n", settings: [:])
         let path: SourcePath = SourcePath(account: scene.accounts[0], region: scene.region, name: "n")
-        var request: HTTPRequest = scene.plain("", #"{"type":"t"}"#)
-        request.headers.append(HTTPField(name, "Müller"))
-        #expect(try definition.events(of: request, at: path).first?.deliveryID == "Müller")
-        request.headers.append(HTTPField("\(name) latin-1", ""))
-        #expect(try definition.events(of: request, at: path).first?.deliveryID == "Müller\nlatin-1")
+        for key in Self.keys {
+            var request: HTTPRequest = scene.plain("", #"{"type":"t"}"#)
+            request.headers.append(HTTPField(name, bytes: key.span))
+            #expect(try definition.events(of: request, at: path).first?.deliveryID == key)
+        }
     }
 
     @Test(arguments: [SourceDefinition.Kind.stripe, .aws])
@@ -49,11 +49,11 @@ import Webhooks
         let settings: JSONObject = kind == .aws ? ["Sources": .array(["aws.s3"])] : [:]
         let definition: SourceDefinition = try SourceDefinition(kind, name: "n", settings: settings)
         let path: SourcePath = SourcePath(account: scene.accounts[0], region: scene.region, name: "n")
-        func id(_ text: String) throws -> String? {
+        func id(_ text: String) throws -> [UInt8]? {
             let body: String = #"{"id":"\#(text)","source":"aws.s3","detail-type":"t","detail":{}}"#
             return try definition.events(of: scene.plain("", body), at: path).first?.deliveryID
         }
         #expect(try id(#"M\udcfcller"#) != id(#"M\udcf6ller"#))
-        #expect(try id(#"M\u00fcller"#) == "Müller")
+        #expect(try id(#"M\u00fcller"#) == Self.keys[0])
     }
 }

@@ -1,21 +1,16 @@
 import AccessPolicy
 import Advice
 import EventModel
+import InputFiles
 import TemplateTree
 import TypedInput
 
 extension FuzzChecks {
-    /// The input is a file. It must mean the same in pieces and in UTF-16, and its text and lines go to every reader and advisor.
+    /// The input is a file. It must mean the same in UTF-16, and its text and lines go to every reader and advisor.
     static func typedInput(_ input: [UInt8]) throws {
-        let cut = Int(input.last ?? 0) % (input.count + 1)
-        var converter = UTF8Converter()
-        let pieces = try? converter.convert(Array(input[..<cut]), isLast: false)
-        let rest = try? converter.convert(Array(input[cut...]), isLast: true)
-        let whole = try? UTF8Converter.convert(input)
-        try require(pieces.flatMap { first in rest.map { first + $0 } } == whole, "pieces give another text")
-        guard let text = try? SavedText.decode(input) else { return }
+        guard let text = try? InputText.decode(input) else { return }
         let saved: [UInt8] = [0xFF, 0xFE] + text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-        try require(try SavedText.decode(saved).utf8.elementsEqual(text.utf8), "UTF-16 gives another text")
+        try require(try InputText.decode(saved).utf8.elementsEqual(text.utf8), "UTF-16 gives another text")
         _ = JSONReader.firstError(in: Array(text.utf8))?.words(in: Array(text.utf8))
         let lines = text.utf8.split(separator: 0x0A, omittingEmptySubsequences: false).map { Self.text($0) }
         for line in lines { try typedValue(line) }

@@ -3,7 +3,7 @@ import SansIO
 
 /// Carries the bytes of headers through SwiftNIO's decoder, which would replace invalid UTF-8 and so make different keys equal.
 ///
-/// Each header byte above 127 is encoded as the scalar of that number, and ``restored(_:)`` undoes that. Bodies must not change, so the
+/// Each header byte above 127 is encoded as the scalar of that number, and ``restored(_:_:)`` undoes that. Bodies must not change, so the
 /// input is cut wherever a header or a request may end. Only the decoder validates, and decides whether one has ended.
 struct DecoderInput {
     private enum Part { case header, body, chunkSize, chunkExtension, chunk, trailers, rest }
@@ -29,13 +29,11 @@ struct DecoderInput {
     /// Whether the request must be refused, although the decoder accepts it.
     var hasExcessPadding: Bool { allowance.hasExcessPadding }
 
-    /// The text of a target or a field value that the decoder has read.
-    static func restored(_ text: String, ifLatin1: () -> Void = {}) -> String {
-        guard text.utf8.contains(where: { $0 >= 0x80 }) else { return text }
+    /// A field with a value that the decoder has read.
+    static func restored(_ name: String, _ text: String) -> HTTPField {
+        guard text.utf8.contains(where: { $0 >= 0x80 }) else { return HTTPField(name, text) }
         let bytes: [UInt8] = text.unicodeScalars.map { UInt8(truncatingIfNeeded: $0.value) }
-        let result: String = String(utf8OrLatin1: bytes.span)
-        if result.utf8.count != bytes.count { ifLatin1() }
-        return result
+        return HTTPField(name, bytes: bytes.span)
     }
 
     /// Notes that the decoder has read a header.

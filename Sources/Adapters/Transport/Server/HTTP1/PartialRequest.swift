@@ -31,19 +31,13 @@ struct PartialRequest {
 
     /// Nil when the request must be refused.
     init?(_ head: HTTPRequestHead, _ info: HTTPConnectionInfo) {
-        let target: String = DecoderInput.restored(head.uri)
-        var marks: [HTTPField] = []
-        var fields: [HTTPField] = head.headers.map { given in
-            let name: String = Self.lowercased(given.name)
-            let value: String = DecoderInput.restored(Self.trimmed(given.value)) {
-                marks.append(HeaderRules.latin1Mark(of: name))
-            }
-            return HTTPField(name, value)
+        let target: String = DecoderInput.restored(":path", head.uri).value
+        let fields: [HTTPField] = head.headers.map {
+            DecoderInput.restored(Self.lowercased($0.name), Self.trimmed($0.value))
         }
         guard !CombiningMarks.exceedLimit(in: target),
             fields.allSatisfy({ HeaderRules.isUsableName($0.name) && !CombiningMarks.exceedLimit(in: $0.value) })
         else { return nil }
-        if !marks.isEmpty { fields += marks }
         self.init(head.method.rawValue, target, fields, isVersion10: head.version.minor == 0, info)
         // The decoder reads nothing after a request for another protocol, and this server supports none.
         if !head.isKeepAlive || head.method == .CONNECT { closesAfter = true }

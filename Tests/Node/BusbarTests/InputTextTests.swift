@@ -1,0 +1,43 @@
+import Foundation
+import InputFiles
+import Testing
+
+@testable import busbar
+
+@Suite struct InputTextTests {
+    private static let text = "name: ü😀\r\nb: 1\rc: 2\r\n"
+
+    private static func utf16(_ text: String, isBigEndian: Bool) -> [UInt8] {
+        text.utf16.flatMap { isBigEndian ? [UInt8($0 >> 8), UInt8($0 & 0xFF)] : [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
+    }
+
+    private static let marked = "\u{FEFF}" + text
+    private static let forms: [[UInt8]] = [
+        Array(text.utf8), Array(marked.utf8), utf16(marked, isBigEndian: true), utf16(marked, isBigEndian: false),
+    ]
+
+    @Test(arguments: forms) func theEncodingsAndLineEndsOfWindowsAreRead(bytes: [UInt8]) throws {
+        #expect(try InputText.decode(bytes) == "name: ü😀\nb: 1\nc: 2\n")
+    }
+
+    @Test(arguments: forms) func aStreamInPiecesOfAnySizeGivesTheSameText(bytes: [UInt8]) throws {
+        for size in 1...bytes.count {
+            var batches = LineBatches()
+            for start in stride(from: 0, to: bytes.count, by: size) {
+                try batches.add(Data(bytes.dropFirst(start).prefix(size)))
+            }
+            try batches.add(Data())
+            #expect(try batches.next(isLast: true)?.bytes == Array(Self.text.utf8), "\(size)")
+        }
+    }
+
+    @Test(
+        arguments: [
+            Array("x\n# Z".utf8) + [0xFC, 0x0A], [0x50, 0x4B, 3, 4, 0, 0], utf16("a: 1", isBigEndian: false),
+            [0xFF, 0xFE, 0x61, 0x00, 0x62], [0xFF, 0xFE, 0x3D, 0xD8], [0xFF, 0xFE, 0, 0, 0x61, 0, 0, 0],
+        ] as [[UInt8]]
+    )
+    func everythingElseGetsOneError(bytes: [UInt8]) {
+        #expect(throws: InputText.failure) { try InputText.decode(bytes) }
+    }
+}
