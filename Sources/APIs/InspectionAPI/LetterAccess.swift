@@ -47,7 +47,7 @@ final class LetterAccess {
     private var origin: Origin? {
         let resources: ResourceResolver = caller.router.resources
         switch queue.keptOrigin {
-        case nil: return nil
+        case nil, .queue?: return nil
         case .bus(let name)?:
             let bus: BusAddress = BusAddress(region: queue.region, account: queue.account, name: name)
             return Origin(
@@ -101,7 +101,8 @@ final class LetterAccess {
     /// Throws unless the caller can decrypt the queue. The keys of schedules and of functions' results are checked for each letter.
     func requireKey() throws(AWSError) {
         switch queue.keptOrigin {
-        case nil: try caller.requireKey(of: KeyedResource(queue), for: .queue(queue.description))
+        case nil, .queue?:
+            try caller.requireKey(of: KeyedResource(queue), for: .queue((queue.expiredFrom ?? queue).description))
         case .bus(let name)?:
             let bus: BusAddress = BusAddress(region: queue.region, account: queue.account, name: name)
             try caller.requireKey(of: KeyedResource(queue), for: .bus(bus.arn))
@@ -111,7 +112,7 @@ final class LetterAccess {
 
     /// False for a kept letter whose schedule the caller could not read, or whose key it could not use.
     func reaches(_ letter: StoredLetter, needsKey: Bool) -> Bool {
-        guard queue.isKept else { return true }
+        guard queue.isKept, queue.expiredFrom == nil else { return true }
         if let key = letter.sourceKey { return mayUse(key.arn, for: key.scope, named: key.hop, needsKey: needsKey) }
         guard letter.kind == .schedule else { return true }
         if let key = caller.router.keys.key(of: KeyedResource(queue)),

@@ -21,6 +21,25 @@ extension EmbeddedStore {
         )
     }
 
+    /// Moves some old messages to another queue.
+    public func moveMessages(
+        queue: UInt64,
+        sentBefore: Timestamp,
+        to destination: UInt64,
+        now: Timestamp,
+        completion: @escaping StoreCompletion<MovedMessages>
+    ) {
+        submit(
+            .whenWritten,
+            at: .queue(queue),
+            bytes: Self.turnBytes,
+            { engine throws(StoreError) in
+                try engine.moveMessages(queue: queue, sentBefore: sentBefore, to: destination, now: now)
+            },
+            completion: completion
+        )
+    }
+
     /// Removes the oldest deliveries of a target's retry queue.
     public func expire(target: UInt64, acceptedBefore: Timestamp, completion: @escaping StoreCompletion<BacklogSize>) {
         removeInPieces(

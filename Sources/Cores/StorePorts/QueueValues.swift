@@ -200,6 +200,25 @@ public struct QueueReceipt: Sendable, Equatable {
     }
 }
 
+/// The outcome of ``StorePort/moveMessages(queue:sentBefore:to:now:completion:)``.
+public struct MovedMessages: Sendable, Equatable {
+    /// The most messages of one call, so that it does not delay other operations.
+    public static let maximumCount: UInt64 = 250
+    /// One call moves no further message once the contents of those that it has moved have so many bytes.
+    public static let maximumBytes: Int = 2 << 20
+
+    /// How many were moved.
+    public var count: UInt64
+    /// Whether the call has ended at one of the limits.
+    public var mayHaveMore: Bool
+
+    /// Creates the outcome of a call that has moved so many messages and bytes.
+    public init(count: UInt64, bytes: Int) {
+        self.count = count
+        mayHaveMore = count >= Self.maximumCount || bytes >= Self.maximumBytes
+    }
+}
+
 /// The size of a queue.
 public struct QueueSize: Sendable, Equatable {
     /// Messages, whatever their state.

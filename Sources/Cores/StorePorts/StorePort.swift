@@ -174,6 +174,16 @@ public protocol StorePort: AnyObject {
         completion: @escaping StoreCompletion<UInt64>
     )
 
+    /// Moves some of the messages sent before `sentBefore` to another queue, each in one atomic write. They keep their keys and their
+    /// stored contents, and are new messages without a group there, sent at `now`. Fails while the disk is full.
+    func moveMessages(
+        queue: UInt64,
+        sentBefore: Timestamp,
+        to destination: UInt64,
+        now: Timestamp,
+        completion: @escaping StoreCompletion<MovedMessages>
+    )
+
     /// Reads the messages of a queue in the order of their keys, with their state. Nothing changes.
     ///
     /// - Parameters:

@@ -92,9 +92,13 @@ extension Resolved where Address == QueueKey {
         self.init(queue.key, arn: queue.arnText, tags: queue.tags, policy: queue.attributes.policy)
     }
 
-    /// Resolves a queue that may not exist.
+    /// Resolves a queue that may not exist. Expired messages have the permissions of their queue.
     public init(_ key: QueueKey, in driver: QueueDriver) {
-        if let queue = driver.queue(key) {
+        if let source = key.expiredFrom {
+            var resource: PolicyResource = Resolved(source, in: driver).resource
+            resource.aliases.append(key.description)
+            self.init(address: key, resource: resource)
+        } else if let queue = driver.queue(key) {
             self.init(queue)
         } else {
             self.init(key, arn: key.description, tags: [], policy: nil)

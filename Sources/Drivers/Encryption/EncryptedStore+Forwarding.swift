@@ -77,6 +77,16 @@ extension EncryptedStore: StorePort {
         base.expireMessages(queue: queue, sentBefore: sentBefore, now: now, completion: completion)
     }
 
+    package func moveMessages(
+        queue: UInt64,
+        sentBefore: Timestamp,
+        to destination: UInt64,
+        now: Timestamp,
+        completion: @escaping StoreCompletion<MovedMessages>
+    ) {
+        base.moveMessages(queue: queue, sentBefore: sentBefore, to: destination, now: now, completion: completion)
+    }
+
     package func remembered(
         queue: UInt64,
         since: Timestamp,

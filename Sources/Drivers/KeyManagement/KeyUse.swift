@@ -84,9 +84,9 @@ package enum KeyScope {
 }
 
 extension KeyedResource {
-    /// The kept letters of a bus share its binding, unless they are detached.
+    /// The kept letters of a bus share its binding, unless they are detached. So do those of a queue.
     package init(_ stored: QueueKey) {
-        let queue: QueueKey = stored.whole
+        let queue: QueueKey = stored.expiredFrom ?? stored.whole
         if case .bus(let bus)? = queue.keptOrigin, queue.name == KeptOrigin.bus(bus).queueName {
             self.init(.bus, region: queue.region, account: queue.account, name: bus)
         } else {

@@ -8,6 +8,8 @@ package enum KeptOrigin: Hashable, Sendable {
     case scheduleGroup(String, keyID: String?)
     /// The asynchronous invocations of a function.
     case function(String)
+    /// The messages that have expired in a queue of SQS. They have its key and its permissions, and go with it.
+    case queue(String)
 
     /// No queue of SQS has a colon in its name.
     private static let prefix: String = "kept:"
@@ -20,6 +22,7 @@ package enum KeptOrigin: Hashable, Sendable {
         switch parts[0] {
         case "bus": self = .bus(String(Substring(parts[1].utf8.prefix { !":@".utf8.contains($0) })))
         case "function": self = .function(parts[1])
+        case "queue": self = .queue(parts[1])
         case "schedule-group":
             let path: [String] = Self.split(parts[1].utf8[...])
             self = .scheduleGroup(path[0], keyID: path.dropFirst().first)
@@ -36,6 +39,7 @@ package enum KeptOrigin: Hashable, Sendable {
         switch self {
         case .bus(let name): "\(Self.prefix)bus/\(name)"
         case .function(let name): "\(Self.prefix)function/\(name)"
+        case .queue(let name): "\(Self.prefix)queue/\(name)"
         case .scheduleGroup(let name, nil): "\(Self.prefix)schedule-group/\(name)"
         case .scheduleGroup(let name, let keyID?): "\(Self.prefix)schedule-group/\(name)/\(keyID)"
         }
@@ -51,6 +55,12 @@ extension QueueKey {
     package var keptOrigin: KeptOrigin? { KeptOrigin(queueName: name) }
 
     package var isKept: Bool { keptOrigin != nil }
+
+    /// Where the expired messages of this queue of SQS are kept.
+    package var keptQueue: QueueKey { named(KeptOrigin.queue(name).queueName) }
+
+    /// The queue of SQS whose expired messages this kept queue has; nil for any other queue.
+    package var expiredFrom: QueueKey? { if case .queue(let name)? = keptOrigin { named(name) } else { nil } }
 
     /// The name for the letters of a deleted bus, once they no longer share its key binding.
     package func detached(number: UInt64) -> QueueKey { named("\(name):\(number)") }

@@ -25,7 +25,7 @@ public struct QueueAttributes: Sendable, Equatable {
     /// How long a new message stays hidden, unless the sender sets a time.
     public private(set) var delay = Duration.zero
     /// How long a message is kept after it was sent.
-    public private(set) var retention = Duration.seconds(345_600)
+    public private(set) var retention = Duration.seconds(Self.defaultRetentionSeconds)
     /// How long a receive waits, unless the receiver sets a time.
     public private(set) var receiveWait = Duration.zero
     /// The most bytes of a message with its attributes.
@@ -43,6 +43,11 @@ public struct QueueAttributes: Sendable, Equatable {
     public private(set) var deduplicatesByGroup = false
     /// Whether each group has a throughput limit of its own.
     public private(set) var limitsEachGroup = false
+
+    private static let defaultRetentionSeconds: Int64 = 345_600
+
+    /// Whether somebody has chosen the retention. AWS's default does not count, because tools such as Terraform always send it.
+    package var hasOwnRetention: Bool { retention != .seconds(Self.defaultRetentionSeconds) }
 
     /// The highest value of `MaximumMessageSize`, which is also its default.
     public static let highestMessageBytes = 1_048_576
@@ -87,7 +92,7 @@ public struct QueueAttributes: Sendable, Equatable {
         switch name {
         case "DelaySeconds", "ReceiveMessageWaitTimeSeconds": return "0"
         case "MaximumMessageSize": return "1048576"
-        case "MessageRetentionPeriod": return "345600"
+        case "MessageRetentionPeriod": return "\(Self.defaultRetentionSeconds)"
         case "VisibilityTimeout": return "30"
         case "SqsManagedSseEnabled": return self["KmsMasterKeyId"] == nil ? "true" : "false"
         case "ContentBasedDeduplication" where isFIFO: return "false"
@@ -101,7 +106,7 @@ public struct QueueAttributes: Sendable, Equatable {
         switch name {
         case "VisibilityTimeout": visibilityTimeout = Self.seconds(value, default: 30)
         case "DelaySeconds": delay = Self.seconds(value, default: 0)
-        case "MessageRetentionPeriod": retention = Self.seconds(value, default: 345_600)
+        case "MessageRetentionPeriod": retention = Self.seconds(value, default: Self.defaultRetentionSeconds)
         case "ReceiveMessageWaitTimeSeconds": receiveWait = Self.seconds(value, default: 0)
         case "MaximumMessageSize": maximumMessageBytes = value.flatMap { Int($0) } ?? Self.highestMessageBytes
         case "RedrivePolicy": redrive = value.flatMap { RedrivePolicy($0) }

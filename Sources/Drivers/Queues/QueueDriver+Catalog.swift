@@ -107,7 +107,7 @@ extension QueueDriver {
         modify(key, completion) { queue in queue.changeTags([], removing: tagKeys) }
     }
 
-    /// Deletes a queue with its messages. Waiting receives fail with ``QueueFault/noSuchQueue``.
+    /// Deletes a queue with its messages, also the kept ones. Waiting receives fail with ``QueueFault/noSuchQueue``.
     ///
     /// - Parameters:
     ///   - key: the queue.
@@ -130,16 +130,25 @@ extension QueueDriver {
     ) {
         change(key.account, isMove: isMove, completion) { [self] done in
             guard let state = stateIncludingKept(key) else { return done(.failure(.noSuchQueue)) }
-            let number = state.queue.number
+            // Expired messages come without the knowledge of the owner of the kept queues, who may have seen this one empty.
+            if key.expiredFrom != nil, !isMove, state.isOccupied, keyFault(key)?.isFinal != true {
+                return done(.failure(.busy))
+            }
+            let removed: [QueueState] = [state] + (key.isKept ? [] : partitions(of: key.keptQueue))
             // The note ensures that the messages are removed even if the node stops between the two writes.
-            let entries = [
-                ConfigurationChange(key: key.configurationKey, value: nil),
-                ConfigurationChange(key: "\(Self.removalPrefix)\(number)", value: Array("{}".utf8)),
-            ]
+            let entries: [ConfigurationChange] = removed.flatMap {
+                [
+                    ConfigurationChange(key: $0.queue.key.configurationKey, value: nil),
+                    ConfigurationChange(key: "\(Self.removalPrefix)\($0.queue.number)", value: Array("{}".utf8)),
+                ]
+            }
             store.configure(entries) { [self] result in
                 if case .failure(let error) = result { return done(.failure(.store(error))) }
-                uninstall(state)
-                purgeRemoved(number)
+                for state in removed { uninstall(state) }
+                // The kept queue comes second, so that no expired message arrives after its purge.
+                purgeRemoved(state.queue.number) { [self] in
+                    for kept in removed.dropFirst() { purgeRemoved(kept.queue.number) }
+                }
                 done(.success(()))
             }
         }
@@ -195,8 +204,9 @@ extension QueueDriver {
     }
 
     /// Removes the messages of a deleted queue, then the note about them.
-    func purgeRemoved(_ number: UInt64) {
+    func purgeRemoved(_ number: UInt64, then: @escaping () -> Void = {}) {
         store.purge(queue: number) { [self] result in
+            then()
             // After a failure the note stays, and the next start tries again.
             guard case .success = result else { return }
             store.configure([ConfigurationChange(key: "\(Self.removalPrefix)\(number)", value: nil)]) { _ in }

@@ -7,7 +7,7 @@ extension QueueDriver {
 
     /// Keeps an empty queue empty until the caller releases it, so that deleting it loses nothing.
     ///
-    /// Completes with nil if the queue has a visible, delayed or in-flight message, or if one is on its way. Writes that come
+    /// Completes with nil if the queue has a visible, delayed, in-flight or kept message, or if one is on its way. Writes that come
     /// during the hold are not acknowledged: they run after it, and fail if the queue is gone by then.
     package func holdIfEmpty(_ key: QueueKey, completion: @escaping (Result<Release?, QueueFault>) -> Void) {
         guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
@@ -18,9 +18,10 @@ extension QueueDriver {
         let release: Release = {
             for write in state.deferred.take() ?? [] { write() }
         }
-        store.counts(queue: state.queue.number, now: clock.now) { result in
+        store.counts(queue: state.queue.number, now: clock.now) { [self] result in
             let outcome = result.mapError(QueueFault.store).flatMap { counts -> Result<Release?, QueueFault> in
                 guard !state.isRemoved else { return .failure(.noSuchQueue) }
+                guard stateIncludingKept(key.keptQueue)?.isOccupied != true else { return .success(nil) }
                 let isEmpty = counts.visible + counts.inFlight + counts.delayed == 0 && state.deferred?.isEmpty == true
                 return .success(isEmpty ? release : nil)
             }

@@ -347,19 +347,19 @@ extension QueueDriver {
         noteRedriven(receipt.redriven, from: state)
         let nominal: Timestamp = receivedAt + (.zero - state.queue.attributes.retention)
         // Only old messages pay for the question about suspensions.
-        if receipt.messages.contains(where: { $0.sentAt < nominal }),
-            case let bound = expiry(of: state, at: receivedAt),
+        if receipt.messages.contains(where: { $0.sentAt < nominal }), !state.isOverdue,
+            case let bound = expiry.bound(of: state, at: receivedAt),
             receipt.messages.contains(where: { $0.sentAt < bound })
         {
             // The sweep has not removed expired messages yet. The others are the answer: to read them again would count as another
             // receipt, and might move them to the dead-letter queue.
             receipt.messages.removeAll { $0.sentAt < bound }
             guard !receipt.messages.isEmpty else {
-                return expire(state) { [self] in
+                return expiry.expire(state) { [self] in
                     if waiter.isDone { then(version, true) } else { attempt(waiter, then: then) }
                 }
             }
-            expire(state) {}
+            expiry.expire(state) {}
         }
         if receipt.messages.isEmpty, !waiter.isDone, let next = receipt.nextVisibleAt, next <= receivedAt {
             // The receive moved as much to the dead-letter queue as it may, and there are others behind that.

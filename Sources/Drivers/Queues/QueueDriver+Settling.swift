@@ -75,7 +75,8 @@ extension QueueDriver {
         }
     }
 
-    /// Removes a queue's messages. Fails with ``QueueFault/purgeInProgress`` for a minute after a purge, or until a restart.
+    /// Removes a queue's messages, also those that have expired and were kept. Fails with ``QueueFault/purgeInProgress`` for a
+    /// minute after a purge, or until a restart.
     public func purge(_ queue: QueueKey, completion: @escaping (Result<Void, QueueFault>) -> Void) {
         guard let state = queues[queue] else { return completion(.failure(.noSuchQueue)) }
         guard !paused.contains(queue.account) else { return completion(.failure(.busy)) }
@@ -84,12 +85,16 @@ extension QueueDriver {
             return completion(.failure(.purgeInProgress))
         }
         state.purgedAt = now
-        store.purge(queue: state.queue.number) { result in
-            switch result {
-            case .success: state.inFlight = 0
-            case .failure: state.purgedAt = nil
-            }
+        let finish: StoreCompletion<Void> = { result in
+            if case .failure = result { state.purgedAt = nil }
             completion(result.mapError { .store($0) })
+        }
+        store.purge(queue: state.queue.number) { [self] result in
+            guard case .success = result else { return finish(result) }
+            state.inFlight = 0
+            // Only now can no message move there any more.
+            guard let kept = stateIncludingKept(queue.keptQueue) else { return finish(result) }
+            store.purge(queue: kept.queue.number, completion: finish)
         }
     }
 
@@ -119,30 +124,10 @@ extension QueueDriver {
             largest.choose()
             return scheduleSweep()
         }
-        expire(state) { [weak self, index] in
+        expiry.expire(state) { [weak self, index] in
             guard let self else { return }
             if !state.isRemoved { largest.see(state.queue.number, state.size) }
             sweep(numbers, from: index + 1)
-        }
-    }
-
-    /// The time before which the messages of a queue were sent that have expired.
-    func expiry(of state: QueueState, at now: Timestamp) -> Timestamp {
-        now + (.zero - lifetime(state.queue.attributes.retention, state.queue.key.account))
-    }
-
-    /// Removes the messages of a queue that are older than its retention, and forgets what the queue need not know any more.
-    func expire(_ state: QueueState, then: @escaping () -> Void) {
-        state.usage.forgetQuietGroups(&state.rates)
-        let now = clock.now
-        let bound = expiry(of: state, at: now)
-        store.expireMessages(queue: state.queue.number, sentBefore: bound, now: now) { [weak self] result in
-            if case .success(let count) = result {
-                self?.statistics.expired += count
-                // A consumer may have had the first message of a group, and the next one may follow now.
-                if state.queue.attributes.isFIFO, count > 0 { self?.wake(state) }
-            }
-            then()
         }
     }
 }

@@ -65,6 +65,7 @@ public final class QueueDriver {
     package var keyFault: (QueueKey) -> KeyFault? = { _ in nil }
     /// The age at which a message of an account has reached a retention period. A suspension does not count.
     package var lifetime: (_ retention: Duration, AccountID) -> Duration = { retention, _ in retention }
+    package private(set) lazy var expiry: MessageExpiry = MessageExpiry(self)
     /// Counters for metrics.
     public internal(set) var statistics = QueueStatistics()
     /// What is counted for CloudWatch, here for each queue.
@@ -261,7 +262,7 @@ final class QueueState {
     var pace: ConsumerPace = ConsumerPace()
     var drained: DrainedQueue?
     var watchers: [any QueueWatcher] = []
-    /// Receives for which the store is looking. Each may move messages to the dead-letter queue.
+    /// Receives for which the store is looking, and expiries. Each may move messages to another queue.
     var receiving = 0
     var wakeTimer: TimerToken?
     /// When `wakeTimer` fires.
@@ -278,7 +279,9 @@ final class QueueState {
     var isRemoved = false
     /// The writes that wait while the queue is held empty; nil while it is not.
     var deferred: [() -> Void]?
-    /// Receives from other queues that may be moving messages into this one.
+    /// Whether it has expired messages that cannot be kept now. Consumers get them meanwhile.
+    var isOverdue: Bool = false
+    /// Receives and expiries of other queues that may be moving messages into this one.
     var redriving: Int = 0
     /// What the owner uses.
     let usage: AccountUsage
@@ -287,6 +290,9 @@ final class QueueState {
     /// Whether the queue is in ``QueueDriver/measured``.
     var isMeasured = false
     var flow: RecentFlow = RecentFlow()
+
+    /// Whether it has messages, or some may be moving into it.
+    var isOccupied: Bool { size.count > 0 || redriving > 0 }
 
     init(_ queue: Queue, inFlight: Int, usage: AccountUsage) {
         self.queue = queue

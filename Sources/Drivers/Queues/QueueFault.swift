@@ -75,7 +75,7 @@ public struct QueueStatistics: Sendable, Equatable {
     public var received: UInt64 = 0
     /// Messages deleted by their receivers.
     public var deleted: UInt64 = 0
-    /// Messages removed because they were older than their retention.
+    /// Messages deleted because they were older than their retention.
     public var expired: UInt64 = 0
     /// Messages moved to a dead-letter queue.
     public var redriven: UInt64 = 0

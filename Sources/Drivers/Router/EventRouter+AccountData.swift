@@ -32,6 +32,7 @@ extension EventRouter {
         }
         resourceStorage.isSuspended = { [catalog] in catalog.state.suspended.contains($0) }
         queues.lifetime = { [suspensions = context.suspensions] in suspensions.extending($0, of: $1) }
+        connectExpiry()
         let queueData: QueueData = QueueData(context)
         let services: [any DurableService] = [
             context.suspensions, context.accounts,

@@ -358,6 +358,17 @@ public final class MemoryStore: StorePort {
         run(.lazy, completion) { () throws(StoreError) in state.expireMessages(queue, sentBefore: sentBefore) }
     }
 
+    /// Moves some old messages to another queue.
+    public func moveMessages(
+        queue: UInt64,
+        sentBefore: Timestamp,
+        to destination: UInt64,
+        now: Timestamp,
+        completion: @escaping StoreCompletion<MovedMessages>
+    ) {
+        run(.lazy, needsSpace: true, completion) { state.moveMessages(queue, sentBefore, to: destination, now: now) }
+    }
+
     /// Reads the messages of a queue in the order of their keys.
     public func messages(
         queue: UInt64,

@@ -186,6 +186,26 @@ extension MemoryStoreState {
         return UInt64(old.count)
     }
 
+    mutating func moveMessages(_ queue: UInt64, _ sentBefore: Timestamp, to destination: UInt64, now: Timestamp)
+        -> MovedMessages
+    {
+        var old: [(key: MessageKey, content: [UInt8])] = []
+        var bytes: Int = 0
+        var moved: MovedMessages = MovedMessages(count: 0, bytes: 0)
+        queues[queue]?.rows.visit { key, message in
+            guard !moved.mayHaveMore, message.sentAt < sentBefore else { return }
+            old.append((key, message.content))
+            bytes += message.content.plaintextCount
+            moved = MovedMessages(count: moved.count + 1, bytes: bytes)
+        }
+        for (key, content) in old {
+            change(Message?.none, at: key, in: queue)
+            let message: QueueMessage = QueueMessage(key: key, sentAt: now, visibleAt: now, content: content)
+            _ = send(QueueSend(queue: destination, messages: [message], durable: false))
+        }
+        return moved
+    }
+
     func messages(_ queue: UInt64, after: MessageKey?, limit: Int, bytes: UInt64) -> [QueueMessage] {
         let isBeyond = { (key: MessageKey) in after.map { key > $0 } ?? true }
         let rows = queues[queue]?.rows.first(limit, beyond: isBeyond) { _, _ in true } ?? []

@@ -1,6 +1,18 @@
 import SansIO
 import StorePorts
 
+/// One operation that takes old messages out of a queue.
+private struct ExpiryPiece {
+    let sentBefore: Timestamp
+    /// The queue that gets them, and their time there; nil if they are deleted.
+    var destination: (queue: UInt64, now: Timestamp)?
+    var count: UInt64 = 0
+    var movedBytes: Int = 0
+
+    var outcome: MovedMessages { MovedMessages(count: count, bytes: movedBytes) }
+    var isOpen: Bool { destination == nil ? count < RocksEngine.removalsPerPiece : !outcome.mayHaveMore }
+}
+
 /// Operations on a whole queue: they remove old messages, and count messages.
 extension RocksEngine {
     /// The most rows that one operation counts, so that the operations of others wait for a few milliseconds only.
@@ -21,36 +33,63 @@ extension RocksEngine {
         try spillResidents(of: queue, through: residents[queue]?.lastKey(sentBefore: sentBefore))
         try flush(before: .queue(queue))
         let remembersMore = try expireDeduplications(of: queue, now: now)
-        guard queues[queue].count > 0 else { return (0, remembersMore) }
-        var removed = try expireLine(queue, sentBefore)
-        if removed < Self.removalsPerPiece { removed += try expireOthers(queue, sentBefore, besides: removed) }
-        try flush()
-        queues.tellSize(of: queue)
-        return (removed, remembersMore || removed >= Self.removalsPerPiece)
+        var piece: ExpiryPiece = ExpiryPiece(sentBefore: sentBefore)
+        try expire(queue, &piece)
+        return (piece.count, remembersMore || !piece.isOpen)
     }
 
-    /// Removes old messages from the line, which is in the order of sending.
-    private func expireLine(_ queue: UInt64, _ sentBefore: Timestamp) throws(StoreError) -> UInt64 {
+    func moveMessages(
+        queue: UInt64,
+        sentBefore: Timestamp,
+        to destination: UInt64,
+        now: Timestamp
+    ) throws(StoreError) -> MovedMessages {
+        try requireSpace()
+        try spillResidents(of: queue, through: residents[queue]?.lastKey(sentBefore: sentBefore))
+        try spillResidents(of: destination)
+        try findNewest(of: destination)
+        try flush(before: .queue(queue))
+        var piece: ExpiryPiece = ExpiryPiece(sentBefore: sentBefore, destination: (destination, now))
+        try expire(queue, &piece)
+        return piece.outcome
+    }
+
+    private func expire(_ queue: UInt64, _ piece: inout ExpiryPiece) throws(StoreError) {
+        guard queues[queue].count > 0 else { return }
+        try expireLine(queue, &piece)
+        if piece.isOpen { try expireOthers(queue, &piece) }
+        try flush()
+        queues.tellSize(of: queue)
+    }
+
+    private func expire(_ message: QueuedKey, _ row: MessageRow, _ piece: inout ExpiryPiece) throws(StoreError) {
+        piece.count += 1
+        guard let (destination, now) = piece.destination else { return try remove(message, row) }
+        let content: [UInt8] = try content(of: message, row)
+        let moved: MessageRow = MessageRow(visibleAt: .ready, receiveCount: 0, firstReceivedAt: nil, sentAt: now)
+        try move(message, row, content, to: destination, as: moved)
+        piece.movedBytes += content.plaintextCount
+    }
+
+    /// Takes old messages from the line, which is in the order of sending.
+    private func expireLine(_ queue: UInt64, _ piece: inout ExpiryPiece) throws(StoreError) {
         let line = queues[queue].line
         let rows = try database.rows(
             .line,
             from: RowKey(queue, line.first.major, line.first.minor),
             before: RowKey(queue, .max, .max, .max)
         )
-        var removed: UInt64 = 0
-        while rows.isValid, removed < Self.removalsPerPiece, RowKey.word(3, of: rows.key) < sentBefore.ordered {
+        while rows.isValid, piece.isOpen, RowKey.word(3, of: rows.key) < piece.sentBefore.ordered {
             let key = RowKey.message(of: rows.key)
             let message = QueuedKey(queue: queue, key: key)
             let sentAt = Timestamp(ordered: RowKey.word(3, of: rows.key))
             let unread = MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.plaintextCount)
-            try remove(message, key < line.unread ? try messageRow(message) ?? unread : unread)
-            removed += 1
+            try expire(message, key < line.unread ? try messageRow(message) ?? unread : unread, &piece)
             rows.next()
             if batch.byteCount > 1 << 20 { try flush() }
         }
         try rows.check()
         advanceLine(of: queue, to: rows)
-        return removed
     }
 
     /// Notes the first row of the line that is left.
@@ -80,32 +119,22 @@ extension RocksEngine {
         queues.notePassed(queue)
     }
 
-    private func expireOthers(
-        _ queue: UInt64,
-        _ sentBefore: Timestamp,
-        besides others: UInt64
-    ) throws(StoreError) -> UInt64 {
+    private func expireOthers(_ queue: UInt64, _ piece: inout ExpiryPiece) throws(StoreError) {
         let rows = try database.rows(
             .age,
             from: RowKey(queue, queues[queue].firstSent),
             before: RowKey(queue, .max, .max, .max)
         )
-        var removed: UInt64 = 0
-        while rows.isValid, removed + others < Self.removalsPerPiece, RowKey.word(1, of: rows.key) < sentBefore.ordered
-        {
+        while rows.isValid, piece.isOpen, RowKey.word(1, of: rows.key) < piece.sentBefore.ordered {
             let key = MessageKey(major: RowKey.word(2, of: rows.key), minor: RowKey.word(3, of: rows.key))
             let message = QueuedKey(queue: queue, key: key)
-            if let row = try messageRow(message) {
-                try remove(message, row)
-                removed += 1
-            }
+            if let row = try messageRow(message) { try expire(message, row, &piece) }
             rows.next()
             if batch.byteCount > 1 << 20 { try flush() }
         }
         try rows.check()
         // This also tells when the oldest of the remaining messages was sent.
         queues.advance(queue, firstSent: rows.isValid ? RowKey.word(1, of: rows.key) : .max)
-        return removed
     }
 
     /// Counts a queue's messages; nil if not all rows were read yet. Then the next call goes on.

@@ -241,6 +241,12 @@ extension RocksEngine {
         guard var row = try messageRow(message) else {
             throw StoreError(.corrupt, "message \(message.key.major) of queue \(message.queue) has no row")
         }
+        let content: [UInt8] = try content(of: message, row)
+        row.contentBytes = UInt32(clamping: content.plaintextCount)
+        return (row, content)
+    }
+
+    func content(of message: QueuedKey, _ row: MessageRow) throws(StoreError) -> [UInt8] {
         let content =
             row.isInLine
             ? try database.read(.line, message.line(sentAt: row.sentAt)) { Array($0) }
@@ -248,8 +254,7 @@ extension RocksEngine {
         guard let content else {
             throw StoreError(.corrupt, "message \(message.key.major) of queue \(message.queue) has no content")
         }
-        row.contentBytes = UInt32(clamping: content.plaintextCount)
-        return (row, content)
+        return content
     }
 
     /// Hands a message out, or moves it to the dead-letter queue if it was received too often.
@@ -262,7 +267,11 @@ extension RocksEngine {
         if let redrive = receiving.redrive, row.receiptsHere >= redrive.maxReceiveCount,
             redrive.deadLetterQueue != message.queue
         {
-            try move(message, row, content, to: redrive.deadLetterQueue)
+            var moved = row
+            moved.visibleAt = .ready
+            moved.firstReceivedAt = nil
+            moved.isInLine = false
+            try move(message, row, content, to: redrive.deadLetterQueue, as: moved)
             receiving.receipt.redriven.append(message.key)
             receiving.movedBytes += content.plaintextCount
             return
@@ -286,19 +295,16 @@ extension RocksEngine {
         )
     }
 
-    private func move(
+    func move(
         _ message: QueuedKey,
         _ row: MessageRow,
         _ content: [UInt8],
-        to deadLetterQueue: UInt64
+        to destination: UInt64,
+        as moved: MessageRow
     ) throws(StoreError) {
         try remove(message, row)
         if !content.withUnsafeBytes(StoredPayload.isEncrypted) { plaintextRedrives += 1 }
-        var moved = row
-        moved.visibleAt = .ready
-        moved.firstReceivedAt = nil
-        moved.isInLine = false
-        let place = QueuedKey(queue: deadLetterQueue, key: message.key)
+        let place = QueuedKey(queue: destination, key: message.key)
         var outcome: Result<Void, StoreError> = .success(())
         content.withUnsafeBytes { bytes in
             do throws(StoreError) { try add(place, moved, content: bytes) } catch { outcome = .failure(error) }

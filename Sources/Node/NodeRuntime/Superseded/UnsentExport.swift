@@ -154,7 +154,9 @@ package struct UnsentExport {
     }
 
     private mutating func add(_ message: QueueMessage, of queue: QueueKey) throws {
-        if queue.isKept {
+        if let source = queue.expiredFrom {
+            try add(UnsentLine.message(message.content, in: source, accepted: message.sentAt), to: \.messages)
+        } else if queue.isKept {
             try add(UnsentLine.keptLetter(message.content, in: queue, keptAt: message.sentAt), to: \.events)
         } else {
             try add(UnsentLine.message(message.content, in: queue, accepted: message.sentAt), to: \.messages)
