@@ -19,7 +19,7 @@ import Testing
             "FunctionTarget+Letters": 1,
             "PayloadViewer": 1, "PipeCatalog": 1, "PipeLog": 1, "RouterLog": 4, "ScheduledLetter": 1,
             "SuspensionNotice": 1, "TargetCondition+JSON": 1,
-            "TargetDispatcher+DeadLetters": 1, "TargetDispatcher+Facts": 1, "TokenKeeper": 3, "VendedLogs": 1,
+            "LetterForm": 1, "TargetDispatcher+Facts": 1, "TokenKeeper": 3, "VendedLogs": 1,
         ]
         #expect(uses(of: ".exposed(") == exits, "use a PayloadViewer, or withoutQuotes")
     }

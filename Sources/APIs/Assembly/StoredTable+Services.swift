@@ -7,6 +7,7 @@ import HTTPTargets
 import Health
 import IAM
 import KeyManagement
+import Letters
 import Logs
 import Mappings
 import Metering
@@ -25,7 +26,7 @@ extension StoredTable {
     package static let ofServices: [StoredTable] = ofModules.flatMap { $0 }
 
     private static let ofModules: [[StoredTable]] = [
-        ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofRouter, ofArchiving, ofBrokers,
+        ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofLetters, ofRouter, ofArchiving, ofBrokers,
         ofFunctions, ofHTTPTargets, ofIAM, ofLogs, ofMappings, ofPartners, ofPipes, ofSessions, ofWebhookSources,
         ofMetering, ofStackRecords, ofHealth, [StoredTable(TemplateMark.prefix, .goesBack)],
     ]

@@ -35,7 +35,7 @@ extension InspectionService {
             "retentionSeconds": .integer(router.context.settings.keptLetters.retention.components.seconds),
             "bytes": .integer(router.ledger[account].keptBytes),
         ]
-        output["limitBytes"] = kept.byteLimit(of: account).map { .integer($0) }
+        output["limitBytes"] = kept.byteLimit.map { .integer($0) }
         if !kept.isEnabled(for: account) {
             output["disabledBy"] = router.isStrict ? "strictCompatibility" : kept.isEnabled ? "account" : "operator"
         }

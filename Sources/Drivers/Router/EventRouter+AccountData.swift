@@ -40,10 +40,10 @@ extension EventRouter {
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             context.movedRetentions, context.formerTargets,
             DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
-            KeptLetterData(keptLetters, queueData), keptLetters.optOuts, context.deletedBuses.table,
-            context.roleBindings.table, keptLetters.missing.table,
+            KeptLetterData(keptLetters, queueData, context), context.deletedBuses.table,
+            context.roleBindings.table,
         ]
-        for service in services { durableServices.add(service) }
+        for service in services + keptLetters.tables { durableServices.add(service) }
     }
 
     /// Stores the state of a move or purge, and then pauses, withholds or resumes the account accordingly.

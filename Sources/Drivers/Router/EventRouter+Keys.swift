@@ -14,8 +14,8 @@ extension EventRouter {
         keys.onChange = { [weak targets] in targets?.keyChanged($0) }
         keys.warn = { [weak context] in context?.warn($0, $1) }
         keys.isInUse = { [weak context] in context?.isInUse($0) ?? true }
-        keys.prepareBinding = { [weak keptLetters] resource, completion in
-            guard let keptLetters, resource.kind == .bus, !keptLetters.context.hasBusOrDeliveries(resource) else {
+        keys.prepareBinding = { [weak keptLetters, weak context] resource, completion in
+            guard let keptLetters, let context, resource.kind == .bus, !context.hasBusOrDeliveries(resource) else {
                 return completion(.success(()))
             }
             keptLetters.detach(from: resource, completion: completion)

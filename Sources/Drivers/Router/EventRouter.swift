@@ -78,7 +78,10 @@ public final class EventRouter {
     public private(set) lazy var metrics = MetricStore(context)
 
     /// The dead letters of this cell.
-    public private(set) lazy var deadLetters = DeadLetters(intake: intake, targets: targets, scheduleRunner: self)
+    public private(set) lazy var deadLetters: DeadLetters = DeadLetters(
+        host: context,
+        remoteQueues: RemoteLetters(context: context)
+    ) { [unowned self] in TargetRedrive($0, intake: intake, targets: targets, scheduleRunner: self) }
 
     /// The dead letters that no dead-letter queue has taken.
     package var keptLetters: KeptLetters { targets.keptLetters }

@@ -2,4 +2,5 @@
 @_exported import Arrivals
 @_exported import Deduplication
 @_exported import History
+@_exported import Letters
 @_exported import RuleCatalog

@@ -6,9 +6,7 @@ extension StoredTable {
     package static let ofRouter: [StoredTable] = [
         StoredTable(KeyPauseRecord.self),
         StoredTable(DeletedBusPolicy.self),
-        StoredTable(KeepOptOut.self),
         StoredTable(RoleBinding.self),
-        StoredTable(MissingPeriods.self),
         StoredTable(SuspensionRecord.self),
         StoredTable(AccountRow.self),
         StoredTable(QueueKey.configurationPrefix, .goesBack),

@@ -13,7 +13,7 @@ extension FunctionTarget: LetterTaker {
         let destinations: [String]
     }
 
-    func take(_ letter: DeadLetter, completion: @escaping (DeadLetterOutcome) -> Void) -> String? {
+    func take(_ letter: DeadLetter, completion: @escaping (LetterRefusal?) -> Void) -> String? {
         let error: [UInt8]? = lastErrors.removeValue(forKey: letter.attempt.ref.event)
         guard let ending = ending(of: letter) else { return nil }
         let function: FunctionAddress = ending.invocation.function.function
@@ -25,13 +25,13 @@ extension FunctionTarget: LetterTaker {
         queues.store(entries, of: function, settling: attempts.settling) { [queues] result in
             guard case .failure(let fault) = result else {
                 if !attempts.finishing.isEmpty { queues.context.store.finish(attempts.finishing) }
-                return completion(.settled)
+                return completion(nil)
             }
             // A letter that stays with its target can be redriven, so only a move or the store are waited for.
             let reason: String = DeliveryFailure(fault, of: function).message.withoutQuotes
             switch fault {
-            case .throttled: completion(.retryLater(reason))
-            default: completion(.refused(reason))
+            case .throttled: completion(.forNow(reason))
+            default: completion(.forGood(reason))
             }
         }
         // The function comes first, by which `explain` tells this from a target's dead-letter queue.

@@ -9,10 +9,11 @@ final class KeptLetterData: DurableService {
     let name: String = "kept-letters"
     let keyPrefixes: [String] = [QueueKey.keptPrefix]
     private let letters: KeptLetters
-    private var context: RouterContext { letters.context }
+    private let context: RouterContext
     private let queueData: QueueData
 
-    init(_ letters: KeptLetters, _ queueData: QueueData) {
+    init(_ letters: KeptLetters, _ queueData: QueueData, _ context: RouterContext) {
+        self.context = context
         self.letters = letters
         self.queueData = queueData
     }

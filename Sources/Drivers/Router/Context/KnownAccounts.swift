@@ -62,14 +62,6 @@ extension RouterContext {
     }
 }
 
-extension AccountID {
-    /// The account in an ARN.
-    package init?(owning text: String) {
-        guard let arn = ARN(text) else { return nil }
-        self.init(arn.account)
-    }
-}
-
 extension Target {
     /// The ARNs of the target and of its dead-letter queue.
     var arns: [String] { definition["DeadLetterConfig"]?.object?["Arn"]?.string.map { [arn, $0] } ?? [arn] }

@@ -23,7 +23,7 @@ package final class RouterContext {
     package let ledger: AccountLedger
     /// Nil for a node that does not measure its memory.
     package private(set) var brake: MemoryBrake?
-    let decider: PolicyDecider
+    package let decider: PolicyDecider
     package let store: any StorePort
     /// The same store, for its keys and its conversion.
     package let encryption: EncryptedStore

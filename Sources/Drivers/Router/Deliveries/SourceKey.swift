@@ -79,3 +79,11 @@ extension TargetRevision {
     /// The bus whose key the deliveries need; nil for schedules and invocations, which only count in its book.
     var keyedBus: KeyedResource? { rule.utf8.contains(UInt8(ascii: ":")) ? nil : bus.keyed }
 }
+
+extension StoredLetter {
+    /// The key of the event that a function's invocation or result contains.
+    package var sourceKey: SourceKey? {
+        guard kind == .invocation, let account = AccountID(owning: rule) else { return nil }
+        return SourceKey(hops: hops, of: account)
+    }
+}

@@ -47,7 +47,7 @@ extension Laggards {
     func relieveDisk() {
         guard !yielding.isEmpty, let freeBytes = context.ledger.freeBytes, freeBytes < Self.diskReserve else { return }
         let groups: [[UInt64]] = yielding.values.joined().sorted { $0.key < $1.key }.map { $0.value }
-        let available: Int = groups.reduce(0) { $0 + bytes(of: $1) } - KeptLetters.minimumCellBytes
+        let available: Int = groups.reduce(0) { $0 + bytes(of: $1) } - Self.diskReserve / 2
         if available > 0 { free(min(available, Self.diskReserve - freeBytes), among: groups) }
     }
 

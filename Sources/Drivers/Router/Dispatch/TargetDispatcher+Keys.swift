@@ -102,7 +102,3 @@ extension TargetDispatcher {
         return opened
     }
 }
-
-extension DeadLetterOutcome {
-    init(_ fault: KeyFault) { self = fault.isFinal ? .refused(fault.detail) : .retryLater(fault.detail) }
-}

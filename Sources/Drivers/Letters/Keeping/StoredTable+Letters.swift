@@ -1,0 +1,5 @@
+import ServiceKit
+
+extension StoredTable {
+    package static let ofLetters: [StoredTable] = [StoredTable(KeepOptOut.self), StoredTable(MissingPeriods.self)]
+}
