@@ -26,7 +26,8 @@ extension StoredTable {
     package static let ofServices: [StoredTable] = ofModules.flatMap { $0 }
 
     private static let ofModules: [[StoredTable]] = [
-        ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofLetters, ofRouter, ofArchiving, ofBrokers,
+        ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofLetters, ofRouter, ofArchiving,
+        ofBrokers,
         ofFunctions, ofHTTPTargets, ofIAM, ofLogs, ofMappings, ofPartners, ofPipes, ofSessions, ofWebhookSources,
         ofMetering, ofStackRecords, ofHealth, [StoredTable(TemplateMark.prefix, .goesBack)],
     ]

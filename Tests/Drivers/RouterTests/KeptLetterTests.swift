@@ -7,6 +7,7 @@ import SansIO
 import StorePorts
 import Testing
 
+@testable import Letters
 @testable import Router
 @testable import RouterTestSupport
 @testable import RuleCatalog

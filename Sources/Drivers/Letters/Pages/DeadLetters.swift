@@ -74,8 +74,7 @@ public final class DeadLetters {
     /// The first kept queues that have letters, by account and age. There is one more than ``mostQueues`` if the list is cut.
     package func keptQueues(of account: AccountID?, in region: String? = nil) -> [KeptQueue] {
         var found: [KeptQueue] = []
-        for owner in account.map({ [$0] }) ?? host.queues.accountsWithKeptQueues where found.count <= Self.mostQueues
-        {
+        for owner in account.map({ [$0] }) ?? host.queues.accountsWithKeptQueues where found.count <= Self.mostQueues {
             found += host.queues.wholeKeptQueues(of: owner).filter {
                 $0.size.count > 0 && (region == nil || $0.key.region == region)
             }

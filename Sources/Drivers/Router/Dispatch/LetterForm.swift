@@ -54,7 +54,11 @@ struct LetterForm {
             attributes.append((KeptDelivery.roleAttribute, role))
         }
         let kept = event.map { event in
-            KeptDelivery(of: event, toTarget: target.revision.target.id, acceptedAt: context.clock.wallTime(of: attempt.acceptedAt))
+            KeptDelivery(
+                of: event,
+                toTarget: target.revision.target.id,
+                acceptedAt: context.clock.wallTime(of: attempt.acceptedAt)
+            )
         }
         let payload = letter.failure.body ?? body(attempt, kept)
         return QueueDelivery(

@@ -1,6 +1,7 @@
 import Authorization
 import Delivery
 import EventModel
+import QueueAccess
 import Queues
 import SansIO
 import StorePorts
@@ -75,27 +76,19 @@ extension TargetDispatcher {
     /// Why a delivery of a target would be lost if it failed now; nil if it would become a dead letter.
     func deadLetterObstacle(of target: RuleTarget) -> String? {
         if keptLetters.isEnabled(for: target.account) { return nil }
+        guard let queue = target.deadLetterQueue else { return "the target has no dead-letter queue now: give it one" }
+        let reason: String?
         if let sender = letterSender(of: target) {
-            return sender.refusal.map {
-                "its dead-letter queue would refuse the event if it failed again: \($0.message.withoutQuotes)"
+            reason = sender.refusal?.message.withoutQuotes
+        } else {
+            switch context.openDeadLetterQueue(of: target) {
+            case .success: reason = nil
+            case .failure(.missing): return "the dead-letter queue \(queue) of the target does not exist: create it"
+            case .failure(.denied(let failure)): reason = failure.message.withoutQuotes
+            case .failure(.key(let fault)): reason = fault.detail
             }
         }
-        if let obstacle = deadLetterObstacle(target.deadLetterQueue) { return obstacle }
-        guard let text = target.deadLetterQueue, let queue = context.resources.queue(text) else {
-            return nil
-        }
-        let refusal = DeliveryAuthorizer(context)
-            .refusal(of: DeliveryAuthorizer.sendMessage, on: queue.resource, from: target, isDeadLetter: true)
-        return refusal.map {
-            "its dead-letter queue would refuse the event if it failed again: \($0.message.withoutQuotes)"
-        }
-    }
-
-    /// Why a dead-letter queue cannot take anything; nil if it exists.
-    private func deadLetterObstacle(_ queue: String?) -> String? {
-        guard let queue else { return "the target has no dead-letter queue now: give it one" }
-        let exists = context.resources.queue(queue) != nil
-        return exists ? nil : "the dead-letter queue \(queue) of the target does not exist: create it"
+        return reason.map { "its dead-letter queue would refuse the event if it failed again: \($0)" }
     }
 }
 

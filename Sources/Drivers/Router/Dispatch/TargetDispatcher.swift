@@ -40,7 +40,11 @@ package final class TargetDispatcher {
     init(_ context: RouterContext) {
         self.context = context
         keyPauses = KeyPauses(context)
-        keptLetters = KeptLetters(context, settings: context.settings.keptLetters, isStrict: context.settings.strictCompatibility)
+        keptLetters = KeptLetters(
+            context,
+            settings: context.settings.keptLetters,
+            isStrict: context.settings.strictCompatibility
+        )
         kinds = TargetRegistry(host: context)
         context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
         refusesNew = context.settings.peers.map { $0.isEnrolled || $0.queues.isBounded } ?? false

@@ -4,6 +4,7 @@ import Delivery
 import EventModel
 import KeyManagement
 import PeerProtocol
+import QueueAccess
 import Queues
 import RetryControl
 import SansIO
@@ -85,64 +86,71 @@ struct TargetLetters: LetterWriter {
     }
 
     func send(_ letters: [DeadLetter], completion: @escaping ([LetterRefusal?]) -> Void) {
-        guard let sender = dispatcher.letterSender(of: target) else {
-            return write(letters, limit: nil, completion: completion)
+        if let sender = dispatcher.letterSender(of: target) { return send(letters, by: sender, completion: completion) }
+        let refusal: LetterRefusal
+        switch context.openDeadLetterQueue(of: target) {
+        case .success(let queue):
+            guard let notice = context.suspensionNotice(of: queue.queue.key.account) else {
+                return write(letters, to: queue, completion: completion)
+            }
+            refusal = .forNow(notice)
+        case .failure(.missing): refusal = missingQueue
+        case .failure(.denied(let failure)):
+            let isFinal: Bool = !dispatcher.isInDoubt(key) && !failure.isUndecided
+            refusal = LetterRefusal(failure.message.withoutQuotes, isFinal: isFinal)
+        case .failure(.key(let fault)): refusal = LetterRefusal(fault.detail, isFinal: fault.isFinal)
         }
-        send(letters, by: sender, completion: completion)
+        completion(letters.map { _ in refusal })
     }
 
-    /// Writes to a queue of this cell. The letters of schedules are cut to the limit.
-    private func write(_ letters: [DeadLetter], limit: Int?, completion: @escaping ([LetterRefusal?]) -> Void) {
-        let answer: (LetterRefusal?) -> Void = { refusal in completion(letters.map { _ in refusal }) }
-        let text: String = target.deadLetterQueue ?? ""
-        let missing: LetterRefusal = .forGood("the dead-letter queue \(text) does not exist")
-        guard let queue = context.resources.queue(text) else { return answer(missing) }
-        let action: String = DeliveryAuthorizer.sendMessage
-        if let refusal = context.authorizer.refusal(of: action, on: queue.resource, from: target, isDeadLetter: true) {
-            let isFinal: Bool = !dispatcher.isInDoubt(key) && !refusal.isUndecided
-            return answer(LetterRefusal(refusal.message.withoutQuotes, isFinal: isFinal))
+    private var missingQueue: LetterRefusal {
+        .forGood("the dead-letter queue \(target.deadLetterQueue ?? "") does not exist")
+    }
+
+    /// Writes to a queue of this cell.
+    private func write(_ letters: [DeadLetter], to queue: OpenQueue, completion: @escaping ([LetterRefusal?]) -> Void) {
+        var unfit: [LetterRefusal?] = letters.map { _ in nil }
+        var messages: [AdmittedMessage] = []
+        var attempts: [DeliveryAttempt] = []
+        let limit: Int? = queue.maximumBytes == .max ? nil : queue.maximumBytes
+        for (index, letter) in letters.enumerated() {
+            switch queue.admit(form.message(of: letter, limit: limit), as: .letter) {
+            case .success(let message):
+                messages.append(message)
+                attempts.append(letter.attempt)
+            case .failure(let fault): unfit[index] = Self.refusal(of: fault)
+            }
         }
-        if let notice = context.suspensionNotice(of: queue.address.account) { return answer(.forNow(notice)) }
-        if let fault = context.keys.needed(by: queue.address, from: target, isDeadLetter: true)?.fault {
-            return answer(LetterRefusal(fault.detail, isFinal: fault.isFinal))
-        }
-        let attempts: [DeliveryAttempt] = letters.map { $0.attempt }
-        context.queues.deliver(
-            letters.map { form.message(of: $0, limit: limit) },
-            to: queue.address.arn,
+        guard !messages.isEmpty else { return completion(unfit) }
+        queue.write(
+            messages,
             settling: attempts.settling,
             finishing: attempts.finishing,
             mayRepeat: attempts.contains { $0.mayRepeat },
-            payer: target.account
-        ) { result in
-            switch result {
-            case .success: answer(nil)
-            case .failure(.noSuchQueue): answer(missing)
-            case .failure(.overQuota(let excess)): answer(.forNow(excess.description))
-            case .failure(.store(let error)):
-                context.notice(.storeFailed(error))
-                answer(.forNow(error.reason))
-            case .failure(.tooLarge(_, let most)) where target.isScheduled && limit == nil:
-                write(letters, limit: most, completion: completion)
-            case .failure(.tooLarge(let refs, let most)):
-                write(letters, except: Set(refs), limit: most, completion: completion)
-            }
+            payer: target.account,
+            isDurable: false
+        ) { [unfit] result in
+            guard case .failure(let fault) = result else { return completion(unfit) }
+            let common: LetterRefusal = refusal(of: fault)
+            completion(unfit.map { $0 ?? common })
         }
     }
 
-    /// Writes the letters that fit into the queue; the others are refused.
-    private func write(
-        _ letters: [DeadLetter],
-        except refs: Set<DeliveryRef>,
-        limit: Int,
-        completion: @escaping ([LetterRefusal?]) -> Void
-    ) {
-        let refused: LetterRefusal = .forGood("the dead letter is longer than the queue's \(limit) bytes")
-        let fitting: [DeadLetter] = letters.filter { !refs.contains($0.attempt.ref) }
-        guard !fitting.isEmpty else { return completion(letters.map { _ in refused }) }
-        write(fitting, limit: limit) { refusals in
-            var rest: ArraySlice<LetterRefusal?> = refusals[...]
-            completion(letters.map { refs.contains($0.attempt.ref) ? refused : rest.removeFirst() })
+    private static func refusal(of message: UnfitMessage) -> LetterRefusal {
+        switch message {
+        case .tooLarge(let limit): .forGood("the dead letter is longer than the queue's \(limit) bytes")
+        case .invalidCharacters: .forGood("the dead letter has characters that a message may not have")
+        }
+    }
+
+    private func refusal(of fault: QueueDeliveryFault) -> LetterRefusal {
+        switch fault {
+        case .noSuchQueue: return missingQueue
+        case .overQuota(let excess): return .forNow(excess.description)
+        case .store(let error):
+            context.noteFailure(error)
+            return .forNow(error.reason)
+        case .tooLarge: return .forNow("the dead-letter queue has changed")
         }
     }
 
@@ -186,7 +194,8 @@ struct TargetLetters: LetterWriter {
         let acceptedAt: Timestamp = letter.attempt.acceptedAt
         let policy: RetryPolicy = dispatcher.retryPolicy(of: key, acceptedAt: acceptedAt) ?? RetryPolicy()
         let owner: AccountID? = target.deadLetterQueue.flatMap { AccountID(owning: $0) }
-        let end: Timestamp = policy.deadline(acceptedAt: acceptedAt) + context.retention(for: owner, from: target.account)
+        let end: Timestamp =
+            policy.deadline(acceptedAt: acceptedAt) + context.retention(for: owner, from: target.account)
         guard failure.isKeyPause || context.clock.now <= end else {
             return .forGood("the dead-letter queue has not taken it in time: \(reason)")
         }

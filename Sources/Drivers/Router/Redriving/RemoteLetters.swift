@@ -24,12 +24,17 @@ struct RemoteLetters: RemoteLetterQueues {
 
     let context: RouterContext
 
-    func look(_ request: LetterRequest, completion: @escaping (Result<(messages: [QueuedMessage], end: MessageKey), LetterFault>) -> Void) {
+    func look(
+        _ request: LetterRequest,
+        completion: @escaping (Result<(messages: [QueuedMessage], end: MessageKey), LetterFault>) -> Void
+    ) {
         var fields: JSONObject = ["limit": .integer(request.mostRead), "changes": .bool(!request.action.isView)]
         fields["after"] = request.after.map(Self.json)
         call(request.queue, fields) { result in
             let unreadable = LetterFault(text: "The cell of \(request.queue) sent letters that cannot be read.")
-            completion(result.flatMap { Page(decoding: $0).map { .success(($0.messages, $0.end)) } ?? .failure(unreadable) })
+            completion(
+                result.flatMap { Page(decoding: $0).map { .success(($0.messages, $0.end)) } ?? .failure(unreadable) }
+            )
         }
     }
 

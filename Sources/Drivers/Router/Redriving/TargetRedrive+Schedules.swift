@@ -48,8 +48,7 @@ extension TargetRedrive {
     }
 
     /// Why the dead-letter queue of a schedule would not take another letter; nil if it would.
-    private func letterObstacle(of schedule: Schedule, at address: ScheduleAddress) -> String?
-    {
+    private func letterObstacle(of schedule: Schedule, at address: ScheduleAddress) -> String? {
         let definition = schedule.members["Target"]?.object ?? [:]
         let target = Target(key: 0, id: "schedule", arn: definition["Arn"]?.string ?? "", definition: definition)
         let rule = TargetRevision.rule(ofGroup: address.group)
