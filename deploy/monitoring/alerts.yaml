@@ -115,7 +115,7 @@ groups:
           description: 'The log names the queue. Redrive the others, free disk space, or raise the limits of `keptLetters`.'
           page: docs/reference/quotas.md#kept-letters
       - alert: BusbarDeliveriesWait
-        expr: 'busbar_deliveries_waiting > busbar_deliveries_waiting offset 10m > 0'
+        expr: '(busbar_deliveries_waiting - busbar_deliveries_paused or busbar_deliveries_waiting) > (busbar_deliveries_waiting offset 10m - busbar_deliveries_paused offset 10m or busbar_deliveries_waiting offset 10m) > 0'
         for: 10m
         labels: {severity: warning}
         annotations:

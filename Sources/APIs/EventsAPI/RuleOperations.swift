@@ -26,6 +26,7 @@ extension EventService {
                     Self.conditions(of: $0.fields.pattern, work: $0.call.work)
                 }
                 .validating { request throws(AWSError) in
+                    try Self.checkPause(in: request.fields.tags.tags, isOfRule: true)
                     try Self.checkOrder(in: request.fields.tags.tags, isOfRule: true)
                     try Self.checkWhenFull(in: request.fields.tags.tags, isOfRule: true)
                     try Self.requireOwner(forTags: request.fields.tags.tags.map(\.key), of: request)

@@ -19,11 +19,12 @@ extension EventService {
             AWSOperation("TagResource", on: tagged, audit: .change("ResourceARN Tags"), decode: Self.tags.additions)
                 .addingTags()
                 .validating { request throws(AWSError) in
+                    try Self.checkPause(in: request.fields.added, isOfRule: request.address.isRule)
                     try Self.checkOrder(in: request.fields.added, isOfRule: request.address.isRule)
                     try Self.checkWhenFull(in: request.fields.added, isOfRule: request.address.isRule)
                     try Self.requireOwner(forTags: request.fields.added.map(\.key), of: request)
                 }
-                .checking(Self.ordering, step: checkOrderChange).run(editTags),
+                .checking(Self.ordering, step: checkOrderChange).checking(step: checkPausable).run(editTags),
             AWSOperation("UntagResource", on: tagged, audit: .change("ResourceARN TagKeys"), decode: Self.tags.removals)
                 .removingTags()
                 .validating { request throws(AWSError) in
@@ -45,11 +46,11 @@ extension EventService {
         keys: ruleKeys + patternKeys
     )
 
-    /// The order and ``WhenFull`` are part of what a rule does, so the caller must be allowed to put the rule with the pattern that it has.
+    /// The order, a pause and ``WhenFull`` are part of what a rule does, so the caller must be allowed to put the rule with the pattern that it has.
     private func checkOrderChange(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
         let keys = request.fields.added.map(\.key) + request.fields.removed
         guard case .rule(let name, let bus) = request.address,
-            keys.contains(Rule.orderTag) || keys.contains(WhenFull.tag)
+            keys.contains(Rule.orderTag) || keys.contains(WhenFull.tag) || keys.contains(RulePause.tag)
         else { return }
         let pattern = try? catalog.state.existingRule(name, on: bus).pattern
         let conditions = Self.conditions(of: pattern, work: request.call.work)
@@ -77,12 +78,30 @@ extension EventService {
         }
     }
 
+    /// Refuses a pause tag that would have no effect.
+    static func checkPause(in tags: [Tag], isOfRule: Bool) throws(AWSError) {
+        for tag in tags where tag.key == RulePause.tag {
+            guard isOfRule else { throw .validation("The tag \(tag.key) applies to rules, not to event buses.") }
+            guard tag.value != "true", tag.value != "false" else { continue }
+            throw .validation("The tag \(tag.key) must be true or false.")
+        }
+    }
+
+    private func checkPausable(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
+        guard request.fields.added.contains(where: { $0.key == RulePause.tag }),
+            case .rule(let name, let bus) = request.address, catalog.state.rule(name, on: bus)?.canPause(on: bus) == false
+        else { return }
+        throw .validation("The tag \(RulePause.tag) does not apply to a managed rule, or to a rule of a subscriber.")
+    }
+
     /// Otherwise a subscriber could make the bus wait for it.
     static func requireOwner<Address, Fields>(forTags keys: [String], of request: Request<Address, Fields>)
         throws(AWSError)
     {
-        guard keys.contains(WhenFull.tag), request.call.caller.account != request.resource.account else { return }
-        throw AWSError(.accessDenied, "Only the account that owns the bus can set or remove the tag \(WhenFull.tag).")
+        guard request.call.caller.account != request.resource.account,
+            let key = keys.first(where: { $0 == WhenFull.tag || $0 == RulePause.tag })
+        else { return }
+        throw AWSError(.accessDenied, "Only the account that owns the bus can set or remove the tag \(key).")
     }
 
     private func editTags(_ request: Request<TaggedResource, TagEdit>, _ answer: @escaping Respond) {

@@ -181,9 +181,19 @@ extension InspectionService {
         send(nil) { [self] result in
             guard case .success(var output?) = result else { return respond(result) }
             let targets: [JSONObject] = output["targets"]?.array?.compactMap(\.object) ?? []
-            output["targets"] = .array(targets.map { .object(markIfUnbound($0, of: request)) })
+            output["targets"] = .array(targets.map { .object(markIfPaused(markIfUnbound($0, of: request), of: request)) })
             respond(.success(output))
         }
+    }
+
+    /// A subscription is paused behind its target, by the rules of the subscriber's own bus.
+    private func markIfPaused(_ target: JSONObject, of request: Call<RuleAddress>) -> JSONObject {
+        guard let bus = target["target"]?.string.flatMap({ BusAddress(arn: $0) }),
+            bus.account == request.call.caller.account, router.catalog.state.pausedRules.hasRules(on: bus)
+        else { return target }
+        var marked: JSONObject = target
+        marked["paused"] = .integer(router.targets.pausedDeliveries(of: bus.account)[bus] ?? 0)
+        return marked
     }
 
     private func markIfUnbound(_ target: JSONObject, of request: Call<RuleAddress>) -> JSONObject {

@@ -42,7 +42,9 @@ extension AlertDeclaration {
         .init(
             "BusbarDeliveriesWait",
             .warning,
-            when: "busbar_deliveries_waiting > busbar_deliveries_waiting offset 10m > 0",
+            when: "(busbar_deliveries_waiting - busbar_deliveries_paused or busbar_deliveries_waiting) > "
+                + "(busbar_deliveries_waiting offset 10m - busbar_deliveries_paused offset 10m "
+                + "or busbar_deliveries_waiting offset 10m) > 0",
             for: "10m",
             "A bus's delivery backlog is growing.",
             "Find the slow or failing target with `busbar top`.",

@@ -100,7 +100,7 @@ public struct EventPutter {
     package var work: WorkBudget?
     /// Lets the attempts of the call take effect once; nil if each one counts.
     package var token: CallToken?
-    /// Whether to refuse an event that would be accepted and discarded: its bus is missing, or is the caller's own and has no target for it.
+    /// Whether to refuse an event that would be accepted and discarded: a strict cell lacks its bus, or the caller's own bus has no target for it.
     package var refusesDiscard: Bool = false
     /// The region of the call.
     public let region: String

@@ -113,7 +113,9 @@ extension EventRouter {
                 detailTypes: own().map { entries[$0].detailType }
             )
             guard let failure else { continue }
-            if !isRemote(path) { context.books[path.destination, default: BusBook()].denied += 1 }
+            if context.catalog.place(path.destination) != nil {
+                context.books[path.destination, default: BusBook()].denied += 1
+            }
             context.notice(.denied(bus: path.bus, reason: failure.message.withoutQuotes))
             return failure.message.withoutQuotes
         }
@@ -198,16 +200,15 @@ extension EventRouter {
             let (text, fingerprint) = (bytes[head.count...], HistoryKey.fingerprint(id))
             context.history?.note(.unknownBus, text, fingerprint, bus: entry.bus ?? "", sender: putter.name)
             context.notice(.unknownBus(bus: entry.bus ?? "", caller: putter.arn, eventID: id))
-            return putter.refusesDiscard ? .missingBus : .accepted(id: id)
+            return hidesMissingBus(from: putter) ? .accepted(id: id) : .missingBus(entry.bus ?? "")
         }
         let event = ArrivingEvent(bytes: bytes, start: head.count, id: id)
         switch intake.take(event, by: path, into: &batch) {
-        case .refused(.unknownBus) where putter.refusesDiscard, .refused(.notHosted) where putter.refusesDiscard:
-            return .missingBus
+        case .refused(.unknownBus), .refused(.notHosted):
+            return hidesMissingBus(from: putter) ? .accepted(id: id) : .missingBus(path.destination.name)
         case .unmatched where putter.refusesDiscard && path.destination.account == putter.account:
             return .refused(code: "InvalidArgument", message: "No rule of the bus has a target for the event.")
-        // An event for an unknown bus is answered as accepted, and discarded (spec: patterns §1.9).
-        case .taken, .unmatched, .duplicate, .refused(.unknownBus), .refused(.notHosted): return .accepted(id: id)
+        case .taken, .unmatched, .duplicate: return .accepted(id: id)
         case .refused(.queueFull(let target)):
             return .refused(code: "ThrottlingException", message: "The queue for \(target) is full.")
         case .refused(.overQuota(let excess)):
@@ -225,6 +226,9 @@ extension EventRouter {
         case .refused(.unreadable): return .internalFailure("The event cannot be read back.")
         }
     }
+
+    /// Whether an event for a bus that does not exist is acknowledged and discarded, as in EventBridge (spec: patterns §1.9).
+    func hidesMissingBus(from putter: EventPutter) -> Bool { isStrict && !putter.refusesDiscard }
 
     /// The event of an entry, or why the entry is refused.
     enum Composition {

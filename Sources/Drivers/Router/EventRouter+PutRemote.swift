@@ -1,5 +1,6 @@
 import Authorization
 import Cluster
+import Delivery
 import EventModel
 import PeerProtocol
 import SansIO
@@ -154,7 +155,12 @@ extension EventRouter {
             note(.unknownBus)
             context.statistics.unknownBus += 1
             context.notice(.unknownBus(bus: address.arn, caller: putter.arn, eventID: id))
-            return putter.refusesDiscard ? .missingBus : .accepted(id: id)
+            if hidesMissingBus(from: putter) { return .accepted(id: id) }
+            // A strict cell, or one of version 0.5.0, leaves it to this one to conceal that the bus is missing.
+            let path: IntakePath = IntakePath(to: address, by: putter.sender)
+            let failure: DeliveryFailure? = intake.rules.denial(of: path, sources: [], detailTypes: [], policy: nil)
+            return failure.map { .refused(code: PutEventsResult.denialCode, message: $0.message.withoutQuotes) }
+                ?? .missingBus(address.name)
         case .success(.denied(let text)):
             context.notice(.denied(bus: address.arn, reason: text))
             return .refused(code: PutEventsResult.denialCode, message: text)
@@ -178,8 +184,9 @@ extension EventRouter {
 
 extension PutEventsResult {
     static let denialCode = "AccessDeniedException"
-    static var missingBus: PutEventsResult {
-        .refused(code: "ResourceNotFoundException", message: "The bus does not exist.")
+
+    static func missingBus(_ name: String) -> PutEventsResult {
+        .refused(code: "ResourceNotFoundException", message: "Event bus \(name) does not exist.")
     }
 
     static func internalFailure(_ message: String) -> PutEventsResult {

@@ -37,6 +37,13 @@ extension EventRouter {
         }
     }
 
+    /// The deliveries that wait for paused rules, by bus.
+    package var pausedDeliveries: [BusAddress: UInt64] {
+        catalog.state.pausedRules.accounts.reduce(into: [:]) { counts, account in
+            counts.merge(targets.pausedDeliveries(of: account), uniquingKeysWith: +)
+        }
+    }
+
     private struct WaitingBytes {
         var byBus: [BusAddress: UInt64] = [:]
         var fullest = 0

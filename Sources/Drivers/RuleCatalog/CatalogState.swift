@@ -74,6 +74,7 @@ public struct CatalogState {
     package private(set) var revisions: [UInt64: TargetRevision] = [:]
     package var index = CatalogIndex()
     private(set) var subscribers: SubscriberShares = SubscriberShares()
+    package private(set) var pausedRules: PausedRules = PausedRules()
     /// What the catalog contains for schedules.
     package var schedules = CatalogSchedules()
     /// The accounts that own the storage of services.
@@ -198,6 +199,7 @@ public struct CatalogState {
                 use([], insteadOf: rule.targets)
                 schedules.note(nil, insteadOf: rule, on: address)
                 subscribers.note(nil, insteadOf: rule, on: address)
+                pausedRules.note(nil, named: rule.name, on: address)
             }
             if entries.removeValue(forKey: address) != nil { update(BusesInUse.self) { $0.add(-1, to: address) } }
             index.remove(address)
@@ -206,6 +208,7 @@ public struct CatalogState {
             use(rule?.targets ?? [], insteadOf: entry.rules[name]?.targets ?? [])
             schedules.note(rule, insteadOf: entry.rules[name], on: address)
             subscribers.note(rule, insteadOf: entry.rules[name], on: address)
+            pausedRules.note(rule, named: name, on: address)
             entry.change(name, rule)
         case .revision(let key, let revision):
             if let former = revisions[key] {

@@ -15,6 +15,9 @@ struct CatalogWrite {
         self.deltas = deltas
         changes = deltas.map { delta in
             var change = delta.change
+            if case .rule(let bus, _, let rule?) = delta, rule.isPaused(on: bus) {
+                change.minimumFormat = StoreMark.formatWithKeeping
+            }
             if case .record(let record) = delta { change.minimumFormat = record.minimumLogFormat }
             return change
         }

@@ -193,6 +193,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
                 var calls = MetricsPage()
                 addCalls(to: &calls)
                 calls.add(totals)
+                calls.add(pausedDeliveries: router.pausedDeliveries)
                 let (first, report, rest) = (calls, router.busReport, otherMetrics())
                 reply.send(on: side) {
                     var page = first

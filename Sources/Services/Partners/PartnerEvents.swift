@@ -72,11 +72,23 @@ package struct PartnerEvents {
         for (request, indices) in batches {
             link.sendEvents(request) { response in
                 if case .refused(EntryCode.notFound, _)? = response.results.first { sources.recheck(request.key) }
-                for (index, result) in zip(indices, response.results) { results[index] = result }
+                // EventBridge acknowledges and discards the events of a pending source (spec: control §4.11).
+                let isRefused: Bool = response.isDropped && !link.router.isStrict
+                for (index, result) in zip(indices, response.results) {
+                    results[index] = isRefused && !result.isRefused ? request.refusalAsPending : result
+                }
                 missing -= 1
                 if missing == 0 { completion(results.compactMap(\.self)) }
             }
         }
+    }
+}
+
+extension PartnerRequest {
+    fileprivate var refusalAsPending: PutEventsResult {
+        let text: String =
+            "Event source \(key.name) is pending: account \(offer.customer) has not accepted it, or has deactivated it."
+        return .refused(code: EntryCode.invalidState, message: text)
     }
 }
 
@@ -86,6 +98,7 @@ package enum EntryCode {
     static let notAuthorized: String = "NotAuthorizedForSourceException"
     static let accessDenied: String = "AccessDeniedException"
     static let notFound: String = "ResourceNotFoundException"
+    static let invalidState: String = "InvalidStateException"
     static let internalFailure: String = "InternalFailure"
 
     static func code(of failure: PutEventsFailure) -> String {

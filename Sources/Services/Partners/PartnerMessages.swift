@@ -116,7 +116,7 @@ enum OfferResponse: Equatable {
 /// The results of a request's entries, in order.
 struct EventsResponse: Equatable {
     var results: [PutEventsResult]
-    /// Whether the accepted events were dropped, because the source is pending.
+    /// Whether the events with an id were dropped, because the source is pending. The partner's cell decides what the caller hears.
     var isDropped: Bool = false
 
     var encoded: [UInt8] {

@@ -72,7 +72,7 @@ extension PartnerService: OutsideSourceProvider {
             let counts = customers.counts[key] ?? CustomerSources.Counts()
             let details = [
                 "\(state.name), offered by account \(partner)",
-                "events since the node started: \(counts.accepted) accepted, \(counts.dropped) dropped while pending",
+                "events since the node started: \(counts.accepted) accepted, \(counts.dropped) not taken while pending",
             ]
             let arn = bus.eventSourceARN
             return OutsideSource(arn: arn, kind: "partner", bus: bus, isOpen: state == .active, details: details)

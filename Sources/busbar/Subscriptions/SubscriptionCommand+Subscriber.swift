@@ -124,6 +124,32 @@ extension SubscriptionCommand {
         }
     }
 
+    struct Pause: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Hold the events of a subscription in your account, for example during maintenance.",
+            discussion: """
+                They count for your storage, and do not expire. This sets the tag busbar:paused of your rule \
+                subscription-NAME, and does not need the owner of the bus.
+                """
+        )
+
+        @OptionGroup var address: Address
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws { try SubscriptionPause(parts: try address.parts(options)).begin() }
+    }
+
+    struct Resume: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Undo `pause`, and deliver the events that have waited."
+        )
+
+        @OptionGroup var address: Address
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws { try SubscriptionPause(parts: try address.parts(options)).end() }
+    }
+
     struct Delete: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Undo `create`, also after the owner has withdrawn the permission.",

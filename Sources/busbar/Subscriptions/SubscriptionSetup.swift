@@ -31,9 +31,9 @@ struct SubscriptionSetup {
                 "  busbar subscription delete \(parts.name) --bus \(parts.bus.arn)"
             )
         }
-        for rule in [outer, local.rule] where rule?.fields["State"] == "DISABLED" {
-            home.warn("The rule \(rule?.fields["Arn"]?.string ?? "") is disabled. `aws events enable-rule` resumes it.")
-        }
+        let pause: SubscriptionPause = SubscriptionPause(parts: parts)
+        for rule in [outer, local.rule] { pause.warnIfDisabled(rule?.fields) }
+        if local.rule != nil { try pause.warnIfPaused() }
         home.conclude(
             "The subscription \(parts.name) is set up. To see its state:",
             "  busbar subscription show \(parts.outerRule.arn)"

@@ -45,6 +45,9 @@ enum SubscriptionText {
             "target \(text(target["id"])): \(text(target["state"]))", "  bus      \(text(target["target"]))",
             "  role     \(text(target["role"]))", "  waiting  \(target["waiting"]?.integer ?? 0)",
         ]
+        if let count = target["paused"]?.integer {
+            lines.append("  paused   with \(ShortText.count(count, "event")) in your account")
+        }
         if let health = health(of: target, now: now) {
             lines.append("  health   " + ([health.state] + health.facts).joined(separator: ", "))
         }

@@ -23,6 +23,8 @@ tests:
     input_series:
       - {series: 'busbar_deliveries_waiting{bus="growing"}', values: '0+10x30'}
       - {series: 'busbar_deliveries_waiting{bus="steady"}', values: '50x30'}
+      - {series: 'busbar_deliveries_waiting{bus="paused"}', values: '5+10x30'}
+      - {series: 'busbar_deliveries_paused{bus="paused"}', values: '0+10x30'}
     promql_expr_test:
       - expr: count by (bus) (ALERTS{alertname="BusbarDeliveriesWait", alertstate="firing"})
         eval_time: 25m

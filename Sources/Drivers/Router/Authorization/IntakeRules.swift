@@ -24,7 +24,7 @@ package struct IntakeRules {
             case .success(let found): place = found
             case .failure(.unknownBus):
                 // A caller that may not put events must not learn whether the bus exists.
-                if path.isPut, !path.sender.isRoot, path.asksPolicies,
+                if path.isPut && !path.sender.isRoot || concealsMissingBus(on: path), path.asksPolicies,
                     let failure = denial(event, by: path, policy: nil)
                 {
                     return .failure(.denied(failure))
@@ -54,6 +54,12 @@ package struct IntakeRules {
         return .success(place)
     }
 
+    /// Whether a missing bus refuses the sender as a bus without a policy does, because it would belong to another account.
+    private func concealsMissingBus(on path: IntakePath) -> Bool {
+        !path.sender.isRule && path.sender.subject.account != path.destination.account
+            && !context.settings.strictCompatibility
+    }
+
     /// Whether an event has waited for an edge that is still being set up.
     func awaitsSetup(_ event: ArrivingEvent, by path: IntakePath) -> Bool {
         path.setup?.hasWaited(event.bytes, from: event.start) ?? false
@@ -74,7 +80,7 @@ package struct IntakeRules {
             guard path.asksPolicies else { return nil }
             policy = place.policy
         } else {
-            guard !path.sender.isRoot else {
+            guard !path.sender.isRoot || concealsMissingBus(on: path) else {
                 return guardrailFailure(of: path, sources: sources(), detailTypes: detailTypes())
             }
             // The bus of a paused account refuses each entry as retryable, so only the caller's own policies can deny the call.

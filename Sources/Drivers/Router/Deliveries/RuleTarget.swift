@@ -82,13 +82,7 @@ package final class RuleTarget {
             definition["Input"]?.string != nil || definition["InputPath"]?.string != nil
             || definition["InputTransformer"]?.object != nil
         order = revision.target.orderBy.flatMap(OrderField.init)
-        let retry = definition["RetryPolicy"]?.object
-        // The service's defaults (spec: patterns §5.2).
-        retryPolicy =
-            RetryPolicy(
-                maximumRetryAttempts: retry?["MaximumRetryAttempts"]?.integer ?? 185,
-                maximumEventAgeInSeconds: retry?["MaximumEventAgeInSeconds"]?.integer ?? 86_400
-            ) ?? RetryPolicy()
+        retryPolicy = RetryPolicy(ofTarget: definition) ?? RetryPolicy()
         deadLetterQueue = definition["DeadLetterConfig"]?.object?["Arn"]?.string
         let partition = ARN.partition(of: revision.bus.region)
         roleARN = definition["RoleArn"]?.string.map { ARN($0)?.canonicalRole(in: partition).description ?? $0 }
@@ -152,6 +146,17 @@ package final class RuleTarget {
             }
         if case .event = input { work.charge(stored.count / 4) }
         return input.render(document, context: context, work: work)
+    }
+}
+
+extension RetryPolicy {
+    /// The policy of a target, with the service's defaults (spec: patterns §5.2); nil if a value is out of its range.
+    init?(ofTarget definition: JSONObject) {
+        let retry: JSONObject? = definition["RetryPolicy"]?.object
+        self.init(
+            maximumRetryAttempts: retry?["MaximumRetryAttempts"]?.integer ?? 185,
+            maximumEventAgeInSeconds: retry?["MaximumEventAgeInSeconds"]?.integer ?? 86_400
+        )
     }
 }
 

@@ -14,7 +14,7 @@ struct KeyPauseRecord: ResourceRecord {
     var object: JSONObject { [:] }
 }
 
-/// When targets last waited for a key. A node that takes an account over assumes that its stored pauses have lasted until then:
+/// When targets last waited for a key, or for a paused rule. A node that takes an account over assumes that its stored pauses have lasted until then:
 /// only an attempt reveals the state of some keys, and an expired delivery would get none.
 final class KeyPauses {
     private struct Pause {

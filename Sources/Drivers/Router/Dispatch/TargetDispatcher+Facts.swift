@@ -29,6 +29,7 @@ extension TargetDispatcher {
             context.notice(.attemptFailed(target: arn, rule: revision.ruleARN, failure: failure, willRetry: willRetry))
         case .heldBack(let failure, let count):
             context.books[bus, default: BusBook()].heldBack += UInt64(count)
+            guard !isRulePaused(target) else { break }
             context.notice(.heldBack(target: arn, rule: revision.ruleARN, failure: failure, count: count))
         case .deadLettered(let count):
             context.books[bus, default: BusBook()].deadLettered += UInt64(count)

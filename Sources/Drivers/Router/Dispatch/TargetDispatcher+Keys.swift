@@ -60,7 +60,8 @@ extension TargetDispatcher {
     func extending(_ policy: RetryPolicy, of kind: any TargetKind, _ key: UInt64) -> RetryPolicy {
         let age = policy.maximumEventAge
         let hasWaited = timeSinceKeyWait(of: kind, key).map { $0 < age } ?? false
-        guard keyPauses.protects(kind.target, within: age) || hasWaited else { return policy }
+        let isPaused: Bool = waitsForRule(key)
+        guard keyPauses.protects(kind.target, within: age) || hasWaited || isPaused else { return policy }
         return policy.lasting(.seconds(10 * 365 * 86_400))
     }
 

@@ -2,6 +2,7 @@ import Authorization
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 /// Deliveries wait, without using up attempts, while their account moves, and while their sender or receiver is suspended or removed.
 extension TargetDispatcher {
@@ -27,6 +28,31 @@ extension TargetDispatcher {
         return DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
     }
 
+    /// Whether the rule of a target is paused. That also holds for the rule's former targets.
+    @inline(__always) package func isRulePaused(_ key: UInt64) -> Bool {
+        guard !context.catalog.state.pausedRules.isEmpty, let revision = context.catalog.state.revision(key) else {
+            return false
+        }
+        return revision.keyedBus != nil && context.catalog.state.pausedRules.contains(ruleOf: revision)
+    }
+
+    /// The same, and notes the pause, so that the maximum age starts again at its end.
+    func waitsForRule(_ key: UInt64) -> Bool {
+        guard isRulePaused(key) else { return false }
+        if let target = ruleTarget(key) { keyPauses.note(target) }
+        return true
+    }
+
+    /// The deliveries that wait for the paused rules of an account, by bus.
+    package func pausedDeliveries(of account: AccountID) -> [BusAddress: UInt64] {
+        let state: CatalogState = context.catalog.state
+        var counts: [BusAddress: UInt64] = [:]
+        for key in state.index.revisions(of: account) where isRulePaused(key) {
+            if let bus = state.revision(key)?.bus { counts[bus, default: 0] += delivery.backlog(of: key).count }
+        }
+        return counts
+    }
+
     /// The sender or the receiver of a target, if it is a suspended account of this cell.
     package func suspendedAccount(of key: UInt64) -> AccountID? {
         context.catalog.state.suspended.isEmpty ? nil : target(key).flatMap { suspendedAccount(of: $0) }
@@ -49,4 +75,13 @@ extension TargetDispatcher {
         guard !type(of: kind).isExternal, let receiver = kind.target.receiver else { return nil }
         return suspended.contains(receiver) ? receiver : nil
     }
+}
+
+extension DeliveryFailure {
+    package static let pausedRule: DeliveryFailure = DeliveryFailure(
+        code: "THROTTLING",
+        message: RulePause.reason,
+        isRetryable: true,
+        isOwn: true
+    ).quotingNothing
 }

@@ -132,6 +132,7 @@ extension TargetDispatcher: DeliveryDispatcher {
     }
 
     package func isPaused(_ key: UInt64) -> Bool {
+        if waitsForRule(key) { return true }
         guard pause(of: key) != nil || target(key)?.isResting == true else { return awaitsEarlierRevision(key) }
         if let revision = context.catalog.state.revision(key) { context.observer?.notePause(of: revision) }
         return true
@@ -144,6 +145,7 @@ extension TargetDispatcher: DeliveryDispatcher {
     /// Why deliveries have waited without a failed attempt. `reported` is what held back the latest one. Nil if they only wait for
     /// their turn, as they do while all workers of a function are busy.
     package func obstacle(to key: UInt64, reported: DeliveryFailure?) -> DeliveryFailure? {
+        if isRulePaused(key) { return nil }
         if let failure = pause(of: key) { return redacted(failure, of: key) }
         guard let kind = target(key), kind.workerSlots ?? 0 == 0 else { return nil }
         guard kind.isResting, reported == nil else { return reported }
@@ -173,7 +175,7 @@ extension TargetDispatcher: DeliveryDispatcher {
     package func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target key: UInt64)
         -> Bool
     {
-        guard !isMoving(key), target(key)?.gather(records, sequences) == true else { return false }
+        guard !isMoving(key), !isRulePaused(key), target(key)?.gather(records, sequences) == true else { return false }
         record(.delivered(count: records.count, retried: 0), target: key)
         context.history?.note(gathered: sequences, by: key) { place(key) }
         return true
@@ -186,6 +188,7 @@ extension TargetDispatcher: DeliveryDispatcher {
     ) {
         let report = context.tracer?.following(attempts, to: target(key)?.target, report) ?? report
         if let failure = standstill(of: key) { return report(.all(attempts.count, .failed(failure))) }
+        if waitsForRule(key) { return report(.all(attempts.count, .failed(.pausedRule))) }
         if let failure = missingAccount(of: key) { return report(.all(attempts.count, .failed(failure))) }
         if let target = target(key) {
             if let fault = keyFault(of: target) { return report(.all(attempts.count, .failed(DeliveryFailure(fault)))) }

@@ -465,7 +465,9 @@ package final class BusIntake {
             context.statistics.loops += 1
             context.notice(.loop(bus: path.bus, hops: event.hops + (path.origin.map { [$0.arn] } ?? [])))
         case .denied(let failure):
-            if !failure.isRetryable { context.books[path.destination, default: BusBook()].denied += 1 }
+            if !failure.isRetryable, context.catalog.place(path.destination) != nil {
+                context.books[path.destination, default: BusBook()].denied += 1
+            }
             context.notice(.denied(bus: path.bus, reason: failure.message.withoutQuotes))
         case .queueFull(let target): context.notice(.queueFull(target: target))
         case .key(let fault): context.keys.note(fault, holding: path.bus)

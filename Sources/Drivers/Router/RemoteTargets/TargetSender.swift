@@ -259,10 +259,11 @@ package final class TargetSender {
 
 extension RouterContext {
     /// The retry policy for a queue or a function of `owner`. Unless the target sets a maximum age, events for another cell wait
-    /// for the retention, and keep it when a move brings both accounts into one cell.
+    /// for the retention, and keep it when a move brings both accounts into one cell. AWS's default counts as unset, because tools
+    /// send it unasked.
     func retryPolicy(of target: RuleTarget, to owner: AccountID, acceptedAt: Timestamp) -> RetryPolicy? {
         guard settings.peers != nil, owner != target.account, !target.isScheduled,
-            target.revision.target.definition["RetryPolicy"]?.object?["MaximumEventAgeInSeconds"] == nil
+            target.retryPolicy.maximumEventAge == RetryPolicy().maximumEventAge
         else { return nil }
         if isRemote(owner) { return target.retryPolicy.lasting(retention(for: owner, from: target.account)) }
         guard acceptedAt < max(catalog.state.arrival(of: owner), catalog.state.arrival(of: target.account)) else {

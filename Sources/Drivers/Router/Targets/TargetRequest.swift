@@ -1,4 +1,5 @@
 import EventModel
+import RetryControl
 
 /// A target to validate.
 package struct TargetRequest {
@@ -56,7 +57,7 @@ extension TargetRequest {
                 "\(member) is not supported for target \(id): an event bus gets the event unchanged."
             )
         }
-        guard definition["RetryPolicy"] == nil else {
+        guard RetryPolicy(ofTarget: definition) == RetryPolicy() else {
             throw .invalid("RetryPolicy is not supported for target \(id): its Arn is an event bus.")
         }
     }

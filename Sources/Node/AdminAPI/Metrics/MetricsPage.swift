@@ -100,6 +100,13 @@ package struct MetricsPage {
         add("busbar_deliveries_waiting", \.waiting)
     }
 
+    mutating func add(pausedDeliveries: [BusAddress: UInt64]) {
+        family("busbar_deliveries_paused")
+        for (bus, count) in pausedDeliveries.sorted(by: { $0.key.arn < $1.key.arn }) {
+            write("busbar_deliveries_paused", Self.text(bus), count)
+        }
+    }
+
     mutating func add(waitingBytes: [BusAddress: UInt64], fullest: Int) {
         family("busbar_deliveries_waiting_bytes")
         let sorted = waitingBytes.map { (arn: $0.key.arn, bus: $0.key, bytes: $0.value) }.sorted { $0.arn < $1.arn }

@@ -128,7 +128,7 @@ final class RouterLog {
         switch notice {
         case .unknownBus(let bus, let caller, let eventID):
             log.warning(
-                "an event names a bus that does not exist; it is acknowledged and dropped",
+                "an event names a bus that does not exist",
                 metadata: ["bus": "\(bus)", "caller": "\(caller)", "event": "\(eventID)"]
             )
         case .denied(let bus, let reason):

@@ -63,6 +63,9 @@ struct EventWalk {
         let arriving = ArrivingEvent(bytes: event.envelope, start: 0)
         let admission = router.intake.rules.admit(arriving, by: path)
         if case .failure(.unknownBus) = admission {
+            guard router.isStrict else {
+                return WalkStep(.bus, address.arn, .refused, reasons: ["there is no such bus"])
+            }
             let reason = "there is no such bus; PutEvents says nothing of it"
             return WalkStep(.bus, address.arn, .dropped, reasons: [reason])
         }
@@ -101,6 +104,7 @@ struct EventWalk {
             envelope: event.envelope
         )
         step.question = WalkStep.Question(entry: entry, account: address.account, ifRefused: [])
+        step.question?.mayDiscard = router.isStrict
         return step
     }
 
@@ -166,6 +170,9 @@ struct EventWalk {
         let (target, arn) = (prepared.target, revision.target.arn)
         if let account = router.targets.suspendedAccount(of: prepared) {
             return WalkStep(.target, arn, .waiting, reasons: [SuspensionNotice.text(account)])
+        }
+        if router.targets.isRulePaused(revision.target.key) {
+            return WalkStep(.target, arn, .waiting, reasons: [RulePause.reason])
         }
         if let fault = router.targets.keyFault(of: prepared) {
             guard !fault.isFinal else { return failed(target, DeliveryFailure(fault)) }

@@ -106,7 +106,7 @@ extension StoryCause {
     private func refusal(_ arrival: EventStory.Arrival) -> (Int, Cause) {
         guard !arrival.isSourcePending else {
             let source = name(of: arrival.bus)
-            let text: Prose = "The event source \(name: source) was pending, so the event was dropped."
+            let text: Prose = "The event source \(name: source) was pending, so no rule saw the event."
             let create = "create-event-bus --name \(source) --event-source-name \(source)"
             let advice: Prose =
                 "account \(name: ARN(arrival.bus)?.account ?? "") must accept the source with \(code: create), or use "
@@ -279,7 +279,9 @@ extension StoryCause {
         case .waiting where target.isPaused:
             let text: Prose = "The event waits for \(place: target.arn): \(quote: target.message)"
             let advice: Prose =
-                "resume it, in the console or with \(code: "`busbar destination resume`"). The event does not expire meanwhile."
+                target.message == RulePause.reason
+                ? "use \(code: "`busbar subscription resume`"), or remove the tag. The event does not expire meanwhile."
+                : "resume it, in the console or with \(code: "`busbar destination resume`"). The event does not expire meanwhile."
             return (1, Cause(kind: .throttled, text: text, advice: advice))
         case .waiting where target.blocker != nil || target.awaitsEarlierRevision:
             return (1, inOrder(target, rule, arrival))

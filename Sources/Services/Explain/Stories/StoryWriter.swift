@@ -276,6 +276,7 @@ extension StoryWriter {
 
     /// Why a destination is paused. The history cannot tell, because waiting deliveries may have no attempt.
     private func pause(of revision: TargetRevision) -> String? {
+        if router.targets.isRulePaused(revision.target.key) { return RulePause.reason }
         // A function rests too, while its workers are busy.
         guard ARN(revision.target.arn)?.service == "events" else { return nil }
         let kind = router.targets.kinds.prepare(revision)
