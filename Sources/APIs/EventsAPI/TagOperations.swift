@@ -89,7 +89,8 @@ extension EventService {
 
     private func checkPausable(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
         guard request.fields.added.contains(where: { $0.key == RulePause.tag }),
-            case .rule(let name, let bus) = request.address, catalog.state.rule(name, on: bus)?.canPause(on: bus) == false
+            case .rule(let name, let bus) = request.address,
+            catalog.state.rule(name, on: bus)?.canPause(on: bus) == false
         else { return }
         throw .validation("The tag \(RulePause.tag) does not apply to a managed rule, or to a rule of a subscriber.")
     }

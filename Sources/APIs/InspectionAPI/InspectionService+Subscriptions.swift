@@ -181,7 +181,9 @@ extension InspectionService {
         send(nil) { [self] result in
             guard case .success(var output?) = result else { return respond(result) }
             let targets: [JSONObject] = output["targets"]?.array?.compactMap(\.object) ?? []
-            output["targets"] = .array(targets.map { .object(markIfPaused(markIfUnbound($0, of: request), of: request)) })
+            output["targets"] = .array(
+                targets.map { .object(markIfPaused(markIfUnbound($0, of: request), of: request)) }
+            )
             respond(.success(output))
         }
     }

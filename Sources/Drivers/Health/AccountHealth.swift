@@ -17,6 +17,8 @@ final class AccountHealth {
     private var counts: [HealthEntry.Share: Int] = [:]
     /// The queues that have letters.
     var censuses: [QueueKey: LetterCensus] = [:]
+    /// The entries that have got a tally of a queue since its last count, by its ARN. Some may have lost it, or be listed twice.
+    var holders: [String: [HealthEntry]] = [:]
 
     var timer: Timer?
     var isReviewing: Bool = false
@@ -43,6 +45,14 @@ final class AccountHealth {
         entries.append(entry)
         index[entry.key] = entry
         counts[entry.share, default: 0] += 1
+        guard entry.name.kind != .subscription else { return }
+        for tally in entry.condition.letters { holders[tally.queue, default: []].append(entry) }
+    }
+
+    /// The entries that may have a tally of a queue, followed by `others`, each once.
+    func entries(withLettersIn arn: String, and others: [HealthEntry] = []) -> [HealthEntry] {
+        var seen: Set<ResourceKey> = []
+        return ((holders[arn] ?? []) + others).filter { index[$0.key] === $0 && seen.insert($0.key).inserted }
     }
 
     func remove(where isGone: (HealthEntry) -> Bool) {

@@ -20,7 +20,7 @@ final class HealthEntry {
         var concernsEvents: Bool
     }
 
-    /// What the subscriber has heard.
+    /// What the subscriber has heard. In the subscriber's own entry, `confirmedAt` is when it last heard from the owner, or asked.
     struct Reporting {
         var confirmed: TargetCondition?
         var confirmedAt: Timestamp = .zero

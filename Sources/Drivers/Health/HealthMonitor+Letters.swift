@@ -3,6 +3,7 @@ import EventModel
 import Queues
 import Router
 import SansIO
+import Scheduler
 import StorePorts
 
 /// Counts the letters of each target, in kept queues and in the dead-letter queues of the same account.
@@ -14,8 +15,8 @@ extension HealthMonitor {
         let health: AccountHealth = health(of: queue.account)
         if let census = health.censuses[queue] { return census }
         let arn: String = queue.description
-        let stored: UInt64 = health.entries.reduce(0) { $0 &+ ($1.tally(in: arn)?.count ?? 0) }
-        let census: LetterCensus = LetterCensus(queue, expected: stored)
+        let stored: UInt64 = health.entries(withLettersIn: arn).reduce(0) { $0 &+ ($1.tally(in: arn)?.count ?? 0) }
+        let census: LetterCensus = LetterCensus(queue, size: size(of: queue), expected: stored)
         health.censuses[queue] = census
         return census
     }
@@ -31,7 +32,9 @@ extension HealthMonitor {
         let census: LetterCensus = census(of: queue)
         let arn: String = queue.description
         var tally: LetterTally = entry.tally(in: arn) ?? LetterTally(queue: arn, count: 0, oldest: now)
+        if tally.count == 0 { health(of: queue.account).holders[arn, default: []].append(entry) }
         tally.count += 1
+        census.size += 1
         entry.condition.set(tally)
         census.expected += 1
         census.count?.arrivals[entry.key, default: 0] += 1
@@ -55,20 +58,19 @@ extension HealthMonitor {
 
     /// Begins to count a queue whose size is not the expected one. An account has one count at a time.
     func reviewLetters(of health: AccountHealth) {
-        for entry in health.entries where entry.name.kind != .subscription {
-            for tally in entry.condition.letters {
-                if let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) { _ = census(of: queue) }
-            }
+        for arn in health.holders.keys {
+            if let queue = ARN(arn).flatMap({ QueueKey($0) }) { _ = census(of: queue) }
         }
         // The letters of a deleted bus move to a queue of another name.
         for queue in context.queues.wholeKeptQueues(of: health.account) where queue.size.count > 0 {
             _ = census(of: queue.key)
         }
         let censuses: [LetterCensus] = health.censuses.values.sorted {
-            $0.restsUntil == $1.restsUntil ? $0.queue.description < $1.queue.description : $0.restsUntil < $1.restsUntil
+            $0.restsUntil == $1.restsUntil ? $0.arn < $1.arn : $0.restsUntil < $1.restsUntil
         }
-        for census in censuses where census.count == nil {
-            let size: UInt64 = size(of: census.queue)
+        for census in censuses {
+            let size: UInt64 = measure(census)
+            guard census.count == nil else { continue }
             if size == 0 {
                 apply(LetterCensus.Count(), to: census, in: health)
                 health.censuses[census.queue] = nil
@@ -80,19 +82,34 @@ extension HealthMonitor {
 
     func size(of queue: QueueKey) -> UInt64 { context.queues.size(of: queue)?.count ?? 0 }
 
+    @discardableResult func measure(_ census: LetterCensus) -> UInt64 {
+        census.size = size(of: census.queue)
+        census.hasChanged = false
+        return census.size
+    }
+
+    /// The most letters that a queue can have. Without `isCurrent`, letters that have left since the review began may still count.
+    func bound(of queue: QueueKey, isCurrent: Bool) -> UInt64 {
+        guard queue.isKept, let census = accounts[queue.account]?.censuses[queue] else { return size(of: queue) }
+        return isCurrent && census.hasChanged ? measure(census) : census.size
+    }
+
     private func begin(_ census: LetterCensus, in health: AccountHealth) {
         let rest: Duration = census.restsUntil - context.clock.now
         guard rest <= .zero else { return review(health.account, within: max(rest, HealthPace.soon)) }
         let count: LetterCensus.Count = LetterCensus.Count()
         census.count = count
         health.isCounting = true
-        read(census.queue, after: nil, into: count, for: health) { [self] isComplete in
+        // Each page of the whole queue would read a page of every subscriber.
+        let parts: [QueueKey] = census.queue.isKept ? context.queues.keptPartitions(of: census.queue) : [census.queue]
+        read(parts[...], after: nil, into: count, for: health) { [self] isComplete in
             census.count = nil
             health.isCounting = false
             census.restsUntil = context.clock.now + max(count.rest, isComplete ? census.minimumRest : HealthPace.idle)
             census.minimumRest = min(HealthPace.idle, census.minimumRest * 2)
             guard isActive(health) else { return }
             if isComplete {
+                measure(census)
                 apply(count, to: census, in: health)
                 // A dead-letter queue may also be in ordinary use.
                 if !census.queue.isKept, count.found.isEmpty, count.arrivals.isEmpty {
@@ -104,7 +121,7 @@ extension HealthMonitor {
     }
 
     private func read(
-        _ queue: QueueKey,
+        _ parts: ArraySlice<QueueKey>,
         after cursor: MessageKey?,
         into count: LetterCensus.Count,
         for health: AccountHealth,
@@ -112,30 +129,40 @@ extension HealthMonitor {
     ) {
         guard isActive(health) else { return completion(false) }
         let owner: WorkOwner = .account(health.account)
-        context.queues.look(into: queue, after: cursor, limit: Self.pageLetters, bytes: Self.pageBytes, needsKey: false)
-        {
-            [self] result in
+        guard let queue = parts.first else { return completion(true) }
+        let goOn: ([QueuedMessage]) -> Void = { [self] messages in
+            context.clock.yield(for: owner, as: "health") { [self] in
+                for message in messages { count.add(message, of: health.account, in: state) }
+                let rest: ArraySlice<QueueKey> = messages.isEmpty ? parts.dropFirst() : parts
+                read(rest, after: messages.last?.key, into: count, for: health, completion: completion)
+            }
+        }
+        context.queues.look(
+            into: queue,
+            after: cursor,
+            limit: Self.pageLetters,
+            bytes: Self.pageBytes,
+            needsKey: false,
+            for: health.account
+        ) { [self] result in
             switch result {
-            case .failure(.noSuchQueue): completion(true)
+            case .failure(.noSuchQueue): goOn([])
             case .failure(let fault):
                 context.warn("letters cannot be counted", ["queue": queue.description, "reason": "\(fault)"])
                 completion(false)
-            case .success(let messages):
-                guard let last = messages.last?.key else { return completion(true) }
-                context.clock.yield(for: owner, as: "health") { [self] in
-                    for message in messages { count.add(message, of: health.account, in: state) }
-                    read(queue, after: last, into: count, for: health, completion: completion)
-                }
+            case .success(let messages): goOn(messages)
             }
         }
     }
 
     /// Replaces the tallies of a queue. Letters that were lost count for the targets that have fewer now.
     private func apply(_ count: LetterCensus.Count, to census: LetterCensus, in health: AccountHealth) {
-        let arn: String = census.queue.description
-        for found in count.found { _ = entry(found.name, target: found.target) }
+        let arn: String = census.arn
+        let counted: [HealthEntry] = count.found.compactMap { entry($0.name, target: $0.target) }
+        let entries: [HealthEntry] = health.entries(withLettersIn: arn, and: counted)
+        health.holders[arn] = nil
         census.expected = count.messages
-        for entry in health.entries where entry.name.kind != .subscription {
+        for entry in entries {
             let former: LetterTally? = entry.tally(in: arn)
             let found: LetterCensus.Found? = count[entry.key]
             guard former != nil || found != nil else { continue }
@@ -144,6 +171,7 @@ extension HealthMonitor {
             if let former { noteLoss(of: entry, from: former, to: present, in: census) }
             if let found { noteUnknownLetters(found, of: entry) }
             entry.condition.set(LetterTally(queue: arn, count: present, oldest: found?.oldest ?? now))
+            if present > 0 { health.holders[arn, default: []].append(entry) }
         }
         census.lost = min(census.lost, count.lost)
     }
@@ -154,7 +182,7 @@ extension HealthMonitor {
             guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }),
                 let census = health(of: entry.name.account).censuses[queue]
             else { continue }
-            noteLoss(of: entry, from: tally, to: size(of: queue), in: census)
+            noteLoss(of: entry, from: tally, to: bound(of: queue, isCurrent: false), in: census)
         }
     }
 
@@ -171,7 +199,8 @@ extension HealthMonitor {
     private func noteUnknownLetters(_ found: LetterCensus.Found, of entry: HealthEntry) {
         guard let latest = found.keptAt, latest > entry.condition.keptAt ?? .zero else { return }
         entry.condition.keptAt = latest
-        guard entry.name.kind != .source, entry.condition.outage == nil, !entry.hasSucceeded,
+        guard entry.name.kind != .source, found.code != ScheduleGap.code, entry.condition.outage == nil,
+            !entry.hasSucceeded,
             !latest.isOlder(than: HealthPace.quiet, at: now)
         else { return }
         var failure: DeliveryFailure = DeliveryFailure(code: found.code, message: "", isRetryable: false)

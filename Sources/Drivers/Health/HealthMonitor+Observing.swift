@@ -18,7 +18,9 @@ extension HealthMonitor: DeliveryObserver {
     }
 
     package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], to revision: TargetRevision) {
-        let isFine: Bool = results.allSatisfy { $0.outcome == .settled || $0.outcome == .delivered }
+        let isFine: Bool = results.allSatisfy {
+            $0.outcome == .settled || $0.outcome == .delivered || $0.outcome == .failed(.pausedRule)
+        }
         guard let entry = isFine ? self[TargetName(revision)] : entry(of: revision) else { return }
         var isChange: Bool = false
         for result in results {
@@ -108,6 +110,7 @@ extension HealthMonitor: DeliveryObserver {
     package func noteChange(ofLettersIn queue: QueueKey, lost: UInt64) {
         guard state.accounts.contains(queue.account) else { return }
         let census: LetterCensus = census(of: queue)
+        census.hasChanged = true
         census.lost &+= lost
         census.count?.lost &+= lost
         census.minimumRest = HealthPace.soon

@@ -49,7 +49,7 @@ extension HealthMonitor {
         let now: Timestamp = now
         entry.revisions = entry.revisions.filter { backlog(of: $0) > 0 }
         noteLosses(of: entry)
-        entry.condition = condition(of: entry)
+        entry.condition = condition(of: entry, isCurrent: false)
         confirmHold(of: entry)
         if let obstacle = pollers[entry.name.rule]?.obstacle, isInUse(entry) {
             entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
@@ -65,7 +65,7 @@ extension HealthMonitor {
         let isWaiting: Bool = !entry.revisions.isEmpty
         if outage.isOver {
             if hasCaughtUp(entry) { entry.endOutage(hasRecovered: true) }
-        } else if !isWaiting, !isInUse(entry) {
+        } else if !isWaiting && !isInUse(entry) || isPaused(entry) {
             entry.endOutage(hasRecovered: false)
         } else if !isWaiting, entry.condition.letters.isEmpty, outage.failedAt.isOlder(than: HealthPace.memory, at: now)
         {
@@ -92,6 +92,11 @@ extension HealthMonitor {
         guard let outage = entry.condition.outage, outage.isOver else { return false }
         if outage.failedAt.isOlder(than: HealthPace.quiet, at: now) { return true }
         return !entry.revisions.contains { router.targets.delivery.hasRetries($0) }
+    }
+
+    private func isPaused(_ entry: HealthEntry) -> Bool {
+        !state.pausedRules.isEmpty
+            && entry.name.definition(in: state).map { router.targets.isRulePaused($0.key) } == true
     }
 
     /// False for a target that was removed, and for a poller that was stopped. Schedules cannot be asked about their targets.

@@ -13,13 +13,17 @@ extension HealthMonitor {
     func save(_ health: AccountHealth) {
         guard !health.isWriting else { return review(health.account, within: HealthPace.unsettled) }
         health.remove { isSpent($0) && table[$0.key] == nil }
-        let changed: [HealthEntry] = Array(health.entries.lazy.filter(needsWrite).prefix(Self.rowsPerWrite))
+        write(health.entries.filter(needsWrite)[...], of: health)
+    }
+
+    private func write(_ entries: ArraySlice<HealthEntry>, of health: AccountHealth) {
+        let changed: ArraySlice<HealthEntry> = entries.prefix(Self.rowsPerWrite)
         guard !changed.isEmpty else { return }
         health.isWriting = true
         let storage: ResourceStorage = context.resourceStorage
         storage.changes.run(for: health.account.number) { [self] end in
             let finish: (Result<Void, ResourceError>) -> Void = { result in
-                end { [self] in endWrite(of: changed, in: health, result) }
+                end { [self] in endWrite(of: entries, in: health, result) }
             }
             var writes: [PreparedWrite] = []
             do throws(ResourceError) {
@@ -35,7 +39,11 @@ extension HealthMonitor {
     }
 
     /// What was not written stays in memory, for the next review.
-    private func endWrite(of entries: [HealthEntry], in health: AccountHealth, _ result: Result<Void, ResourceError>) {
+    private func endWrite(
+        of entries: ArraySlice<HealthEntry>,
+        in health: AccountHealth,
+        _ result: Result<Void, ResourceError>
+    ) {
         health.isWriting = false
         guard isActive(health) else { return }
         if case .failure(let error) = result {
@@ -44,8 +52,8 @@ extension HealthMonitor {
                 ["account": "\(health.account)", "reason": "\(error)"]
             )
         }
-        for entry in entries { entry.writtenAt = now }
-        if entries.count == Self.rowsPerWrite { save(health) }
+        for entry in entries.prefix(Self.rowsPerWrite) { entry.writtenAt = now }
+        write(entries.dropFirst(Self.rowsPerWrite), of: health)
     }
 
     private func isSpent(_ entry: HealthEntry) -> Bool {

@@ -22,7 +22,9 @@ extension HealthMonitor {
         if let definition, definition.subscription?.account == subscriber {
             condition = subscriberView(of: entry.name, entry.condition, definition)
         }
-        guard entry.record.subscriber != nil || !condition.state.isFine else { return }
+        let hasNewLetters: Bool =
+            condition.uncountedQueue != nil && condition.keptAt != entry.reporting.confirmed?.keptAt
+        guard entry.record.subscriber != nil || !condition.state.isFine || hasNewLetters else { return }
         let backoff: Duration = min(HealthPace.refresh, .seconds(1 << min(entry.reporting.failures, 10)))
         if entry.reporting.failures > 0, !entry.reporting.failedAt.isOlder(than: backoff, at: now) {
             return review(entry.name.account, within: backoff)
@@ -120,12 +122,12 @@ extension HealthMonitor {
             account: subscriber,
             region: BusAddress(arn: report.condition.target)?.region ?? place.bus.region
         )
-        guard let entry = self[name] ?? (isBound && !report.condition.isFine ? entry(name, target: "") : nil) else {
-            return
-        }
+        let isNews: Bool = !report.condition.isFine || report.condition.uncountedQueue != nil
+        guard let entry = self[name] ?? (isBound && isNews ? entry(name, target: "") : nil) else { return }
         if let last = entry.record.reportedAt, report.time < last, last - report.time < Self.reorderingWindow { return }
         entry.condition = isBound ? report.condition : TargetCondition(target: entry.condition.target)
         entry.record.reportedAt = report.time
+        entry.reporting.confirmedAt = now
         review(subscriber, within: .zero)
     }
 
@@ -138,7 +140,61 @@ extension HealthMonitor {
     func updateSubscription(_ entry: HealthEntry) {
         let isCurrent: Bool = entry.record.reportedAt?.isOlder(than: HealthPace.reportLifetime, at: now) == false
         guard !isCurrent || !isSubscribed(entry.name.account, toRule: entry.name.rule, with: entry.condition.target)
-        else { return }
+        else { return inquire(about: entry) }
         entry.condition = TargetCondition(target: entry.condition.target)
+    }
+
+    /// Asks the owner about a report that it has not repeated. Without an answer, the report stays.
+    private func inquire(about entry: HealthEntry) {
+        guard !entry.condition.isFine, let owner = BusAddress.rule(arn: entry.name.rule)?.bus.account else { return }
+        let inquiry: HealthInquiry = HealthInquiry(rule: entry.name.rule, id: entry.name.id)
+        guard context.isRemote(owner), let forwarder = context.forwarder else {
+            if !context.isPaused(owner) { take(answer(to: inquiry, of: entry.name.account, for: owner), for: entry) }
+            return
+        }
+        guard entry.reporting.confirmedAt.isOlder(than: HealthPace.silence, at: now) else { return }
+        entry.reporting.confirmedAt = now
+        let reportedAt: Timestamp? = entry.record.reportedAt
+        let frame: CallFrame = CallFrame(
+            method: HealthInquiry.method,
+            account: owner,
+            source: entry.name.account,
+            body: inquiry.bytes
+        )
+        forwarder.call(frame, timeout: Self.callTimeout, isIdempotent: true) { [weak self] result in
+            guard let self, case .success(let body) = result, entry.record.reportedAt == reportedAt,
+                let answer = HealthInquiry.Answer(rawValue: String(decoding: body, as: UTF8.self))
+            else { return }
+            take(answer, for: entry)
+            review(entry.name.account, within: .zero)
+        }
+    }
+
+    private func take(_ answer: HealthInquiry.Answer, for entry: HealthEntry) {
+        guard answer != .reporting else { return }
+        entry.condition = TargetCondition(target: entry.condition.target)
+        entry.condition.hasRecovered = answer == .fine
+    }
+
+    func respond(toInquiry call: IncomingCall) -> CallResponse {
+        guard let subscriber = call.source, let inquiry = HealthInquiry(untrusted: call.body) else {
+            return .rejected("The question about a health report is malformed.")
+        }
+        return .success(Array(answer(to: inquiry, of: subscriber, for: call.account).rawValue.utf8))
+    }
+
+    private func answer(to inquiry: HealthInquiry, of subscriber: AccountID, for owner: AccountID)
+        -> HealthInquiry.Answer
+    {
+        guard let bus = BusAddress.rule(arn: inquiry.rule)?.bus, bus.account == owner else { return .gone }
+        let name: TargetName = TargetName(
+            kind: .rule,
+            rule: inquiry.rule,
+            id: inquiry.id,
+            account: owner,
+            region: bus.region
+        )
+        if self[name]?.record.subscriber == subscriber { return .reporting }
+        return name.definition(in: state)?.subscription?.account == subscriber ? .fine : .gone
     }
 }

@@ -24,7 +24,7 @@ extension HealthMonitor {
         var status: TargetStatus = TargetStatus(name: name, condition: entry.condition)
         status.reportedAt = entry.record.reportedAt
         if name.kind != .subscription {
-            status.condition = condition(of: entry)
+            status.condition = condition(of: entry, isCurrent: true)
             if hasCaughtUp(entry) { status.condition.outage = nil }
             status.revisions = waitingRevisions(of: entry)
             status.former = formerDefinitions(among: status.revisions, of: name)
@@ -47,8 +47,8 @@ extension HealthMonitor {
         return condition.isFine ? nil : TargetStatus(name: own, condition: condition)
     }
 
-    /// The condition with what this cell knows exactly at this moment.
-    func condition(of entry: HealthEntry) -> TargetCondition {
+    /// The condition with what this cell knows at this moment. See ``bound(of:isCurrent:)``.
+    func condition(of entry: HealthEntry, isCurrent: Bool) -> TargetCondition {
         var condition: TargetCondition = entry.condition
         let poller: PollerDefinition? = pollers[entry.name.rule]?.definition
         condition.target = entry.name.definition(in: state)?.arn ?? poller?.target ?? condition.target
@@ -56,7 +56,7 @@ extension HealthMonitor {
         if let queue = poller?.queue, queue.account == entry.name.account { condition.waiting = size(of: queue) }
         for var tally in condition.letters {
             guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) else { continue }
-            tally.count = min(tally.count, size(of: queue))
+            tally.count = min(tally.count, bound(of: queue, isCurrent: isCurrent))
             tally.expires = retention(of: queue).map { tally.oldest + context.lifetime($0, of: queue.account) }
             condition.set(tally)
         }

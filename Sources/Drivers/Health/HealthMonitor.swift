@@ -28,6 +28,9 @@ package final class HealthMonitor {
         context.observer = self
         pollers.observer = self
         router.durableServices.add(self)
+        router.calls.register(HealthInquiry.method) { [weak self] call, respond in
+            respond(self?.respond(toInquiry: call) ?? .unavailable("The node is stopping."))
+        }
         router.calls.register(HealthReport.method) { [weak self] call, respond in
             respond(self?.respond(to: call) ?? .unavailable("The node is stopping."))
         }

@@ -19,6 +19,8 @@ enum HealthPace {
     static let refresh: Duration = .seconds(300)
     /// The least time between two writes of a target that fails and succeeds by turns.
     static let flapping: Duration = .seconds(30)
+    /// A subscriber asks another cell about a report that has not been repeated for this long.
+    static let silence: Duration = refresh + idle + .seconds(30)
     /// A subscriber forgets a report that its owner has not repeated for this long.
     static let reportLifetime: Duration = .seconds(14 * 86_400)
 

@@ -64,6 +64,11 @@ final class LetterCensus {
     }
 
     let queue: QueueKey
+    let arn: String
+    /// An upper bound of the size. Adding up a kept queue takes a step for each subscriber, so a review does that only once.
+    var size: UInt64
+    /// Whether letters have come or gone since ``size`` was exact.
+    var hasChanged: Bool = false
     /// The size of the queue that the tallies account for.
     var expected: UInt64
     /// The letters that have expired or were evicted since the last count.
@@ -75,8 +80,10 @@ final class LetterCensus {
     /// Grows with each pass, so that a queue that consumers keep changing is read at most once a minute.
     var minimumRest: Duration = HealthPace.soon
 
-    init(_ queue: QueueKey, expected: UInt64) {
+    init(_ queue: QueueKey, size: UInt64, expected: UInt64) {
         self.queue = queue
+        arn = queue.description
+        self.size = size
         self.expected = expected
     }
 }

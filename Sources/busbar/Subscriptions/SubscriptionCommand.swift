@@ -12,7 +12,8 @@ struct SubscriptionCommand: ParsableCommand {
             `redrive` take the ARN of your rule instead of a queue.
             """,
         subcommands: [
-            Allow.self, Disallow.self, Subscribers.self, WhenFull.self, Create.self, Pause.self, Resume.self, Delete.self, List.self, Show.self,
+            Allow.self, Disallow.self, Subscribers.self, WhenFull.self, Create.self, Pause.self, Resume.self,
+            Delete.self, List.self, Show.self,
             Cancel.self,
         ]
     )
