@@ -108,8 +108,8 @@ package final class AssembledNode {
             isGone: environment.isGone
         )
         if let network = environment.network, let forwarder = router.forwarder, let settings = settings.router.peers {
-            let annotate = explainer.answerRemoteCells()
-            let receiver = PeerReceiver(router: router, settings: settings, migration: moves, annotateVerdict: annotate)
+            explainer.answerRemoteCells()
+            let receiver = PeerReceiver(router: router, settings: settings, migration: moves)
             peers = NodePeers(network, forwarder, receiver, router, seed: environment.seed &+ 1)
         } else {
             peers = nil

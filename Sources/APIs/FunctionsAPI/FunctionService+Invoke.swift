@@ -137,7 +137,7 @@ extension FunctionService {
         switch outcome {
         case .succeeded(let body):
             output.members += payload.members(of: body)?.members ?? []
-            // A caller's cell of an earlier release knows only this field.
+            // The enrichment of a pipe reads only this field.
             if output["Payload"] == nil { output["Payload"] = .string(String(decoding: body, as: UTF8.self)) }
         case .failed(let error):
             output["FunctionError"] = "Unhandled"

@@ -112,12 +112,12 @@ extension QueueService {
         guard let handle = QueueTaskHandle(try QueueInput(call.input).required("TaskHandle")) else {
             throw AWSError(.invalidParameterValue, "Value for parameter TaskHandle is invalid.")
         }
-        let named = handle.sourceARN.flatMap { ARN($0) }.flatMap { QueueKey($0) }
+        let named = ARN(handle.sourceARN).flatMap { QueueKey($0) }
         if let named, named.account != call.caller.account {
             return Resolved<QueueKey>(named, in: driver).map { _ in handle.id }
         }
-        if handle.sourceARN != nil, named.flatMap(driver.queue) == nil { throw Self.noSuchResource("SourceArn") }
-        guard let task = driver.move(id: handle.id), let source = QueueKey(task.source), named ?? source == source
+        if named.flatMap(driver.queue) == nil { throw Self.noSuchResource("SourceArn") }
+        guard let task = driver.move(id: handle.id), let source = QueueKey(task.source), named == source
         else { throw Self.noSuchTask }
         return Resolved<QueueKey>(source, in: driver).map { _ in handle.id }
     }

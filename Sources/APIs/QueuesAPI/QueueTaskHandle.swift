@@ -5,18 +5,12 @@ import SansIO
 /// The content of a `TaskHandle`: Base64 of a JSON object with `taskId` and `sourceArn` (spec: control §13.4).
 struct QueueTaskHandle {
     let id: MessageID
-    /// Nil in the handles of release 0.1.0, which encode only the id.
-    let sourceARN: String?
+    let sourceARN: String
 
     /// Nil if the text is not a handle.
     init?(_ text: String) {
         guard text.utf8.count <= 4_096, let bytes = Base64.decode(text.utf8.span) else { return nil }
         if CombiningMarks.exceedLimit(inJSON: bytes.span) { return nil }
-        if let id = MessageID(String(decoding: bytes, as: UTF8.self)) {
-            self.id = id
-            sourceARN = nil
-            return
-        }
         guard let fields = (try? JSONValue(parsing: bytes, maximumDepth: 4))?.object,
             let id = fields["taskId"]?.string.flatMap({ MessageID($0) }), let source = fields["sourceArn"]?.string
         else { return nil }

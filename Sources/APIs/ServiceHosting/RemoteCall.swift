@@ -116,7 +116,7 @@ final class RemoteCall {
             let text: String = "The cell of account \(owner) keeps asking about the caller's policies. Try again."
             return respond(.failure(AWSError(.serviceUnavailable, text)))
         }
-        guard let body = encodedRequest() else { return respond(.failure(Self.tooLarge(""))) }
+        guard let body = encodedRequest() else { return respond(.failure(Self.tooLarge)) }
         let method: String = request.detached == nil ? client.methods.run : client.methods.runLarge
         send(method, body, wait: access.wait, isIdempotent: operation.isRead) { [self] response in
             switch response {
@@ -147,9 +147,9 @@ final class RemoteCall {
 
     private static func size(of member: JSONObject.Member) -> Int { member.value.string?.utf8.count ?? 0 }
 
-    private static func tooLarge(_ remark: String) -> AWSError {
-        let text: String = "A request for another cell can have at most \(CallFrame.maximumBodyBytes) bytes as JSON"
-        return AWSError(.requestTooLarge, "\(text)\(remark).")
+    private static var tooLarge: AWSError {
+        let text: String = "A request for another cell can have at most \(CallFrame.maximumBodyBytes) bytes as JSON."
+        return AWSError(.requestTooLarge, text)
     }
 
     private func receive(_ part: [UInt8]) {
@@ -160,7 +160,7 @@ final class RemoteCall {
             CallerSide(call: call, router: router).answer(RemoteOperation.questions(part) ?? []) { [self] answers in
                 guard !isCancelled else { return }
                 guard let answers else { return respond(.failure(unreadable)) }
-                request.answers = (request.answers ?? []) + answers
+                request.answers += answers
                 sendRequest()
             }
         case .upload?:
@@ -222,13 +222,8 @@ final class RemoteCall {
         // The owner has moved into this cell. Or nobody hosts it, and the operation has its own error for a missing resource.
         // The policy engine refuses what a removed account has left here.
         if !router.context.isRemote(owner) || failure.code == .noRoute && isOwnerAbsent { return runHere() }
-        // Release 0.3.0 has this text for an operation that it does not take from other cells.
-        let isUnknown: Bool = failure.message == "The request names no resource of account \(owner)."
-        guard failure.code == .unsupported || isUnknown else {
+        guard failure.code == .unsupported else {
             return respond(.failure(AWSError(.serviceUnavailable, failure.message)))
-        }
-        if request.detached != nil {
-            return respond(.failure(Self.tooLarge(" until the cell of account \(owner) is upgraded")))
         }
         let text: String =
             "The cell of account \(owner) runs a release without \(client.methods.service):\(request.name) for callers "

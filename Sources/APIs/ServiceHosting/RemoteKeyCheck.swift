@@ -8,8 +8,7 @@ import Router
 import StorePorts
 
 /// The key of a queue, for a caller of another cell. Only the queue's cell knows the key, and only the caller's cell knows the
-/// caller's policies. So the first responds with the key, and the second checks it and repeats the call. Cells of release 0.3.0
-/// know only this form of a ``CallerQuestion``.
+/// caller's policies. So the first responds with the key, and the second checks it and repeats the call.
 struct RemoteKeyCheck {
     let key: String
     let aliases: [String]

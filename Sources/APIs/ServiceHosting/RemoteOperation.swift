@@ -49,7 +49,7 @@ struct RemoteOperation {
     struct Methods {
         let service: String
 
-        /// Like `run`, for a request with a ``Detached`` field. Release 0.3.0 would run that without the field.
+        /// Like `run`, for a request with a ``Detached`` field.
         var runLarge: String { "\(service).operation.large" }
         var upload: String { "\(service).operation.upload" }
         var run: String { "\(service).operation" }
@@ -61,8 +61,7 @@ struct RemoteOperation {
     var call: APICall
     /// The key that the caller's own policies allow: see ``RemoteKeyCheck``.
     var checkedKey: String?
-    /// Nil in a request of release 0.3.0, which cannot be asked.
-    var answers: [Answer]? = []
+    var answers: [Answer] = []
     /// See ``APICall/note``.
     var note: JSONObject?
     /// The field that ``call`` lacks.
@@ -81,7 +80,7 @@ struct RemoteOperation {
         fields.put("referer", call.referer)
         fields.put("traceHeader", call.traceHeader)
         fields.put("checkedKey", checkedKey)
-        fields["answers"] = answers.map { .array($0.map(\.json)) }
+        fields["answers"] = .array(answers.map(\.json))
         fields["note"] = note.map(JSONValue.object)
         fields["detached"] = detached.map { .object(["field": .string($0.field), "bytes": .integer($0.bytes)]) }
         fields["token"] = call.token?.json
@@ -117,7 +116,7 @@ extension RemoteOperation {
         self.name = name
         checkedKey = fields["checkedKey"]?.string
         note = fields["note"]?.object
-        answers = fields["answers"]?.array?.compactMap { Answer($0) }
+        answers = fields["answers"]?.array?.compactMap { Answer($0) } ?? []
         if let given = fields["detached"]?.object {
             guard let field = given["field"]?.string, let bytes = given["bytes"]?.integer,
                 (1...Self.maximumDetachedBytes).contains(bytes)
@@ -141,13 +140,10 @@ extension RemoteOperation {
     }
 
     /// What decides about the caller in this cell.
-    func policies(for action: String, _ incoming: IncomingCall, router: EventRouter) -> CallerPolicies {
-        let known: [TextKey: AccessVerdict]? = answers.map { list in
-            list.reduce(into: [:]) { $0[TextKey($1.question)] = $1.verdict }
-        }
+    func policies(for incoming: IncomingCall, router: EventRouter) -> CallerPolicies {
+        let known: [TextKey: AccessVerdict] = answers.reduce(into: [:]) { $0[TextKey($1.question)] = $1.verdict }
         let knowledge: CallerPolicies.Knowledge = CallerPolicies.Knowledge(
             answers: known,
-            action: action,
             checkedKey: checkedKey,
             // Every client has an endpoint.
             isFromPoller: call.endpoint.isEmpty && call.caller.subject.name.contains(":role/"),

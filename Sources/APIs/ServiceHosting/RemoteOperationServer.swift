@@ -101,7 +101,7 @@ final class RemoteOperationServer {
         guard access.resource.account == incoming.account, incoming.account != source else {
             return respond(foreignResource)
         }
-        let policies: CallerPolicies = request.policies(for: access.action, incoming, router: router)
+        let policies: CallerPolicies = request.policies(for: incoming, router: router)
         request.call.crossing = Crossing(note: request.note, callerPolicies: policies)
         if let check = RemoteKeyCheck(for: request.call, access, policies, router: router),
             check.key != request.checkedKey

@@ -120,7 +120,7 @@ final class CellClient {
         guard let response, response.status < 500 else { return selector.search() }
         guard response.status == 200, expectsHints else { return }
         let told = MemberHints(response.headers)
-        // Lone nodes and earlier releases would count each ping as a refused call.
+        // Lone nodes would count each ping as a refused call.
         selector.isMonitoring = told != nil
         guard let told, told != hints else { return }
         hints = told

@@ -17,8 +17,6 @@ final class FunctionWorker: HTTPRequestHandler {
         var wantsAnswer: Bool
         /// When the worker gives up to report the outcome.
         var limit: Timestamp
-        /// Whether the node takes the result as it is, and not only in a JSON string.
-        var takesResult: Bool = false
         var timer: TimerToken?
         var isReported = false
         var status: PlatformLines.Status = .success
@@ -381,8 +379,7 @@ extension FunctionWorker {
         var task = Task(
             id: id,
             wantsAnswer: invocation["WantsAnswer"]?.bool ?? false,
-            limit: deadline + Self.grace,
-            takesResult: invocation["TakesResult"]?.bool ?? false
+            limit: deadline + Self.grace
         )
         task.timer = clock.schedule(after: timeout, for: .node) { [self] in timeOut(id) }
         self.task = task
@@ -536,9 +533,9 @@ extension FunctionWorker {
         if !isError || request.body.isEmpty, let error = RuntimeFailure.document(in: request) {
             return report(["Error": .string(error)]) { [self] in accept(reply) }
         }
-        if !isError, task.takesResult { return report([:], result: request.body) { [self] in accept(reply) } }
+        if !isError, task.wantsAnswer { return report([:], result: request.body) { [self] in accept(reply) } }
         // What nobody waits for need not travel.
-        let text = isError || task.wantsAnswer ? String(decoding: request.body, as: UTF8.self) : ""
+        let text = isError ? String(decoding: request.body, as: UTF8.self) : ""
         report([isError ? "Error" : "Answer": .string(text)]) { [self] in accept(reply) }
     }
 

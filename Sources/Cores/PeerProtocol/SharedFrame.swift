@@ -7,7 +7,7 @@ import SansIO
 /// entries (2 bytes), big-endian; then pieces. A piece is a count and so many new bytes; then a count of repeated bytes and, unless it is
 /// 0, their earlier position in this form. The numbers of pieces are LEB128.
 ///
-/// It is sent only to nodes whose responses say that they accept it. To an earlier release, it has an unsupported version.
+/// To a release before 0.5.0, it has an unsupported version.
 package struct SharedFrame {
     /// The size of the frame that it expands to.
     package let expandedBytes: Int
@@ -70,7 +70,16 @@ package struct SharedFrame {
         guard entries.contains(where: { $0.id.target != entries[0].id.target }) else { return nil }
         var index: BodyIndex = BodyIndex()
         let bodies: [Int] = entries.map { index.number(of: $0) }
-        guard index.count < entries.count else { return nil }
+        return index.count < entries.count ? encode(frame, of: entries, bodies: bodies) : nil
+    }
+
+    /// The shared form of the frame that encodes `entries`, even if it saves nothing.
+    package static func wrap(_ frame: [UInt8], of entries: [ForwardEntry]) -> [UInt8] {
+        var index: BodyIndex = BodyIndex()
+        return encode(frame, of: entries, bodies: entries.map { index.number(of: $0) })
+    }
+
+    private static func encode(_ frame: [UInt8], of entries: [ForwardEntry], bodies: [Int]) -> [UInt8] {
         var writer: Writer = Writer(frame, entries: entries.count)
         var bodyPositions: [Int] = []
         var claimsPosition: Int = 0

@@ -144,12 +144,3 @@ public enum TargetVerdict: UInt8, Sendable, CaseIterable {
         }
     }
 }
-
-extension PeerVerdict {
-    /// What a release without ``TargetMessage`` answers to one.
-    public static let targetsUnsupported: PeerVerdict =
-        .malformed("field \(EntryTag.message) is unknown and not optional")
-    /// What a release without ordered rules answers to an entry with a ``ForwardEntry/predecessor``.
-    public static let predecessorUnsupported: PeerVerdict =
-        .malformed("field \(EntryTag.distance) is unknown and not optional")
-}

@@ -31,8 +31,8 @@ public struct VerdictFrame: Sendable, Equatable {
     public var pressure: UInt8
     /// Whether the node accepts compressed frames.
     public var takesCompressed = false
-    /// Whether the node accepts frames that carry a body once for all its deliveries.
-    public var takesShared: Bool = false
+    /// Whether the node accepts frames that carry a body once for all its deliveries. Only releases before 0.5.0 do not.
+    public var takesShared: Bool = true
     /// The verdicts, in the order of the entries; empty unless the status is `answered`.
     public var verdicts: [PeerVerdict]
     /// What is wrong with the frame as a whole, for a person.

@@ -51,8 +51,6 @@ public struct HistoryPage: Sendable {
     public var ends: [UInt32: UInt64] = [:]
     /// How far back the history reaches, and which nodes did not answer. It has no blocks.
     public var reach: HistoryFindings = HistoryFindings()
-    /// The nodes whose release cannot read its history in this way.
-    public var outdated: [String] = []
 
     /// Creates an empty page.
     public init() {}
@@ -70,9 +68,7 @@ public struct HistoryPage: Sendable {
             ends.merge(page.ends) { own, _ in own }
             reach.addReach(of: page.reach)
             reach.missing += page.reach.missing
-            outdated += page.outdated
         }
         reach.missing.sort()
-        outdated.sort()
     }
 }

@@ -8,10 +8,8 @@ import SansIO
 package final class CallerPolicies: AccessDecider {
     /// What the two cells know.
     package struct Knowledge {
-        /// By the text of the question. Nil if the caller's cell runs a release that cannot be asked.
-        package var answers: [TextKey: AccessVerdict]?
-        /// The operation's own action, which such a release has checked.
-        package var action: String
+        /// By the text of the question.
+        package var answers: [TextKey: AccessVerdict]
         /// The ARN of a key that the caller's cell has checked for the call.
         package var checkedKey: String?
         package var isFromPoller: Bool
@@ -21,15 +19,13 @@ package final class CallerPolicies: AccessDecider {
         package var isCovered: (AccountID) -> Bool
 
         package init(
-            answers: [TextKey: AccessVerdict]?,
-            action: String,
+            answers: [TextKey: AccessVerdict],
             checkedKey: String?,
             isFromPoller: Bool,
             isRemote: @escaping (AccountID) -> Bool,
             isCovered: @escaping (AccountID) -> Bool
         ) {
             self.answers = answers
-            self.action = action
             self.checkedKey = checkedKey
             self.isFromPoller = isFromPoller
             self.isRemote = isRemote
@@ -85,13 +81,9 @@ package final class CallerPolicies: AccessDecider {
             return question.refusalForThirdCell(of: request.subject.name)
         }
         if request.resource == knowledge.checkedKey, request.action.hasBytePrefix("kms:") { return .allowed }
-        guard let answers = knowledge.answers else {
-            if request.action == knowledge.action { return .allowed }
-            return Self.refusal(of: request, because: "its cell runs a release that cannot check this action")
-        }
         let text: String = question.text
         work.charge(text.utf8.count)
-        if let answer = answers[TextKey(text)] { return answer }
+        if let answer = knowledge.answers[TextKey(text)] { return answer }
         if open.count < Self.maximumQuestions, notedBytes < Self.maximumBytes, noted.insert(TextKey(text)).inserted {
             open.append(text)
             notedBytes += text.utf8.count

@@ -15,8 +15,3 @@ extension EventRouter {
         context.resolveServiceResource = { resolve($0) ?? others($0, $1) }
     }
 }
-
-/// Details that a service adds to the response to a remote cell's question.
-package protocol VerdictAnnotation {
-    func add(to frame: VerdictFrame, completion: @escaping (VerdictFrame) -> Void)
-}

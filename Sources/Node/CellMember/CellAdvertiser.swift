@@ -23,8 +23,6 @@ final class CellAdvertiser {
     /// What the members advertise, by their IDs.
     private var advertised: [UInt64: CellRoster.Member] = [:]
     private var certificates: [UInt64: CertificateIdentity] = [:]
-    /// The members that have responded without a roster. One that has just joined sends a roster that does not list it yet.
-    private var outdated: Set<UInt64> = []
     private var ticks: UInt64 = 0
 
     private static let interval: Duration = .seconds(1)
@@ -55,8 +53,7 @@ final class CellAdvertiser {
                 id: $0.id,
                 name: $0.name,
                 endpoint: endpoint,
-                certificate: certificates[$0.id],
-                isOutdated: outdated.contains($0.id)
+                certificate: certificates[$0.id]
             )
         }
     }
@@ -98,12 +95,7 @@ final class CellAdvertiser {
         guard let address = setup.identities.address(of: member.name, at: member.endpoint) else { return }
         links.exchange([], path: PeerPath.roster, with: address, timeout: Self.interval) { [weak self] result in
             self?.certificates[member.id] = try? result.get().identity
-            if case .success(let reply) = result, reply.status != 200, self?.advertised[member.id] == nil {
-                self?.outdated.insert(member.id)
-            } else {
-                self?.outdated.remove(member.id)
-            }
-            // A member that is down, or of an earlier release, keeps the address that is known.
+            // A member that is down keeps the address that is known.
             guard let body = try? result.get().body, let roster = try? CellRoster(decoding: body),
                 let entry = roster.members.first(where: { $0.name == member.name })
             else { return }

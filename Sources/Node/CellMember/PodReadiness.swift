@@ -92,7 +92,7 @@ final class PodReadiness {
                 layout.hosts.map { NodeEndpoint(host: $0, port: port) }
             }
             ask(places, client) { place, response in
-                // A member of version 0.4.0 lacks the page, and may lead.
+                // A member whose page cannot be read may lead.
                 if Self.view(in: response).map({ $0.leader != nil }) ?? true { survey.led.insert(place.port) }
             } then: { [self] in
                 client.close(within: .zero).assumeIsolated().whenComplete { _ in withExtendedLifetime(client) {} }

@@ -36,6 +36,7 @@ package final class ClusterNode {
     private(set) lazy var gateways: GatewayHost = GatewayHost(
         trustDomain: configuration.trustDomain,
         acceptsGateways: configuration.peers.acceptsGateways,
+        releases: forwarder.releases,
         clock: router.clock
     )
     let cache: RemoteCellCache
@@ -115,6 +116,13 @@ package final class ClusterNode {
         }
         peers.onHosted = { [log] in
             log.notice("a dialled cell hosts accounts", metadata: ["newAccounts": "\(Self.some($0))"])
+        }
+        forwarder.releases.statedVersion = { [weak self] node in
+            guard let member = self?.gossip?.driver.member(node), member.state == .alive else { return nil }
+            return member.description.version
+        }
+        forwarder.releases.onOutdated = { [log] node, refusal in
+            log.error("a peer runs a release that is too old", metadata: ["peer": "\(node)", "reason": "\(refusal)"])
         }
         if let keeper { try watch(keeper) }
     }
@@ -210,6 +218,8 @@ package final class ClusterNode {
 
     /// Handles a node that can be reached again according to gossip, at its announced address or at a configured one.
     private func isBack(_ member: Member) {
+        // The log names an older node at once, and not only when there are events for it.
+        _ = forwarder.releases.refusal(of: member.identity)
         var endpoints: Set = [member.description.peer]
         for account in member.description.accounts {
             for node in cells.route(to: account)?.nodes ?? [] where node.identity == member.identity {
@@ -356,7 +366,18 @@ private final class PeerEndpoints: HTTPRequestHandler {
         if let handler = cluster.routes[request.target] { return handler(request, reply) }
         if request.target == GatewayProtocol.preflightPath { return cluster.gateways.handle(request, reply) }
         if let gossip = cluster.gossip, gossip.driver.answerSync(request, reply) { return }
-        cluster.receiver.handle(request, reply)
+        guard let refusal = refusal(of: request) else { return cluster.receiver.handle(request, reply) }
+        reply.send(HTTPResponse(status: 503, body: VerdictFrame(status: .notServing, message: refusal).encoded()))
+    }
+
+    /// An older cell keeps its events, and shows the reason to its operator. An older edge may hand over its backlog.
+    private func refusal(of request: HTTPRequest) -> String? {
+        guard request.target == PeerPath.events || request.target == PeerPath.explain,
+            let identity = request.connection.clientIdentity,
+            let node = NodeIdentity(identity, trustDomain: cluster.configuration.trustDomain),
+            cluster.uplinks.accounts(of: node) == nil
+        else { return nil }
+        return cluster.forwarder.releases.refusal(of: node)
     }
 }
 

@@ -3,13 +3,10 @@ import SansIO
 
 extension Explainer {
     /// Lets remote cells ask about policies, and what happened to the events that they sent here.
-    ///
-    /// - Returns: what annotates the verdicts on their questions.
-    package func answerRemoteCells() -> (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)? {
+    package func answerRemoteCells() {
         answerPolicyChecks()
         let responder = HopResponder(self)
         router.calls.register(HopQuestion.method, handler: responder.respond)
-        return responder.annotation
     }
 
     /// Tells what became of an event in this cell, and in other cells as far as their policies allow. It completes within

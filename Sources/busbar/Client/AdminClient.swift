@@ -16,8 +16,6 @@ struct AdminClient {
         var status: Int?
         /// The cell to which the node refers.
         var otherCell: String?
-        /// Whether the address is that of a node's AWS API.
-        var isAPIListener: Bool = false
     }
 
     /// The request would cause the loss or the outage that this describes, and must be confirmed.
@@ -83,7 +81,7 @@ struct AdminClient {
             let text: String =
                 "\(url) is the API listener of a node, and not its admin address. "
                 + "Name the node with --config FILE, or its admin address with --admin or BUSBAR_ADMIN"
-            throw Failure(description: text, status: response.status, isAPIListener: true)
+            throw Failure(description: text, status: response.status)
         }
         throw failure(response.status, try? JSONObject(response: response))
     }
@@ -120,8 +118,7 @@ struct AdminClient {
     private func failure(_ status: Int, _ answer: JSONObject?) -> any Error {
         let text =
             answer?["error"]?.string
-            ?? "it responds with status \(status); is it the admin address of a node of this release? "
-            + "If an earlier release leads its cell, upgrade all members first"
+            ?? "it responds with status \(status); is it the admin address of a node of this release or the last one?"
         if status == TrustRefusal.unconfirmedStatus { return Unconfirmed(description: text) }
         if status == 401 || status == 403 {
             return Denied(description: "\(url): \(text)\(status == 401 ? advice : "")")

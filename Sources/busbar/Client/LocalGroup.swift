@@ -27,7 +27,7 @@ struct GroupCell {
             // Only the first request is answered without a leader.
             return try awaitsLeader || client.call(\.cell).active != nil ? client.call(\.group) : nil
         } catch {
-            // The command asks the same node, and then reports this. A leader of release 0.4.0 has no record.
+            // The command asks the same node, and then reports this.
             return nil
         }
     }

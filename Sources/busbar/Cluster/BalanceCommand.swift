@@ -115,12 +115,8 @@ struct BalanceCommand: AsyncParsableCommand {
     }
 
     private static func objection(to move: BalancePlan.Move, at client: AdminClient) throws -> String? {
-        var view: MoveCheckView?
-        do {
-            view = try client.ifAvailable(\.checkMove, .with { ($0.account, $0.to) = (move.account, move.to) })
-        } catch is AdminClient.Denied {
-            // An earlier release does not know the route, and so refuses a viewer.
-        }
+        let view: MoveCheckView? =
+            try client.ifAvailable(\.checkMove, .with { ($0.account, $0.to) = (move.account, move.to) })
         for text in view?.warnings ?? ["cell \(move.from) could not check the settings of cell \(move.to)"] {
             StandardStreams.say("\(move.account): Warning: \(text).")
         }

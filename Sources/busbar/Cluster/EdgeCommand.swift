@@ -109,11 +109,6 @@ struct EdgeCommand: AsyncParsableCommand {
         func run() async throws {
             var listing = try node.client().call(\.edges)
             if unhealthy {
-                guard listing.edges.allSatisfy({ $0.problems != nil }) else {
-                    throw AdminClient.Failure(
-                        description: "the leader runs an earlier release, which does not judge edges"
-                    )
-                }
                 listing.edges.removeAll { $0.allProblems.isEmpty }
             }
             if json { return print(try JSONValue(parsing: listing.jsonBytes).text) }
@@ -185,7 +180,7 @@ struct EdgeCommand: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "crl",
             abstract: "Print the revocation lists of the edge CAs as PEM text.",
-            discussion: scope.help("Nodes of earlier releases need them in peers.revocationLists.")
+            discussion: scope.help("Nodes get them by themselves. Other programs may need them.")
         )
 
         @OptionGroup var node: AdminOptions

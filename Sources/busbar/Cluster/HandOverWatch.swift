@@ -23,7 +23,6 @@ struct HandOverWatch {
 
     /// The new leader; nil while the handover is under way. Throws if it has ended at another member than intended.
     func successor(in view: CellView) throws -> String? {
-        // Earlier versions do not tell whether they serve.
         guard let leader = view.active, view.term ?? 0 > before.term ?? 0, view.serving != false else { return nil }
         guard leader != before.active, leader == wanted ?? leader else {
             throw AdminClient.Failure(

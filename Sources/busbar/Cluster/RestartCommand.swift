@@ -115,7 +115,6 @@ struct RestartCommand: ScopedCommand {
         return Candidate(unit: unit, wanted: try ProcessView(configuration), plan: plan)
     }
 
-    /// A node of an earlier release does not tell what it runs.
     private func isDue(_ candidate: Candidate) throws -> Bool {
         try force || candidate.unit.client.ifAvailable(\.process) != candidate.wanted
     }

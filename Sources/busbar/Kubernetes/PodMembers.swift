@@ -53,13 +53,13 @@ extension PodMembers {
     /// Nil if nothing responds there.
     private static func view(at place: NodeEndpoint) throws -> QuorumView? {
         guard let response = try get(AdminRoutes.shared.quorum.stem, at: place) else { return nil }
-        if response.status == 200 {
-            do { return try QuorumView(response: response) } catch {
-                throw KubernetesClient.Delay(description: "the response of \(place) is malformed")
-            }
+        guard response.status != 404 else {
+            throw KubernetesClient.Delay(description: "\(place) has no /quorum: upgrade its cell to 0.5.0 first")
         }
-        guard let metrics = try get(AdminRoutes.shared.metrics.stem, at: place) else { return nil }
-        return QuorumView(metrics: metrics)
+        guard response.status == 200 else { return nil }
+        do { return try QuorumView(response: response) } catch {
+            throw KubernetesClient.Delay(description: "the response of \(place) is malformed")
+        }
     }
 
     private static func get(_ path: String, at place: NodeEndpoint) throws -> HTTPResponse? {

@@ -59,9 +59,7 @@ extension ConfigCommand {
             var request = try ReloadInput(json: [:])
             request.confirmed = review.confirmation(for: client)
             if overwrite {
-                // A member of an earlier release has no such route, and would pass the request to the leader.
                 request.overwriteFrom = .string(try client.call(\.cell).node)
-                _ = try client.call(\.cellState)
             }
             let answer = try client.call(\.reload, request)
             for line in json ? [JSONValue.object(answer.json).text] : answer.lines { print(line) }

@@ -99,10 +99,9 @@ struct DoctorCommand: ScopedCommand {
         do {
             return try edge.map { try client.call(\.examineEdge, $0) } ?? client.call(\.doctor)
         } catch let failure as AdminClient.Failure where edge == nil {
-            let upgrade: String = failure.isAPIListener ? "" : " A node of an earlier version must be upgraded first."
             let remedy =
                 client.isListening
-                ? "Check the admin address.\(upgrade)"
+                ? "Check the admin address."
                 : "Start the node, or ask another member. `busbar config check FILE` and its log show why it does not start."
             return Diagnosis(findings: [
                 Finding(.error, "node", client.address, failure.description, remedy: remedy)

@@ -6,7 +6,7 @@ import NodeSupport
 /// The plans of all cells for a change of settings, so that the operator is asked once, and before any cell changes.
 struct SettingsReview {
     private(set) var plan: ChangePlan = ChangePlan()
-    /// The admin addresses of the cells that need a confirmation. A leader of an earlier release would refuse that field.
+    /// The admin addresses of the cells that need a confirmation.
     private var harmed: Set<String> = []
 
     /// For a change that nobody has confirmed.
@@ -20,7 +20,7 @@ struct SettingsReview {
             do {
                 add(try client.call(\.previewSettings, input).plan, of: client)
             } catch let failure as AdminClient.Failure where failure.status == 404 {
-                try noteEarlierRelease(at: client)
+                // A development node has no settings at all, and the request itself says so.
             }
         }
     }
@@ -31,21 +31,13 @@ struct SettingsReview {
             do {
                 let member: String? = overwrites ? try client.call(\.cell).node : nil
                 add(try client.call(\.previewSettings, .with { $0.overwriteFrom = member }).plan, of: client)
-            } catch let failure as AdminClient.Failure {
-                if failure.status == 404, overwrites { try noteEarlierRelease(at: client) }
-            }
+            } catch is AdminClient.Failure {}
         }
     }
 
     private mutating func add(_ part: ChangePlan, of client: AdminClient) {
         plan.merge(part)
         if part.isHarmful { harmed.insert(client.address) }
-    }
-
-    private mutating func noteEarlierRelease(at client: AdminClient) throws {
-        // A development node has no settings at all, and the request itself says so.
-        guard try client.ifAvailable(\.settings, "") != nil else { return }
-        plan.steps.append("The consequences are not checked at \(client.address), where an earlier release serves")
     }
 
     /// Prints the plan, and throws if it is harmful and the operator does not agree.

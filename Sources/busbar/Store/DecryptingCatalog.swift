@@ -55,7 +55,8 @@ struct DecryptingCatalog: RepairCatalog {
         do {
             return try OpenedBackup(at: backup, kit: nil, config: configuration).row(key)
         } catch {
-            let advice: String = "Or restore it to another directory with `busbar restore --kit`, and name that"
+            let advice: String =
+                "Or restore it to another directory with `busbar restore DIRECTORY --kit`, and name that"
             throw error as? StoreError ?? StoreError(.failed, "\(error). \(advice)")
         }
     }

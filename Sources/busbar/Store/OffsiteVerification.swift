@@ -8,23 +8,15 @@ import Offsite
 import SansIO
 import StorePorts
 
-/// `busbar backup verify URL`. It writes nothing to the bucket, and nothing outside of the rehearsal's folder.
+/// `busbar backup verify URL`. It writes nothing to the bucket.
 struct OffsiteVerification: ParsableArguments {
     @Option(help: "Instead of --config: a recovery kit, which must open the backup. It is not installed.")
     var kit: String?
 
-    @Flag(help: "For a URL: also rehearse the recovery, as `busbar recover --rehearse` does.")
-    var rehearse: Bool = false
-
-    @Option(help: "With --rehearse: where the temporary directory is. It needs the space of the store.")
-    var scratch: String?
-
     @OptionGroup var bucket: BucketOptions
 
     func validate(_ backup: String, config: String?) throws {
-        guard scratch == nil || rehearse else { throw ValidationError("--scratch needs --rehearse") }
         guard BucketURL.isURL(backup) else {
-            guard !rehearse else { throw ValidationError("--rehearse needs the URL of a bucket") }
             guard kit == nil || config == nil else { throw ValidationError("Use either --kit or --config") }
             guard !bucket.isGiven else { throw ValidationError("The options of a bucket need its URL") }
             return
@@ -36,24 +28,12 @@ struct OffsiteVerification: ParsableArguments {
     }
 
     func run(_ url: BucketURL, config: String?) throws {
-        guard rehearse || kit != nil else {
+        guard let kit else {
             return try verify(OffsiteBackup(url, config: config ?? "", options: bucket, isReadOnly: true))
         }
-        let given: RecoveryKit =
-            try kit.map { try RecoveryKit(file: $0, opening: "\(url)") } ?? RecoveryKit.installed(at: config ?? "")
+        let given: RecoveryKit = try RecoveryKit(file: kit, opening: "\(url)")
         let source: RecoverySource = try RecoverySource("\(url)", kit: given, options: bucket, isReadOnly: true)
         if case .bucket(let backup) = source.place { try verify(backup) }
-        guard rehearse else { return }
-        do {
-            try GroupRehearsal(
-                of: GroupSelection(alone: source),
-                on: RehearsalPlaces(address: nil, scratch: scratch, config: config),
-                options: RecoveryOptions(.rehearsal),
-                console: RecoveryTerminal(yes: false)
-            ).run()
-        } catch let error as StoreError {
-            throw RestoreFailure(error.message)
-        }
     }
 
     private func verify(_ backup: OffsiteBackup) throws {

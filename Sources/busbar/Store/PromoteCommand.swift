@@ -45,33 +45,21 @@ struct PromoteCommand: AsyncParsableCommand {
     @OptionGroup var bucket: BucketOptions
 
     func run() async throws {
-        try await Self.promote(config: TenantFiles.path(config), start: start, asIs: asIs) { promotion in
-            promotion.isForced = force
-            promotion.consent = .ofOperator(yes: yes)
-            promotion.options = bucket
-            promotion.kit = try kit.map { try RecoveryKit(file: $0) }
-        }
-    }
-
-    /// Promotes the data directory of a configuration, and prints the result. The caller must not have a ``PromotionLock``.
-    static func promote(
-        config: String,
-        start: Bool = false,
-        asIs: Bool = false,
-        adjust: (inout NodePromotion) throws -> Void = { _ in }
-    ) async throws {
+        let config: String = try TenantFiles.path(config)
         let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: config)
         let node = try LoadedConfiguration(config, environment: environment).configuration
         var promotion: NodePromotion = NodePromotion(node, backup: nil, config: config)
         promotion.asIs = asIs
-        promotion.consent = .ofOperator(yes: false)
-        try adjust(&promotion)
+        promotion.isForced = force
+        promotion.consent = .ofOperator(yes: yes)
+        promotion.options = bucket
+        promotion.kit = try kit.map { try RecoveryKit(file: $0) }
         if let outcome = try await promotion.run() {
             print("Promoted cell \(node.cell) to incarnation \(outcome.succession.incarnation).")
             if let time = outcome.time { print("The recovery point is \(CivilTime(time).iso8601Milliseconds).") }
         } else {
             print(
-                "\(node.dataDirectory) is promoted already, to incarnation \(try incarnation(in: node.dataDirectory))."
+                "\(node.dataDirectory) is promoted already, to incarnation \(try Self.incarnation(in: node.dataDirectory))."
             )
         }
         let instance = URL(fileURLWithPath: config).deletingPathExtension().lastPathComponent

@@ -152,7 +152,7 @@ struct RecoverCommand: AsyncParsableCommand {
         try LaterRemovals(among: selection.roster.names, kit: kit).report(isRehearsal: rehearse)
         let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes)
         if rehearse {
-            let host: RehearsalPlaces = RehearsalPlaces(address: address, scratch: scratch, config: nil)
+            let host: RehearsalPlaces = RehearsalPlaces(address: address, scratch: scratch)
             try GroupRehearsal(of: selection, on: host, options: options, console: terminal).run()
         } else {
             let host: RecoveryPlaces = RecoveryPlaces(command: self, kit: kit, sources: selection.backups)

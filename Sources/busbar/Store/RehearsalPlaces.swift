@@ -12,8 +12,6 @@ struct RehearsalPlaces: RehearsalHost {
     let address: String?
     /// The parent of the temporary directories.
     let scratch: String?
-    /// The configuration of this machine's node of the cell; nil to look for it.
-    let config: String?
 
     func makeRehearsal(of source: RecoverySource) throws -> any RehearsalMachine {
         try Rehearsal(source, address: address, scratch: scratch)
@@ -64,7 +62,7 @@ struct RehearsalPlaces: RehearsalHost {
 
     private func nodeFile(of source: RecoverySource) throws -> String? {
         let candidates: [String?] = [
-            try config ?? CellGroup.local()?[source.cell]?.file, ProcessInfo.processInfo.environment["BUSBAR_CONFIG"],
+            try CellGroup.local()?[source.cell]?.file, ProcessInfo.processInfo.environment["BUSBAR_CONFIG"],
             source.kit.configuration.path,
         ]
         return candidates.compactMap { $0 }.first(where: RecoveryKit.exists)

@@ -12,51 +12,39 @@ import StorePorts
 extension RestoreCommand {
     func validateOffsite() throws {
         do { _ = try BucketURL(backup) } catch { throw ValidationError("\(error)") }
-        guard (kit == nil) != (config == nil), data == nil else {
-            throw ValidationError("A URL needs the root key: use either --kit or --config, and not --data")
+        guard kit == nil else {
+            throw ValidationError(
+                "--kit is only for a backup in a directory. For a URL, use `busbar recover URL --kit KIT`"
+            )
+        }
+        guard config != nil, data == nil else {
+            throw ValidationError("A URL needs the root key: use --config, and not --data")
         }
         guard log == nil else { throw ValidationError("--log is only for a backup in a directory") }
-        guard address == nil || kit != nil else { throw ValidationError("--address needs --kit") }
-        guard !follow || until == nil && !promote else {
-            throw ValidationError("--follow excludes --until and --promote; `busbar promote` ends it")
+        guard !follow || until == nil else {
+            throw ValidationError("--follow excludes --until; `busbar promote` ends it")
         }
     }
 
-    func runOffsite() async throws {
+    func runOffsite() throws {
         let url = try BucketURL(backup)
-        let kit: RecoveryKit? = try kit.map { try RecoveryKit(file: $0) }
-        let file = try kit.map { try install($0, for: url) } ?? config ?? ""
+        let file: String = config ?? ""
         do {
-            try restore(open(url, config: file, kit: kit))
+            try restore(open(url, config: file))
         } catch let damage as RepositoryDamage {
             let advice = damage.lastRestorable.map { ". To accept that, add --until \(CivilTime($0).iso8601)" }
             throw RestoreFailure("\(damage)\(advice ?? "")")
         } catch let error as StoreError {
             throw RestoreFailure(error.message)
         }
-        guard !promote else {
-            return try await PromoteCommand.promote(config: file) { promotion in
-                promotion.options = bucket
-                promotion.kit = kit
-            }
-        }
         if !follow { print("The copy does not serve until `busbar promote --config \(file)` replaces the original.") }
     }
 
-    /// Writes the kit's files only when they have opened the backup. Returns the configuration file.
-    private func install(_ kit: RecoveryKit, for url: BucketURL) throws -> String {
-        var kit = kit
-        try kit.withFiles { _ = try open(url, config: kit.configuration.path, kit: kit) }
-        try kit.dropOtherMembers()
-        try KitCommand.install(&kit, at: address, replacing: false, alone: true)
-        return kit.configuration.path
-    }
-
-    private func open(_ url: BucketURL, config: String, kit: RecoveryKit?) throws -> OffsiteBackup {
+    private func open(_ url: BucketURL, config: String) throws -> OffsiteBackup {
         let data = try Self.dataDirectory(in: config)
         try RestoreDirectory.check(data, url: "\(url)")
         try Self.requireNoCell(in: data)
-        return try OffsiteBackup(url, config: config, options: bucket, kit: kit)
+        return try OffsiteBackup(url, config: config, options: bucket)
     }
 
     private func restore(_ backup: OffsiteBackup) throws {

@@ -45,20 +45,11 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(help: "Replay the log or the continuous backup until this time, such as 2026-12-22T10:04:00Z.")
     var until: String?
 
-    @Option(
-        help:
-            "For a URL, instead of --config: a recovery kit to install. Its node becomes the only member. For a directory: a kit that only opens a sealed backup."
-    )
+    @Option(help: "For a directory: a recovery kit that opens a sealed backup. It is not installed.")
     var kit: String?
-
-    @Option(help: "With --kit: the host name or IP address of this machine, if the kit's node had another one.")
-    var address: String?
 
     @Flag(help: "For a URL: keep applying new changes until `busbar promote`.")
     var follow: Bool = false
-
-    @Flag(help: "For a URL: promote the copy afterwards, which ends the original for good.")
-    var promote: Bool = false
 
     @OptionGroup var bucket: BucketOptions
 
@@ -67,9 +58,7 @@ struct RestoreCommand: AsyncParsableCommand {
             throw ValidationError("--until must be an RFC 3339 time like 2026-12-22T10:04:00Z")
         }
         guard !BucketURL.isURL(backup) else { return try validateOffsite() }
-        guard address == nil, !follow, !promote else {
-            throw ValidationError("--address, --follow and --promote need the URL of a bucket")
-        }
+        guard !follow else { throw ValidationError("--follow needs the URL of a bucket") }
         guard !bucket.isGiven else { throw ValidationError("The options for a bucket need its URL") }
         guard (data == nil) != (config == nil) else {
             throw ValidationError("Name the data directory by --data or --config")
@@ -84,7 +73,7 @@ struct RestoreCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        guard !BucketURL.isURL(backup) else { return try await runOffsite() }
+        guard !BucketURL.isURL(backup) else { return try runOffsite() }
         let directory = try data ?? Self.dataDirectory(in: config ?? "")
         let node = config.flatMap { try? TenantFiles($0).configuration }
         var pipeline: RestorePipeline = RestorePipeline(.directory(backup, log: log), into: directory, node: node)

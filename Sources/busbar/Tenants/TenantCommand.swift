@@ -135,17 +135,7 @@ struct TenantCommand: AsyncParsableCommand {
 
         init(asking client: AdminClient) throws {
             let hosted: Set<String> = Set(try client.call(\.accounts).accounts)
-            let views: [TenantView]
-            do {
-                views = try client.call(\.tenants).tenants
-            } catch let failure as AdminClient.Failure where failure.status == 404 {
-                // Version 0.3.0 has neither this route nor suspensions.
-                views = []
-            } catch is AdminClient.Denied {
-                // It also refuses viewers what it does not know.
-                views = []
-            }
-            self.init(hosted: hosted, views: views)
+            self.init(hosted: hosted, views: try client.call(\.tenants).tenants)
         }
     }
 

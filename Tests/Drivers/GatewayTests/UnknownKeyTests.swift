@@ -113,13 +113,6 @@ import Testing
         #expect(scene.call(wait: 3).failure == .unknown)
     }
 
-    @Test func aCellThatListsNoAccountsIsJudgedByGossip() {
-        scene.east.listsAccounts = false
-        #expect(scene.call(wait: 3).failure == .unknown)
-        scene.directory.routes[tenant] = scene.east.route
-        #expect(scene.call(as: .legacyKey("OLD")).response?.status == 200)
-    }
-
     @Test func aFloodOfUnknownAccountsCostsOneFetchForEachCellAndSecond() {
         let accounts = (1...2_000).compactMap { AccountID(number: $0) }
         let clients = accounts.map { scene.call(as: .account($0), wait: 0) }

@@ -138,14 +138,6 @@ import Testing
         #expect(edge.follower[west]?.leader?.identity.node == "w1")
     }
 
-    @Test func aLeaderOfAnEarlierReleaseIsFoundAmongTheMembers() {
-        let scene = FailoverScene(leader: 2)
-        scene.member(2)?.isEarlier = true
-        let edge = scene.addClient(seeds: [0])
-        scene.send(from: edge, seconds: 1)
-        #expect(scene.accepted == 10 && edge.keeper?.states.allSatisfy(\.isUp) == true)
-    }
-
     @Test func theLastMemberIsKeptWhenItGoesOnAlone() {
         let scene = FailoverScene(leader: 0)
         let edge = scene.addClient(seeds: [0])

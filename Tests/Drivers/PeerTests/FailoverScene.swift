@@ -1,10 +1,11 @@
-import Cluster
 import Compression
 import EventModel
 import Membership
 import PeerProtocol
 import SansIO
 import Simulation
+
+@testable import Cluster
 
 /// A cell of three members whose elections the test decides, and a node that follows it, on a simulated network.
 final class FailoverScene {
@@ -15,7 +16,6 @@ final class FailoverScene {
     final class Member: SimulatedNode, HTTPRequestHandler, PeerChannelAcceptor, PeerFrameHandler {
         var roster: CellRoster
         /// Whether the member behaves like a release without rosters.
-        var isEarlier = false
         var isLone = false
         private(set) var requests = 0
         /// The events that have come over uplinks.
@@ -49,16 +49,16 @@ final class FailoverScene {
 
         func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
             requests += 1
-            if request.target == PeerPath.roster, !isEarlier, let publisher {
+            if request.target == PeerPath.roster, let publisher {
                 return isLone ? reply.send(HTTPResponse(status: 204)) : publisher.handle(request, reply)
             }
             guard roster.term != nil else {
                 return reply.send(HTTPResponse(status: 503, body: VerdictFrame(status: .notServing).encoded()))
             }
-            guard let frame = try? ForwardFrame(decoding: request.body) else {
-                // As an earlier release answers a part of a large event.
+            guard let frame = ForwardFrame(anyForm: request.body) else {
+                // It takes large events only as a whole.
                 guard request.target == PeerPath.explain else { return reply.send(HTTPResponse(status: 404)) }
-                return reply.send(HTTPResponse(status: 200, body: VerdictFrame(status: .malformed).encoded()))
+                return reply.send(HTTPResponse(status: 200, body: FramePart.Reply.refused.encoded))
             }
             let verdicts = VerdictFrame(verdicts: frame.items.map { _ in .accepted })
             reply.send(HTTPResponse(status: 200, body: verdicts.encoded()))
@@ -156,7 +156,7 @@ final class FailoverScene {
     }
 
     static func accept(_ bytes: [UInt8], into entries: inout [ForwardEntry]) -> [UInt8] {
-        let items = (try? ForwardFrame(decoding: bytes))?.items ?? []
+        let items = ForwardFrame(anyForm: bytes)?.items ?? []
         for case .entry(let entry) in items { entries.append(entry) }
         return VerdictFrame(verdicts: items.map { _ in .accepted }).encoded()
     }

@@ -16,7 +16,6 @@ import Testing
     private final class Interceptor: HTTPRequestHandler {
         let receiver: PeerReceiver
         let identity: CertificateIdentity
-        var isEarlierRelease = false
         /// So many responses to shared frames are lost.
         var lostResponses = 0
         private(set) var sharedFrames = 0
@@ -31,16 +30,11 @@ import Testing
             guard request.target == PeerPath.events else { return receiver.handle(request, reply) }
             let isShared = SharedFrame.isShared(request.body)
             if isShared { sharedFrames += 1 }
-            if isShared, isEarlierRelease {
-                return reply.send(HTTPResponse(status: 400, body: VerdictFrame(status: .unsupportedVersion).encoded()))
-            }
             receiver.handle(request.body, from: identity) { [self] verdicts in
                 if isShared, lostResponses > 0 {
                     lostResponses -= 1
                     return reply.send(HTTPResponse(status: 502))
                 }
-                var verdicts = verdicts
-                verdicts.takesShared = !isEarlierRelease
                 reply.send(HTTPResponse(status: 200, body: verdicts.encoded()))
             }
         }
@@ -143,25 +137,6 @@ import Testing
         scene.run(.seconds(120))
         expectArrival(of: 1...5, in: scene)
         #expect(scene.cell(0).forwarder.statistics.verdicts["duplicate", default: 0] >= 8)
-    }
-
-    @Test func anEarlierReleaseThatReplacesTheNodeGetsPlainFramesAtOnce() {
-        let scene = openScene()
-        let interceptor = Interceptor(scene)
-        interceptor.isEarlierRelease = true
-        for number in 1...3 {
-            put(number...number, in: scene)
-            scene.run(.milliseconds(500))
-        }
-        expectArrival(of: 1...3, in: scene)
-        #expect(interceptor.sharedFrames == 1 && scene.cell(0).forwarder.statistics.failures.isEmpty)
-        interceptor.isEarlierRelease = false
-        for number in 4...5 {
-            put(number...number, in: scene)
-            scene.run(.milliseconds(500))
-        }
-        expectArrival(of: 4...5, in: scene)
-        #expect(interceptor.sharedFrames == 2, "after an upgrade, the first response announces it")
     }
 
     @Test func orderedRulesKeepTheirOrder() {

@@ -54,9 +54,8 @@ import Testing
     private func send(by sender: PartSender, respond: @escaping ([UInt8]) -> [UInt8]) throws -> (
         isAnswered: Bool, bytes: Int
     ) {
-        let node = try #require(NodeIdentity(uri: PeerScene.uri(0)))
         var (isAnswered, bytes) = (false, 0)
-        sender.send([UInt8](repeating: 1, count: 100_000), of: 1, to: node) { body, isPart, completion in
+        sender.send([UInt8](repeating: 1, count: 100_000), of: 1) { body, isPart, completion in
             bytes += body.count
             let reply = PeerReply(status: 200, body: isPart ? respond(body) : [42], identity: PeerScene.names(0, []))
             _ = shard.schedule(after: .seconds(2), for: .node) { completion(.success(reply)) }
@@ -65,15 +64,6 @@ import Testing
         }
         shard.advance(by: .seconds(100))
         return (isAnswered, bytes)
-    }
-
-    @Test func anEarlierReleaseGetsWholeFrames() throws {
-        let sender = PartSender(clock: shard)
-        let refusal = VerdictFrame(status: .malformed).encoded()
-        let first = try send(by: sender) { _ in refusal }
-        #expect(first.isAnswered && first.bytes < 110_000)
-        let second = try send(by: sender) { _ in refusal }
-        #expect(second.isAnswered && second.bytes == 100_000)
     }
 
     @Test(arguments: [FramePart.Reply.refused, .received(0), .received(100_000)].map(\.encoded))

@@ -84,13 +84,9 @@ import Testing
         #expect(try story(id).cause.text.contains("private") == sharesCell)
     }
 
-    @Test func theHopThatIsUnreachableOrOldIsNamed() throws {
+    @Test func theHopThatIsUnreachableIsNamed() throws {
         chain(readers: [a, b])
         let id = put()
-        scene.cell(2).router.calls.register(HopQuestion.method) { $1(.unsupported) }
-        let old = try story(id)
-        #expect(old.hops.map(\.status) == [.explained, .earlierRelease] && !old.lines.joined().contains("private"))
-        #expect(try story(id, at: b).cause.text.contains("several cells. It says: The event is in queue private"))
         scene.world.network.part([scene.machines[1]], [scene.machines[2]])
         let away = try story(id)
         #expect(away.hops.map(\.status) == [.explained, .unreachable])
@@ -207,16 +203,5 @@ import Testing
             isForPeer: true
         )
         #expect(!cause.find().cause.text.contains("d-1"))
-    }
-
-    @Test func searchesForEarlierReleasesAreLimitedToo() throws {
-        chain(readers: [a, b])
-        let sender = try #require(Asker(principal: "arn:aws:iam::\(b):root"))
-        let question = HopQuestion(id: put(), place: scene.bus(c).arn, sender: sender)
-        let responder = HopResponder(scene.cell(2).parts.explainer)
-        var statuses: [EventStory.Hop.Status] = []
-        for _ in 0..<20 { responder.report(question) { statuses.append($0.status) } }
-        scene.run(.seconds(2))
-        #expect(statuses.count == 20 && statuses.count { $0 == .unreachable } == 4)
     }
 }

@@ -39,8 +39,8 @@ final class ScriptedLinks: PeerLinkPort {
         completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
     ) {
         let plain = compressor.flatMap { try? ForwardFrame.expanded(body, by: $0) } ?? body
-        let count = (try? ForwardFrame(decoding: [70, 87, 1] + plain[3...]))?.items.count ?? 0
-        let request = Request(node: peer.uri ?? "", events: count, version: plain[2], timeout: timeout)
+        let count = ForwardFrame(anyForm: [70, 87] + plain[2...])?.items.count ?? 0
+        let request = Request(node: peer.uri ?? "", events: count, version: plain[2] & ~0x40, timeout: timeout)
         requests.append(request)
         let identity = CertificateIdentity(uris: [peer.uri ?? ""], dnsNames: [scope])
         var delay = Duration.milliseconds(5)
@@ -100,7 +100,7 @@ final class ScriptedChannel: PeerChannel {
     func send(_ message: [UInt8]) {
         guard let message = try? ChannelMessage.decode(message) else { return }
         if message.kind == .ping { pings += 1 }
-        guard message.kind == .question, let frame = try? ForwardFrame(decoding: message.body)
+        guard message.kind == .question, let frame = ForwardFrame(anyForm: message.body)
         else { return }
         questions.append(frame)
         if let answer = answer(frame) { hear(.answer, message.number, answer.encoded()) }

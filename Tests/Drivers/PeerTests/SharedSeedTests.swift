@@ -64,25 +64,6 @@ import Testing
         }
     }
 
-    /// A node that uses the last channel as the uplink, like releases that knew one channel per node.
-    private final class EarlierRegistry: PeerChannelAcceptor {
-        private(set) var channel: (any PeerChannel)?
-        private(set) var greetings = 0
-
-        func refusal(path: String, connection: HTTPConnectionInfo) -> HTTPResponse? { nil }
-
-        func accepted(_ channel: any PeerChannel, path: String) {
-            self.channel?.close()
-            self.channel = channel
-            channel.onMessage = { [weak self] in
-                if (try? ChannelMessage.decode($0))??.kind == .greeting { self?.greetings += 1 }
-                if (try? ChannelMessage.decode($0))??.kind == .ping {
-                    channel.send(ChannelMessage(.pong).encoded)
-                }
-            }
-        }
-    }
-
     private final class Links: PeerLinkPort {
         let shard: VirtualShard
         let node: any PeerChannelAcceptor
@@ -159,29 +140,6 @@ import Testing
         #expect(keeper.open.count == 1)
         #expect(changes.count == 1, "up once, and never down: \(changes)")
         #expect(lost.count == seeds - 1 && lost.allSatisfy { $0.hasPrefix("Another address leads to") }, "\(lost)")
-    }
-
-    @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func aNodeOfAnEarlierReleaseCutsTheUplinkOnceInTenMinutesAndNotEachMinute(seed: UInt64) throws {
-        let node = EarlierRegistry()
-        let keeper = keeper(Links(shard, node, seed: seed), 2, seed: seed)
-        var ups = 0
-        keeper.onChange = { if case .up = $0 { ups += 1 } }
-        keeper.start()
-        shard.advance(by: .milliseconds(200))
-        #expect(keeper.open.count == 1, "the further channel took the place of the first at once")
-        let atFirst = ups
-        #expect(atFirst <= 2)
-        shard.advance(by: .seconds(590))
-        #expect(keeper.open.count == 1 && ups == atFirst)
-        shard.advance(by: .seconds(3_600))
-        #expect(keeper.open.count == 1)
-        #expect((atFirst + 4...atFirst + 7).contains(ups), "an address may lead elsewhere one day: \(ups - atFirst)")
-        #expect(node.greetings >= 1)
-        let before = ups
-        node.channel?.close()
-        shard.advance(by: .seconds(200))
-        #expect(keeper.open.count == 1 && ups > before, "and a lost one is opened anew")
     }
 }
 

@@ -12,15 +12,15 @@ final class TunnelScene {
     let peers = PeerScene()
     let accounts = (0..<5).map(CellPlan.account)
 
-    /// `earlier` has a release without tunnels. The shop dials west.
-    init(relays: Set<Int> = [0, 1], millDials: [Int] = [1], earlier: Int? = nil) {
+    /// The shop dials west.
+    init(relays: Set<Int> = [0, 1], millDials: [Int] = [1]) {
         let authority = SimulatedAuthority(world: peers.world, trustDomain: PeerScene.trustDomain)
         let seeds = (1...2).map { NodeEndpoint(host: "192.0.2.\($0)", port: 7443) }
         let gossip = GossipPlan(authority: authority, ring: SimulatedKeyRing(world: peers.world), seeds: seeds)
         peers.tellsAccounts = true
         peers.adjust = { index, plan in
             plan.gossip = gossip
-            plan.tunnels = index == earlier ? nil : authority
+            plan.tunnels = authority
             plan.relay.isEnabled = relays.contains(index)
         }
         for (index, dials) in [[], [], [], [0], millDials].enumerated() {

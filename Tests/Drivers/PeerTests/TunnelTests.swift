@@ -42,14 +42,6 @@ private let (shop, mill) = (TunnelScene.shop, TunnelScene.mill)
         #expect(scene.put(from: shop, to: mill).contains("does not relay"))
     }
 
-    @Test(arguments: [west, east, mill]) func anEarlierReleaseOnThePathIsNamed(earlier: Int) {
-        let scene = TunnelScene(earlier: earlier)
-        #expect(scene.put(from: shop, to: mill).contains("cell c\(earlier) runs a release without tunnels"))
-        for (from, to) in [(shop, west), (west, shop), (west, east), (east, mill)] {
-            #expect(scene.put(from: from, to: to) == "")
-        }
-    }
-
     @Test func anEdgeFollowsAnAccountThatMoves() {
         let scene = TunnelScene()
         let moving = scene.accounts[north]

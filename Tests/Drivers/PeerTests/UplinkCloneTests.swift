@@ -24,7 +24,6 @@ import Testing
         registry = forwarder.uplinks
     }
 
-    /// Process 0 is one of an earlier release.
     private func dial(process: UInt64, age seconds: UInt64 = 0, from address: String = "") -> ScriptedChannel {
         let channel = ScriptedChannel(node: "spiffe://example.com/cell/edge/node/n1")
         channel.answer = { VerdictFrame(verdicts: $0.items.map { _ in .accepted }) }
@@ -129,16 +128,6 @@ import Testing
         let (renewedClone, renewed) = (dial(process: 2), dial(process: 1))
         wait(20, alive: renewed, renewedClone)
         #expect(receivers(renewed, renewedClone) == [true, false] && registry.clones.map(\.others.count) == [1])
-    }
-
-    @Test func clonesOfAnEarlierReleaseStopEvictingEachOther() {
-        let channels = (0..<4).map { _ -> ScriptedChannel in
-            shard.advance(by: .seconds(2))
-            return dial(process: 0)
-        }
-        wait(200, alive: channels[2], channels[3])
-        #expect(channels.map(\.isClosed) == [true, true, false, false] && registry.clones.count == 1)
-        #expect(receivers(channels[2], channels[3]) == [true, false])
     }
 
     @Test func theNumberOfClonesIsBounded() {

@@ -91,7 +91,8 @@ original.run(f"sudo busbar kit write {WORK}/offsite.kit --config {CONFIG}")
 until("a checkpoint", lambda: any("/checkpoints/" in name for name in bucket.objects()), 60)
 
 part("a rehearsal installs nothing, and only reads the bucket")
-printed = target.run(f"busbar backup verify {bucket.url} --kit {WORK}/offsite.kit --rehearse --scratch {target.home}")
+printed = target.run(f"busbar backup verify {bucket.url} --kit {WORK}/offsite.kit")
+printed += target.run(f"busbar recover {bucket.url} --kit {WORK}/offsite.kit --rehearse --scratch {target.home}")
 check("is whole" in printed and "The store opens" in printed, printed)
 equal([*target.home.iterdir(), *(target.etc / "busbar").glob("bucket*")], [])
 
@@ -124,12 +125,8 @@ identities = (standby.root / f"lib/busbar/{UNIT}/identities.json").read_text()
 check(root[0] in identities and gone[0] not in identities, identities)
 
 part("another host goes back in time, and serves only after its promotion")
-if IS_CELL:
-    source = f"--kit {WORK}/offsite.kit {moved[target]}"
-else:
-    target.run(f"sudo busbar kit restore {WORK}/offsite.kit --replace")
-    source = f"--config {CONFIG}"
-printed = target.run(f"sudo busbar restore {bucket.url} {source} --until {before}")
+target.run(f"sudo busbar kit restore {WORK}/offsite.kit --replace {'--alone' if IS_CELL else ''} {moved[target]}")
+printed = target.run(f"sudo busbar restore {bucket.url} --config {CONFIG} --until {before}")
 print(printed)
 check(all(text in printed for text in (before, f"not hosted: {B}", former["AccessKeyId"], "cannot know")), printed)
 status, _, error = target.attempt(f"sudo -u busbar busbar serve --config {CONFIG}")
@@ -140,7 +137,7 @@ with target.place:
     check(client("sts", target, (present["AccessKeyId"], present["SecretAccessKey"])).get_caller_identity()["Arn"].endswith("/ada"))
     for key in (gone, (former["AccessKeyId"], former["SecretAccessKey"])):
         fails("InvalidClientTokenId", "", client("sts", target, key).get_caller_identity)
-status, _, error = target.attempt(f"sudo busbar restore {bucket.url} {source}")
+status, _, error = target.attempt(f"sudo busbar restore {bucket.url} --config {CONFIG}")
 check(status == 1 and ("already has a store" in error or "former data of a cell" in error), error)
 
 if IS_CELL:

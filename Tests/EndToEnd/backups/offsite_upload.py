@@ -99,7 +99,8 @@ heir = cluster.Node(CELL, cell.members[0].name, [ACCOUNT], extra={"offsite": buc
 def restore(folder: str) -> Any:
     heir.directory = os.path.join(harness.WORK, folder)
     os.mkdir(heir.directory)
-    busbar(0, "restore", bucket.url, "--config", heir._write_configuration(), "--promote")
+    busbar(0, "restore", bucket.url, "--config", config := heir._write_configuration())
+    busbar(0, "promote", "--config", config)
     return heir.start().client("sqs", ACCOUNT)
 
 

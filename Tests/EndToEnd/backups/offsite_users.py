@@ -56,9 +56,10 @@ try:
     first.service("sqs").create_queue(QueueName="kept")
     first.service("sqs").send_message(QueueUrl="kept", MessageBody="shared")
     first.stop()
-    command = [second.program, "restore", f"file://{BUCKET}", "--config", second._write_configuration(), "--promote"]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-    equal(result.returncode, 0, result.stdout + result.stderr)
+    config = second._write_configuration()
+    for words in (["restore", f"file://{BUCKET}"], ["promote"]):
+        result = subprocess.run([second.program, *words, "--config", config], capture_output=True, text=True, timeout=120, check=False)
+        equal(result.returncode, 0, result.stdout + result.stderr)
     start(second)
     equal(harness.receive(second.service("sqs"), "kept")["Body"], "shared")
     second.stop()

@@ -40,7 +40,6 @@ part("the isolated node serves without reaching Vault, and the doctor shows that
 rehearse = ("recover", bucket.url, "--kit", kit, "--rehearse", "--scratch", str(WORK))
 busbar(0, "now shows that", *rehearse)
 check(node.get("/doctor")["rehearsal"].startswith("20"))
-busbar(0, "The store opens", "backup", "verify", bucket.url, "--config", config, "--rehearse", "--scratch", str(WORK))
 
 part("the kit and the bucket are not enough")
 node.stop()

@@ -122,8 +122,9 @@ recover = ("recover", bucket.url, "--kit", KIT, "--address", "127.0.0.1")
 check("--address" in busbar(*recover[:-2], "--yes", status=64))
 check("stops for good" in busbar(*recover, status=64) and contents() == before and not DATA.exists())
 if IS_FORMER:
+    busbar("kit", "restore", KIT, "--alone")
     with (WORK / "log-follower").open("w") as log:
-        follower = subprocess.Popen([cluster.BUSBAR, "restore", bucket.url, "--kit", KIT, "--follow"], stdout=log, stderr=log)
+        follower = subprocess.Popen([cluster.BUSBAR, "restore", bucket.url, "--config", CONFIG, "--follow"], stdout=log, stderr=log)
     atexit.register(follower.kill)
     until("a standby follows", lambda: "Following" in (WORK / "log-follower").read_text(), 60)
 name = re.search(r"incarnation 1-\w+, with the node (hub-\w{6})\.", busbar(*recover, "--yes"))[1]

@@ -72,5 +72,5 @@ stale.extra["encryption"] = last.extra["encryption"] = ROTATED
 await_checkpoint(stale.start())
 busbar(0, "encryption", "rotate", "--admin", stale.admin_url)
 stale.stop()
-printed = busbar(0, "restore", URL, "--config", last._write_configuration(), "--promote")
+printed = busbar(0, "restore", URL, "--config", config := last._write_configuration()) + busbar(0, "promote", "--config", config)
 check("incarnation 2-" in printed and "warning" not in printed, printed)

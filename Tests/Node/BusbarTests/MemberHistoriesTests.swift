@@ -115,9 +115,6 @@ import Testing
     }
 
     @Test func aMemberThatCannotScanIsNamed() throws {
-        links.answers = [reply([], status: 404)]
-        let found = try complete(page([1]))
-        #expect(found.outdated == ["west-2"] && found.reach.missing.isEmpty && found.blocks.count == 1)
         links.errors = Array(repeating: PeerLinkError(.refused, "nobody listens"), count: 100)
         #expect(try complete(page([1])).reach.missing == ["west-2"])
     }

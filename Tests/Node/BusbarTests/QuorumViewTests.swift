@@ -38,24 +38,4 @@ extension QuorumView {
         #expect(QuorumView("vvv", node: "1").need(for: "2", during: .restart) == "no leader responds")
         #expect(QuorumView("vvtdv").need(for: "0", during: .restart) == "2 is behind, and 3 is drained")
     }
-
-    /// A joining member is up, but adds no spare member.
-    @Test(arguments: [(1, 1, [true, true, true]), (0, 0, [false, true, false]), (1, 0, [false, false, false])])
-    func theMetricsOfAnEarlierLeaderTellTheSame(up: Int, spare: Int, expected: [Bool]) throws {
-        let text = """
-            # TYPE busbar_cell_active gauge
-            busbar_cell_active 1
-            busbar_cell_unfit{cause="drained"} 0
-            busbar_cell_spare_members \(spare)
-            busbar_cell_member_up{member="a-1"} \(up)
-            busbar_cell_member_up{member="a-2"} 1
-            """
-        let response = HTTPResponse(
-            status: 200,
-            headers: [HTTPField("x-busbar-member", "a/a-0")],
-            body: Array(text.utf8)
-        )
-        let view = try #require(QuorumView(metrics: response))
-        #expect(["a-0", "a-1", "a-2"].map { view.need(for: $0, during: .restart) == nil } == expected)
-    }
 }

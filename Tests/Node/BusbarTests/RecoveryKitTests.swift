@@ -101,10 +101,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("s3://backups --data d", "--kit or --config"), ("s3://backups --kit k --config c", "--kit or --config"),
-        ("s3://backups --config c --address a", "needs --kit"), ("s3://backups --kit k --log l", "--log is only"),
-        ("s3://backups --kit k --follow --promote", "excludes"), ("s3://backups --kit k --until noon", "RFC 3339"),
-        ("https://backups --kit k", "s3://BUCKET"), ("backups --config c --follow", "need the URL"),
+        ("s3://backups --data d", "use --config"), ("s3://backups --kit k", "busbar recover"),
+        ("s3://backups --config c --log l", "--log is only"), ("s3://backups --config c --until noon", "RFC 3339"),
+        ("s3://backups --config c --follow --until 2026-12-22T10:04:00Z", "excludes"),
+        ("https://backups --config c", "s3://BUCKET"), ("backups --config c --follow", "need the URL"),
     ])
     func aRestoreRefusesOptionsThatItWouldIgnore(arguments: String, reason: String) throws {
         let error = try #require(throws: (any Error).self) {
@@ -119,7 +119,7 @@ import Testing
         try FileManager.default.createDirectory(atPath: folder + "/bucket", withIntermediateDirectories: true)
         try DurableFile.write("", to: folder + "/bucket/.busbar-bucket")
         for (url, reason) in [("s3://backups", "no section `offsite`"), ("file://\(folder)/bucket", "no backup")] {
-            let command = try RestoreCommand.parse([url, "--kit", kitFile])
+            let command = try RecoverCommand.parse([url, "--kit", kitFile, "--yes"])
             let error = await #expect(throws: (any Error).self) { try await command.run() }
             #expect(String(describing: error).contains(reason))
         }

@@ -106,9 +106,6 @@ import Testing
     }
 
     @Test func nothingBeginsUnlessEveryMemberThatRespondsCanFollow() throws {
-        scene.earlierRelease = 1
-        #expect(scene.refusal(of: token("a")) == "upgrade m1 first")
-        scene.earlierRelease = nil
         var stranger = token("a")
         stranger.user = "nobody"
         #expect(scene.refusal(of: stranger).contains("lacks an admin user nobody"))

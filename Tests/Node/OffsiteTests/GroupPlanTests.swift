@@ -68,7 +68,7 @@ import Testing
         func missing(_ medium: BackupMedium, after hours: Int, until: String? = nil) -> [String] {
             var options = RecoveryOptions(.rehearsal)
             options.until = until
-            let survey = BackupSurvey(of: medium, restoredTo: time.milliseconds)
+            let survey = surveyed(medium)
             let cell = RecoveryPlan.Cell(Listing(cell: "hub", medium: medium), subject: subject, survey: survey)
             let fates = AccountFates([:], canGrant: true)
             let plan = RecoveryPlan([cell], accounts: fates, of: GroupRoster(first: "hub"), options: options)
@@ -82,20 +82,21 @@ import Testing
         #expect(missing(.directory(time: time, digest: "a"), after: 480) == [])
     }
 
+    private func surveyed(_ medium: BackupMedium) -> BackupSurvey {
+        BackupSurvey(content: medium.content, time: time.milliseconds)
+    }
+
     @Test func theProgressKnowsItsBackupByTheContent() throws {
         var progress = RecoveryProgress(
             .init(source: "backup", purpose: .disaster, address: nil, until: nil),
             recovery: Recovery(.disaster, of: subject, now: time, random: 7)
         )
         let directory = BackupMedium.directory(time: time, digest: "a")
-        progress.backupTime = time.milliseconds
-        #expect(try progress.isOf(directory), "the progress of version 0.4.0 has only the time")
-        #expect(try !progress.isOf(.directory(time: time + .seconds(1), digest: "b")))
-        progress.survey = BackupSurvey(of: directory, restoredTo: time.milliseconds)
+        progress.survey = surveyed(directory)
         #expect(try progress.isOf(directory) && !progress.isOf(.directory(time: time, digest: "b")))
 
         let medium = try bucket(key: 1)
-        progress.survey = BackupSurvey(of: medium, restoredTo: time.milliseconds)
+        progress.survey = surveyed(medium)
         #expect(try progress.isOf(medium) && !progress.isOf(bucket(key: 2)))
         while progress.recovery.next != nil { try progress.recovery.finish(.done) }
         #expect(try !progress.isOf(medium), "the bucket lacks the promotion")

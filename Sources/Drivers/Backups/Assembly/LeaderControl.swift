@@ -69,10 +69,8 @@ package final class LeaderControl {
             readEscrow: { [plane] in escrow.read(group: plane?.group.record, completion: $0) },
             registerCredentials: { [plane] active, withdrawn, held, done in
                 guard let plane else { return done(.success([])) }
-                plane.setRecoveryCredentials(active: active, revoked: withdrawn, held: held) { result in
-                    // An issuer of version 0.3.0 knows no credentials. It is asked again each day.
-                    if case .failure(let refusal) = result, refusal.status == 404 { return done(.success([])) }
-                    done(result.mapError { $0 })
+                plane.setRecoveryCredentials(active: active, revoked: withdrawn, held: held) {
+                    done($0.mapError { $0 })
                 }
             },
             revokeOthers: { [plane] time, unused, done in

@@ -41,8 +41,6 @@ final class RosterWatch {
     private static let spacing: Duration = .milliseconds(100)
     /// How often a lone node is asked whether it has become a member.
     private static let loneInterval: Duration = .seconds(300)
-    /// How often a node of an earlier release is asked, which does not know the path.
-    private static let upgradeInterval: Duration = .seconds(60)
     /// How often a resting watch asks, to learn of replaced members. Each time costs a TLS handshake.
     private static let restingInterval: Duration = .seconds(12 * 3_600)
     private static let maximumBytes: Int = 64 << 10
@@ -93,7 +91,6 @@ final class RosterWatch {
         if let reply, let sender = NodeIdentity(reply.identity, trustDomain: trustDomain) {
             (node, isLone) = (sender, reply.status == 204)
             if isLone { delay = Self.loneInterval }
-            if reply.status == 404 { delay = Self.upgradeInterval }
             if reply.status == 200, reply.body.count <= Self.maximumBytes,
                 let decoded = try? CellRoster(decoding: reply.body)
             {

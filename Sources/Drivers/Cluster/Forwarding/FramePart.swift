@@ -1,6 +1,6 @@
 import SansIO
 
-/// A part of a large frame. Parts are sent as inquiries, which earlier releases refuse without a warning.
+/// A part of a large frame. Parts are sent as inquiries.
 ///
 /// Layout, big-endian: `FP`, version 1, the event (8 bytes), the digest (8), the size of the frame (4), the offset (4), the bytes.
 package struct FramePart {

@@ -29,8 +29,8 @@ struct NodeTable {
         var coolUntil = Timestamp.zero
         /// The version of the protocol for requests to the node; nil for the newest one of this release.
         var version: UInt8?
-        /// The forms of frames that the node said it accepts.
-        var forms: FrameForms = .plain
+        /// Whether the node said that it accepts compressed frames.
+        var takesCompressed: Bool = false
         /// Whether anything was sent to the node since the last search for idle nodes.
         var isTouched = true
 
@@ -58,7 +58,7 @@ struct NodeTable {
 
     func version(_ node: NodeIdentity) -> UInt8? { states[node]?.version }
 
-    func forms(of node: NodeIdentity) -> FrameForms { states[node]?.forms ?? .plain }
+    func takesCompressed(_ node: NodeIdentity) -> Bool { states[node]?.takesCompressed ?? false }
 
     /// Chooses a destination by two choices: of two random candidates, the one whose node is less busy. Nodes that
     /// failed recently are avoided if there are others.
@@ -129,8 +129,8 @@ struct NodeTable {
         states[node]?.coolUntil = now + coolDown * (1 << min(failures, 5))
     }
 
-    mutating func accepts(_ node: NodeIdentity, _ forms: FrameForms) {
-        states[node]?.forms = forms
+    mutating func accepts(_ node: NodeIdentity, compressed: Bool) {
+        states[node]?.takesCompressed = compressed
     }
 
     mutating func speaks(_ node: NodeIdentity, version: UInt8) {

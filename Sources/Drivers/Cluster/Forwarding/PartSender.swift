@@ -1,4 +1,3 @@
-import EventModel
 import PeerProtocol
 import SansIO
 
@@ -14,7 +13,6 @@ final class PartSender {
     private final class Transfer {
         let frame: [UInt8]
         let event: UInt64
-        let node: NodeIdentity
         let began: Duration
         let transmit: Transmit
         var completion: Completion?
@@ -27,8 +25,8 @@ final class PartSender {
         var isWhole: Bool = false
         var isRewound: Bool = false
 
-        init(_ frame: [UInt8], event: UInt64, node: NodeIdentity, began: Duration, transmit: @escaping Transmit) {
-            (self.frame, self.event, self.node, self.began, self.transmit) = (frame, event, node, began, transmit)
+        init(_ frame: [UInt8], event: UInt64, began: Duration, transmit: @escaping Transmit) {
+            (self.frame, self.event, self.began, self.transmit) = (frame, event, began, transmit)
         }
 
         var isWaiting: Bool { next < frame.count }
@@ -39,12 +37,9 @@ final class PartSender {
     private var bytesInFlight: Int = 0
     /// The unfinished transfers, in the order of their turns.
     private var transfers: [Transfer] = []
-    /// The nodes that take no parts, and until when that is assumed.
-    private var wholeUntil: [NodeIdentity: Duration] = [:]
 
     /// More would delay each of them, and use more memory of the receiver.
     private static let maximumTurns: Int = 4
-    private static let refusalTime: Duration = .seconds(300)
 
     init(clock: any ClockPort) { self.clock = clock }
 
@@ -60,15 +55,14 @@ final class PartSender {
             + "at \(Int64(oldest.received.now) * 8 / time) kbit/s"
     }
 
-    /// Sends the frame of an event to a node, and completes with the response to the whole frame or the first failure.
+    /// Sends the frame of an event, and completes with the response to the whole frame or the first failure.
     func send(
         _ frame: [UInt8],
         of event: UInt64,
-        to node: NodeIdentity,
         by transmit: @escaping Transmit,
         completion: @escaping Completion
     ) {
-        let transfer = Transfer(frame, event: event, node: node, began: clock.elapsed, transmit: transmit)
+        let transfer = Transfer(frame, event: event, began: clock.elapsed, transmit: transmit)
         transfer.completion = completion
         transfers.append(transfer)
         pump()
@@ -84,7 +78,7 @@ final class PartSender {
 
     private func sendNext(of transfer: Transfer) {
         let (now, offset, size) = (clock.elapsed, transfer.next, transfer.frame.count)
-        if offset == 0, size <= window.bytes / 2 || wholeUntil[transfer.node].map({ now < $0 }) == true {
+        if offset == 0, size <= window.bytes / 2 {
             transfer.isWhole = true
         }
         let isPart = !transfer.isWhole
@@ -126,12 +120,8 @@ final class PartSender {
             if transfer.isRewound { return sendWhole(transfer) }
             (transfer.next, transfer.isRewound) = (total, true)
         case .received?, .refused?: sendWhole(transfer)
-        case nil:
-            // An earlier release cannot read a part. Any other refusal would also meet the whole frame.
-            let status = (try? VerdictFrame(decoding: reply.body))?.status
-            guard let status, status != .notServing, status != .notANode else { return finish(transfer, result) }
-            wholeUntil[transfer.node] = clock.elapsed + Self.refusalTime
-            sendWhole(transfer)
+        // A refusal of the part would also meet the whole frame.
+        case nil: finish(transfer, result)
         }
     }
 

@@ -93,6 +93,11 @@ extension PeerForwarder {
                 case .success(let body): call.completion(.success(body))
                 case .failure(let failure): retry(call, after: failure)
                 }
+            case .failure(let failure) where failure.code == .misunderstood:
+                // A repetition does not help until the cell is upgraded.
+                call.completion(
+                    .failure(CallFailure(.unavailable, failure.message, mayHaveArrived: call.mayHaveArrived))
+                )
             case .failure(let failure):
                 // A route disappears for a moment during a move, and a new leader has none yet.
                 let isExpected = call.attempts > 0 || routesExpectedUntil.map { clock.now < $0 } ?? false

@@ -3,14 +3,6 @@ import Membership
 import PeerProtocol
 import SansIO
 
-/// The forms in which a node accepts frames, besides the plain one.
-struct FrameForms: Equatable {
-    var isCompressed: Bool = false
-    var isShared: Bool = false
-
-    static let plain: FrameForms = FrameForms()
-}
-
 /// The bytes of requests.
 extension PeerForwarder {
     /// The frame of a request, in the smallest form that the node accepts and that pays on this link.
@@ -18,8 +10,6 @@ extension PeerForwarder {
         request.node = node
         table.began(node)
         request.version = table.version(node) ?? settings.versions.newest
-        request.forms = .plain
-        let accepted: FrameForms = table.forms(of: node)
         let entries: [ForwardEntry] = request.items.map { $0.entry }
         let organizations: [AccountID: OrganizationPlace] = organizations(of: entries.lazy.map { $0.sourceAccount })
         var body: [UInt8] = ForwardFrame.encode(
@@ -28,17 +18,16 @@ extension PeerForwarder {
             version: request.version,
             organizations: organizations
         )
-        let shared: [UInt8]? = accepted.isShared ? SharedFrame.encode(body, of: entries) : nil
+        let isConfirmed: Bool = releases.isConfirmed(node)
+        let shared: [UInt8]? = isConfirmed ? SharedFrame.encode(body, of: entries) : SharedFrame.wrap(body, of: entries)
         request.bytes = (shared ?? body).count
         // The short form of an uplink finds the copies by itself, and also knows the earlier frames.
-        if session?.compacts(body) != true {
+        if !isConfirmed || session?.compacts(body) != true {
             if let shared {
                 statistics.sharedBytes += UInt64(max(0, body.count - shared.count))
-                request.forms.isShared = true
                 body = shared
             }
-            if accepted.isCompressed, let small = compressed(body, on: request.lane) {
-                request.forms.isCompressed = true
+            if table.takesCompressed(node), let small = compressed(body, on: request.lane) {
                 body = small
             }
         }
@@ -77,14 +66,14 @@ extension PeerForwarder {
         }
     }
 
-    /// Records what the node of a request accepts. The lane's next requests are made for such a node.
-    func noteForms(_ forms: FrameForms, of request: PeerRequest) {
-        if let node = request.node { table.accepts(node, forms) }
-        guard forms.isShared != (request.lane.large.queue.grouping != nil) else { return }
+    /// Records what the node of a request accepts. The lane's next requests carry each body once.
+    func noteForms(of answer: VerdictFrame, to request: PeerRequest) {
+        if let node = request.node { table.accepts(node, compressed: answer.takesCompressed) }
+        guard request.lane.large.queue.grouping == nil else { return }
         let grouping: FairQueue<Item>.Grouping = { items, requestBytes, mostBodies in
             CopyGrouping.group(items.map { $0.entry }, requestBytes: requestBytes, mostBodies: mostBodies)
         }
-        request.lane.batcher.group(by: forms.isShared ? grouping : nil)
-        request.lane.large.queue.grouping = forms.isShared ? grouping : nil
+        request.lane.batcher.group(by: grouping)
+        request.lane.large.queue.grouping = grouping
     }
 }

@@ -20,7 +20,7 @@ struct LaneFailover {
 extension PeerForwarder {
     /// How long requests wait for a leader before they fail.
     private static let failoverPatience: Duration = .seconds(8)
-    /// How often they are repeated meanwhile, because a leader of an earlier release does not announce itself.
+    /// How often they are repeated meanwhile, in case a new leader is not announced.
     private static let holdInterval: Duration = .milliseconds(500)
     private static let routePatience: Duration = .seconds(3)
     private static let routeInterval: Duration = .milliseconds(50)

@@ -12,14 +12,12 @@ extension PeerForwarder {
     ///   - entry: the event, as it would be sent.
     ///   - account: the owner of the receiving bus.
     ///   - timeout: how long the question may make no progress. A slow link gets three times as long, because a person waits.
-    ///   - told: receives what the cell says besides its verdict, such as what became of the event there.
     ///   - completion: receives the verdict that the event would get, as far as permissions are concerned, or why there
     ///     is none.
     public func inquire(
         _ entry: ForwardEntry,
         to account: AccountID,
         timeout: Duration,
-        told: @escaping (String) -> Void = { _ in },
         completion: @escaping Completion
     ) {
         var isOver = false
@@ -31,7 +29,7 @@ extension PeerForwarder {
         ask(cellOf: account, timeout: timeout, frame: { [self] in question(entry, $0) }) { [self] result in
             guard !isOver else { return }
             clock.cancel(limit)
-            completion(result.flatMap { verdict($0, told) })
+            completion(result.flatMap { verdict($0) })
         }
     }
 
@@ -67,6 +65,9 @@ extension PeerForwarder {
             let finish = begin(at: session.peer, of: lane, for: account, completion)
             session.ask(frame(session.peer), kind: .inquiry, timeout: timeout, completion: finish)
         } else if let node = follower?[cell]?.leader ?? choose(from: lane.candidates) {
+            if let refusal = releases.refusal(of: node.identity) {
+                return fail(ForwardFailure(.misunderstood, refusal))
+            }
             let (body, finish) = (frame(node.identity), begin(at: node.identity, of: lane, for: account, completion))
             links.exchange(body, path: PeerPath.explain, with: node.address, timeout: timeout, completion: finish)
         } else {
@@ -110,15 +111,14 @@ extension PeerForwarder {
         )
     }
 
-    private func verdict(_ reply: PeerReply, _ told: (String) -> Void) -> Result<PeerVerdict, ForwardFailure> {
+    private func verdict(_ reply: PeerReply) -> Result<PeerVerdict, ForwardFailure> {
         guard let frame = try? VerdictFrame(decoding: reply.body, limits: settings.limits) else {
-            let text = "The node does not support queries (status \(reply.status)); its release may be an earlier one."
+            let text = "The response of status \(reply.status) cannot be read."
             return .failure(ForwardFailure(.misunderstood, text))
         }
         guard frame.status == .answered, frame.verdicts.count == 1 else {
             return .failure(ForwardFailure(.refused, frame.message))
         }
-        if !frame.message.isEmpty { told(frame.message) }
         return .success(frame.verdicts[0])
     }
 }

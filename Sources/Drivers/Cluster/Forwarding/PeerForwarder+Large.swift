@@ -99,7 +99,7 @@ extension PeerForwarder {
                 links.exchange(body, path: path, with: node.address, timeout: timeout, completion: completion)
             }
         }
-        guard request.batch.isLarge, let node = request.node, let event = request.items.first?.entry.id.event else {
+        guard request.batch.isLarge, let event = request.items.first?.entry.id.event else {
             return transmit(body, false, completion)
         }
         // Each part waits for the limit of the link, so that small events pass between them.
@@ -107,6 +107,6 @@ extension PeerForwarder {
             guard let pacer else { return transmit(body, isPart, completion) }
             pacer.inTurn { transmit(body, isPart, completion) }
         }
-        request.lane.large.sender.send(body, of: event, to: node, by: paced, completion: completion)
+        request.lane.large.sender.send(body, of: event, by: paced, completion: completion)
     }
 }

@@ -47,8 +47,6 @@ struct PeerRequest {
     var failed: [NodeIdentity] = []
     /// Whether the version was lowered already.
     var isRenegotiated = false
-    /// The forms in which the frame was sent.
-    var forms: FrameForms = .plain
     /// The size of the frame with each body once, before compression.
     var bytes = 0
 
@@ -214,6 +212,10 @@ extension PeerForwarder {
 
     private func take(_ answer: VerdictFrame, _ identity: CertificateIdentity, _ request: PeerRequest) {
         if let node = request.node {
+            if let refusal = judgeRelease(of: node, by: answer) {
+                noteFailure(request)
+                return settle(request, ForwardFailure(.misunderstood, refusal))
+            }
             let isServing = answer.status != .notServing
             table.answered(node, pressure: answer.pressure, isServing: isServing, now: clock.now)
             // If a newer release has replaced the node, later requests use the newer version.
@@ -231,7 +233,6 @@ extension PeerForwarder {
                 return settle(request, ForwardFailure(.misunderstood, text, mayHaveArrived: true))
             }
             settle(request, answer.verdicts, scopes.scope(of: identity))
-        case .unsupportedVersion where request.forms != .plain: sendPlain(request)
         case .unsupportedVersion: renegotiate(request, answer)
         case .malformed, .tooLarge: takeApart(request, answer, identity)
         case .notServing:
@@ -242,6 +243,19 @@ extension PeerForwarder {
             retryAtAnotherNode(request, ForwardFailure(.refused, text, retryWithin: settings.notServingDelay))
         case .notANode: settle(request, ForwardFailure(.refused, answer.message))
         }
+    }
+
+    /// Why the events of a request must wait for the node's upgrade; nil if they need not.
+    private func judgeRelease(of node: NodeIdentity, by answer: VerdictFrame) -> String? {
+        // A standby of any release states no forms.
+        guard answer.status != .notServing, answer.status != .notANode else { return nil }
+        guard !answer.takesShared else {
+            releases.confirm(node)
+            return nil
+        }
+        let refusal: String = releases.refuse(node)
+        // An older release that has replaced the node has taken these events, so its verdicts count.
+        return answer.status == .answered ? nil : refusal
     }
 
     /// Returns a request that is repeated without the events whose deadline has passed. Those fail, because nobody
@@ -259,7 +273,7 @@ extension PeerForwarder {
     }
 
     private func noteAnswer(_ answer: VerdictFrame, _ request: PeerRequest) {
-        noteForms(FrameForms(isCompressed: answer.takesCompressed, isShared: answer.takesShared), of: request)
+        noteForms(of: answer, to: request)
         request.batch.isAnswered = true
         let time = clock.now - request.batch.began
         if !request.batch.isLarge { request.lane.latestResponse = (time, clock.now) }
@@ -267,14 +281,6 @@ extension PeerForwarder {
         if let node = request.node { dialled.keeper?.dialSoon(node) }
         let moreWaits = request.lane.waitingItems > 0
         request.lane.gauge.answered(request.bytes, moreWaits: moreWaits, at: clock.now)
-    }
-
-    /// Repeats a request as a plain frame, because an earlier release that does not accept its form has replaced the node.
-    private func sendPlain(_ request: PeerRequest) {
-        guard let node = request.node else { return }
-        noteForms(.plain, of: request)
-        let again = inTime(request)
-        if let destination = destination(to: node, request.lane) { send(again, destination) } else { send(again) }
     }
 
     /// Repeats a request to the same node in the highest version that both sides support.

@@ -85,6 +85,8 @@ public final class PeerForwarder {
     public var origin: UInt64 = 0
     /// The uplinks that other cells hold open to this node.
     public let uplinks: UplinkRegistry
+    /// Refuses the nodes of older releases.
+    public let releases: PeerReleases = PeerReleases()
     /// Closed only on an edge.
     package let gate: BacklogGate
     /// Compresses requests in this way. It begins as in the settings.

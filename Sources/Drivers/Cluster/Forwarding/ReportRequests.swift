@@ -12,11 +12,11 @@ extension UplinkRegistry {
 }
 
 extension UplinkKeeper {
-    /// Whether a cell has asked for a report since the last call. An earlier release cannot ask, so it always needs one.
+    /// Whether a cell has asked for a report since the last call.
     public func takeReportRequest(of cell: CellIdentity) -> Bool {
         var isRequested = false
         for session in sessions where CellIdentity(of: session.peer) == cell {
-            guard let wire = session.wire, wire.peerTerms != nil else { return true }
+            guard let wire = session.wire else { return true }
             isRequested = isRequested || wire.isReportRequested
             wire.isReportRequested = false
         }

@@ -9,9 +9,6 @@ protocol UplinkMultiplexer: AnyObject {
 
     func receive(_ frame: TunnelFrame, on number: UInt64)
 
-    /// The other side has responded to a ping, so it has also seen all earlier messages.
-    func receivedPong()
-
     /// Another session has taken over, and this one closes with its last stream.
     func sessionWasReplaced()
 

@@ -8,9 +8,7 @@ import SansIO
 ///
 /// A node accepts one uplink from another node. Addresses that lead to the same node share one uplink: the address that
 /// has it keeps it. The other addresses are dialled again from time to time, because they may lead to another node one
-/// day, and the channel is closed unused if they do not. A node of an earlier release accepts each further channel as
-/// its uplink and closes the previous one. The keeper detects this, and rarely dials such a node by another address
-/// while it has an uplink.
+/// day, and the channel is closed unused if they do not.
 ///
 /// Each end of an uplink uses the certificates with which the connection was made. When one of the certificates
 /// changes, a new uplink replaces the first one within ``renewalTime``, and nothing that is under way is lost. Any
@@ -56,7 +54,7 @@ public final class UplinkKeeper {
         /// The timer of the next attempt, or of the next check whether one is needed.
         var retry: TimerToken?
         var isDialling = false
-        /// When the address was dialled last, or the node closed its uplink.
+        /// When the address was dialled last.
         var dialled = Timestamp.zero
         /// A channel to a node that has an uplink by another address; kept for a moment.
         var spare: (any PeerChannel)?
@@ -98,16 +96,9 @@ public final class UplinkKeeper {
     private var generator: SeededGenerator
     private let process: UplinkProcess
     private var isStopped = false
-    /// Nodes that closed an uplink when another channel was opened.
-    private var preferLast: Set<NodeIdentity> = []
-    /// When each node last closed an uplink.
-    private var endings: [NodeIdentity: Timestamp] = [:]
     /// How long a further channel stays open unused. If it caused the node to close the uplink, that happens within
     /// this time.
     private static let spareTime = Duration.seconds(1)
-    /// How often an address without an uplink is dialled if it leads to such a node. It may lead to another node one
-    /// day.
-    private static let seldom = Duration.seconds(600)
     /// How long an uplink may continue with former certificates. Each uplink is renewed at a random moment within this
     /// time, because a node with many uplinks renews all of them.
     public static let renewalTime = Duration.seconds(15)
@@ -270,11 +261,6 @@ public final class UplinkKeeper {
     private func open(_ uplink: Uplink) {
         guard !isStopped, !uplink.isAbandoned, uplink.session == nil else { return }
         if cellSession(of: uplink)?.isRetired == false { return retry(uplink) }
-        if let peer = uplink.peer, preferLast.contains(peer), hasUplink(of: peer),
-            clock.now < uplink.dialled + Self.seldom
-        {
-            return retry(uplink)
-        }
         dial(uplink)
     }
 
@@ -307,8 +293,6 @@ public final class UplinkKeeper {
             }
             trade(uplink, holder)
         }
-        // The node closed the other uplink while this one was being opened.
-        if let end = endings[peer], uplink.dialled <= end { preferLast.insert(peer) }
         begin(uplink, channel, with: peer)
     }
 
@@ -419,16 +403,11 @@ public final class UplinkKeeper {
         _ = clock.schedule(after: settings.closeAfter, for: .node) { [weak former] in former?.close() }
     }
 
-    /// Handles a closed uplink. If there is a further channel to the node, it replaces the uplink; if the node closed
-    /// the uplink, as earlier releases do for a further channel, it did so because of that channel.
+    /// Handles a closed uplink. If there is a further channel to the node, it replaces the uplink.
     private func ended(_ uplink: Uplink, _ peer: NodeIdentity, _ error: PeerLinkError?) {
-        preferLast.remove(peer)
-        endings[peer] = error == nil ? clock.now : nil
-        if error == nil { uplink.dialled = clock.now }
         if !isStopped, let heir = uplinks.first(where: { $0.spare != nil && $0.peer == peer }),
             let channel = takeSpare(of: heir)
         {
-            if error == nil { preferLast.insert(peer) }
             begin(heir, channel, with: peer)
         } else if !isStopped, uplink.failures == 0 {
             // Other addresses led to the node without success only because this address had the uplink, so they may try

@@ -2,7 +2,7 @@ import SansIO
 
 /// The process at the edge's end of an uplink. Clones share their certificate, so only this tells them apart.
 ///
-/// It is sent as the number of a greeting, which earlier releases set to 0 and ignore: the id, then the age in tenths of a second.
+/// It is sent as the number of a greeting: the id, then the age in tenths of a second.
 struct UplinkProcess {
     let id: UInt32
     /// This machine's uptime in milliseconds when the process started, so that no wall clock matters.

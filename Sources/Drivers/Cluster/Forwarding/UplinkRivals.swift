@@ -28,16 +28,12 @@ final class UplinkRivals {
     private unowned let registry: UplinkRegistry
     private let clock: any ClockPort
     private var rivals: [NodeIdentity: [Rival]] = [:]
-    /// How often uplinks of an earlier release have displaced each other lately, and the uptime when they did last.
-    private var evictions: [NodeIdentity: (count: Int, last: Int64)] = [:]
     /// The timers after which a clone takes the place of an uplink that has ended.
     private var reservations: [NodeIdentity: TimerToken] = [:]
 
     private static let probeTime: Duration = .seconds(6)
     /// Long enough for a restart or a new address.
     private static let reservation: Duration = .seconds(30)
-    /// Longer than two reconnects.
-    private static let evictionMemory: Duration = .seconds(150)
     private static let maximumRivals: Int = 16
 
     init(_ registry: UplinkRegistry, clock: any ClockPort) { (self.registry, self.clock) = (registry, clock) }
@@ -56,7 +52,9 @@ final class UplinkRivals {
     func holds(_ session: UplinkSession) -> Bool {
         let node = session.peer
         let former = session.process.flatMap { new in rivals[node]?.first { $0.session.process?.id == new.id } }
-        guard former != nil || registry.session(of: node).map({ !succeeds(session, $0) }) == true else { return false }
+        guard former != nil || registry.session(of: node).map({ $0.process?.id != session.process?.id }) == true else {
+            return false
+        }
         let rival = Rival(session, isClone: former?.isClone ?? false)
         former?.session.close()
         guard rivals[node, default: []].count < Self.maximumRivals else {
@@ -65,26 +63,6 @@ final class UplinkRivals {
         }
         rivals[node, default: []].append(rival)
         examine(rival)
-        return true
-    }
-
-    /// An earlier release does not name its process. It is doubted once its uplinks have displaced each other back and forth.
-    private func succeeds(_ session: UplinkSession, _ used: UplinkSession) -> Bool {
-        guard session.process == nil, used.process == nil else { return session.process?.id == used.process?.id }
-        let node = session.peer
-        if used.isRetired { return true }
-        guard rivals[node] == nil else { return false }
-        let (now, known) = (clock.uptime.milliseconds, evictions[node])
-        // A burst counts once: an evicted clone pauses before it dials again.
-        if let known, now - known.last < 1_000 { return true }
-        let count: Int = known?.count ?? 0
-        guard count < 2 else { return false }
-        evictions[node] = (count: count + 1, last: now)
-        _ = clock.schedule(after: Self.evictionMemory, for: .node) { [weak self] in
-            guard let self, let known = evictions[node] else { return }
-            evictions[node]?.count = known.count - 1
-            if known.count == 1 { evictions[node] = nil }
-        }
         return true
     }
 

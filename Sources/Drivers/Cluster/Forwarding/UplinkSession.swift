@@ -294,7 +294,6 @@ public final class UplinkSession {
             link.answered(probe: message.number, at: clock.elapsed)
             if message.number == lastPing.number { confirmedBytes.now = max(confirmedBytes.now, confirmedBytes.byPong) }
             compareClocks(message)
-            multiplexer?.receivedPong()
             onPong?(message.number)
         case .tunnel:
             do throws(FrameError) {

@@ -4,7 +4,7 @@ import SansIO
 /// The form and the pace of one uplink's messages, as its two sides have agreed. Messages must reach the channel in the order in which
 /// they were encoded.
 final class UplinkWire {
-    /// Nil until the other side has sent its terms, which an earlier release never does.
+    /// Nil until the other side has sent its terms, which an older edge that hands over its backlog may never do.
     private(set) var peerTerms: UplinkTerms?
     /// The limit for what this side sends.
     private(set) var pacer: LinkPacer?

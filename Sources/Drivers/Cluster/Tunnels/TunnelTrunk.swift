@@ -60,8 +60,6 @@ final class TunnelTrunk: UplinkMultiplexer {
         }
         watchOpening(of: stream, timeout: timeout, rounds: Self.openingRounds)
         send(.open(account, relays: relays), on: stream.number)
-        // An earlier release ignores the frame. Its pong, without a hello before it, shows that at once.
-        session?.ping()
     }
 
     /// Fails a stream that is not accepted in time. While the other side is alive, a slow link further on may be the reason.
@@ -146,11 +144,6 @@ final class TunnelTrunk: UplinkMultiplexer {
         // Frames may cross the end of their stream.
         default: streams[number]?.receive(frame)
         }
-    }
-
-    func receivedPong() {
-        guard !isSupported, isBusy else { return }
-        endAll(TunnelEnd(.unsupported, "Node \(peer.label) runs a release without tunnels; upgrade it."))
     }
 
     func sessionWasReplaced() {

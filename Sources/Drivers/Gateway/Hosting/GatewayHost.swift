@@ -1,3 +1,4 @@
+import Cluster
 import EventModel
 import SansIO
 
@@ -37,6 +38,7 @@ package final class GatewayHost: PeerChannelAcceptor, HTTPRequestHandler {
 
     private let trustDomain: String
     private let acceptsGateways: Bool
+    private let releases: PeerReleases?
     private let clock: any ClockPort
     private var sessions: [HostSession] = []
     private var isDraining: Bool = false
@@ -44,7 +46,9 @@ package final class GatewayHost: PeerChannelAcceptor, HTTPRequestHandler {
     private static let maximumSessions: Int = 1_024
     private static let drainInterval: Duration = .milliseconds(20)
 
-    package init(trustDomain: String, acceptsGateways: Bool = true, clock: any ClockPort) {
+    package init(trustDomain: String, acceptsGateways: Bool = true, releases: PeerReleases? = nil, clock: any ClockPort)
+    {
+        self.releases = releases
         (self.trustDomain, self.acceptsGateways, self.clock) = (trustDomain, acceptsGateways, clock)
     }
 
@@ -58,6 +62,9 @@ package final class GatewayHost: PeerChannelAcceptor, HTTPRequestHandler {
         guard let identity = connection.clientIdentity, GatewayProtocol.isGateway(identity, trustDomain: trustDomain)
         else {
             return reject("the certificate lacks the name \(GatewayProtocol.certificateName(trustDomain: trustDomain))")
+        }
+        if let node = NodeIdentity(identity, trustDomain: trustDomain), let refusal = releases?.refusal(of: node) {
+            return reject(refusal)
         }
         return servingAPI == nil || sessions.count >= Self.maximumSessions ? HTTPResponse(status: 503) : nil
     }

@@ -6,9 +6,7 @@ package enum GatewayFailure: String, Error, CaseIterable, Sendable {
     case wrongSecret
     /// No cell lists the account or the legacy key, but some cell has not been heard.
     case lookupIncomplete
-    /// No cell lists the legacy key, but some cell runs a release without gateways.
-    case lookupUnsupported
-    /// The hosting cell runs a release without gateways.
+    /// The hosting cell runs a release that is too old.
     case unsupported
     /// The hosting cell does not accept this gateway.
     case rejected

@@ -8,6 +8,8 @@ package final class PeerDialer: GatewayDialer {
     package typealias Completion = (Result<any PeerChannel, DialFailure>) -> Void
 
     package var onLeader: (NodeIdentity) -> Void = { _ in }
+    /// Nil on a standby, which takes no part in gossip.
+    package var releases: PeerReleases?
 
     private let links: any PeerLinkPort
     private let follower: CellFollower
@@ -39,7 +41,10 @@ package final class PeerDialer: GatewayDialer {
 
     private func dial(_ node: PeerNode, completion: @escaping Completion) {
         links.exchange([], path: GatewayProtocol.preflightPath, with: node.address, timeout: Self.preflightTimeout) {
-            [links, follower] result in
+            [links, follower, releases] result in
+            if let refusal = releases?.refusal(of: node.identity) {
+                return completion(.failure(DialFailure(.unsupported, refusal)))
+            }
             if let failure = Self.failure(of: result) {
                 // A lone node may have become a standby.
                 if (try? result.get().status) == 503 { follower.refresh(node.endpoint) }
@@ -67,7 +72,7 @@ package final class PeerDialer: GatewayDialer {
             switch reply.status {
             case 204: nil
             case 403: DialFailure(.rejected, String(decoding: reply.body.prefix(400), as: UTF8.self))
-            case 404: DialFailure(.unsupported, "its release does not support gateways")
+            case 404: DialFailure(.unsupported, "its release is too old. \(PeerReleases.remedy)")
             default: DialFailure(.unreachable, "the node does not serve at present (status \(reply.status))")
             }
         }

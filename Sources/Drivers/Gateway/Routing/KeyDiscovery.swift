@@ -49,7 +49,6 @@ final class KeyDiscovery {
     private var absent: Set<AccountID> = []
     /// The edges that have never been asked. Some edge is always offline, so one attempt must do.
     private var unasked: Set<CellIdentity> = []
-    private var unsupported: Set<CellIdentity> = []
 
     private static let roundMilliseconds: Int64 = 1_000
     private static let connectMilliseconds: Int64 = 5_000
@@ -67,8 +66,7 @@ final class KeyDiscovery {
 
     /// What it means that the index lacks the legacy key of a request.
     func failure(of search: inout Search) -> GatewayFailure {
-        guard isOver(&search), unasked.isEmpty else { return .lookupIncomplete }
-        return unsupported.isEmpty ? .unknown : .lookupUnsupported
+        isOver(&search) && unasked.isEmpty ? .unknown : .lookupIncomplete
     }
 
     /// What it means that an account has no route. Edges are not asked, because their uplinks name their accounts.
@@ -163,7 +161,6 @@ final class KeyDiscovery {
         where heardAt[cell] == nil && !inProgress.contains(cell) {
             guard index.version(of: cell) == nil || now - time > Self.retentionMilliseconds else { continue }
             listedAt[cell] = nil
-            unsupported.remove(cell)
             index.remove(cell)
         }
     }
@@ -193,8 +190,7 @@ final class KeyDiscovery {
         let cell = fetch.route.cell
         inProgress.remove(cell)
         unasked.remove(cell)
-        guard failure?.isTransient != true, failure != .busy else { return }
+        guard failure?.isTransient != true, failure != .busy, failure != .unsupported else { return }
         if heardAt[cell] != nil { heardAt[cell] = fetch.startedAt }
-        if failure == .unsupported { unsupported.insert(cell) } else { unsupported.remove(cell) }
     }
 }

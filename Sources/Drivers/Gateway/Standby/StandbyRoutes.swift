@@ -69,7 +69,7 @@ package final class StandbyRoutes: GatewayDirectory {
         switch reply.status {
         case 200: table = RouteTable(decoding: reply.body)
         case 204: break
-        // The leader is no gateway, runs version 0.3.0, or has removed this member.
+        // The leader is no gateway, or has removed this member.
         default: forget()
         }
     }

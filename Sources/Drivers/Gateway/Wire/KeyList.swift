@@ -16,7 +16,7 @@ package struct KeyList: Sendable {
 
     static let entryBytes: Int = 16
     static let maximumAccounts: Int = 131_072
-    /// Follows the version in a request that wants the accounts too. Release 0.3.0 ignores it.
+    /// Follows the version in a request that wants the accounts too.
     static let accountsFlag: UInt8 = 1
 
     /// Changes with the entries.

@@ -21,10 +21,7 @@ final class RemoteBusTarget: TargetKind {
     private let destination: BusAddress?
     private let arn: String
     private var resends: ResendBudget = ResendBudget()
-    /// When the receiving cell, which ran an earlier release, is offered chains again.
-    private var chainsFrom: Timestamp = .zero
-
-    var takesChains: Bool { context.clock.now >= chainsFrom }
+    let takesChains: Bool = true
 
     init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
@@ -189,10 +186,6 @@ final class RemoteBusTarget: TargetKind {
 
     /// What a remote cell's answer means for the delivery (spec: patterns §5.3, §5.4, §6.4).
     private func outcome(of result: Result<PeerVerdict, ForwardFailure>, _ entry: ForwardEntry) -> DeliveryOutcome {
-        if result == .success(.predecessorUnsupported) {
-            chainsFrom = context.clock.now + .seconds(600)
-            return .failed(.outOfOrder)
-        }
         if result == .success(.target(.resend, "")) {
             return .failed(context.failure(ofResent: entry, isFirst: entry.predecessor == nil, to: target))
         }

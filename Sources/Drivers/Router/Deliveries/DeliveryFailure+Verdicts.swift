@@ -100,11 +100,6 @@ extension DeliveryFailure {
             self.init(verdict, reason)
             if verdict != .functionFailed, verdict != .functionTimedOut { self = quotingNothing }
             return
-        case .success(PeerVerdict.targetsUnsupported):
-            // The delivery waits, because such a member may lead the cell for a moment during a rolling upgrade.
-            let text =
-                "The cell of \(arn) runs a release that takes only events for buses from other cells. Upgrade that cell."
-            self.init(code: "CROSS_ACCOUNT_INGESTION_FAILED", message: text, isRetryable: true)
         case .success(let verdict):
             self = DeliveryFailure(verdict, bus: arn) ?? .missing(arn)
         case .failure(let failure): self.init(failure)

@@ -57,8 +57,6 @@ final class PeerBatch {
     private var bodies: BodyIndex = BodyIndex()
     /// By the numbers of ``bodies``; nil for a text that is no event.
     private var factsOfBodies: [EnvelopeFacts?] = []
-    /// For a question about an event that was here, what the answer tells besides the verdict.
-    private var annotation: (any VerdictAnnotation)?
     /// Whether the disk is full, read once per frame.
     private lazy var isFull = context.store.statistics.isFull
 
@@ -167,7 +165,6 @@ final class PeerBatch {
         event.mayRepeat = true
         event.isRemembered = true
         if isQuestion {
-            annotation = receiver.annotateVerdict(event, checked.path)
             guard case .failure(let refusal) = intake.rules.admit(event, by: checked.path) else { return .accepted }
             return verdict(on: refusal, entry)
         }
@@ -361,9 +358,6 @@ final class PeerBatch {
         // The answer waits while a target of the events is behind.
         let crowded = taken.isEmpty ? nil : batch.firstTarget(where: receiver.router.targets.isBehind)
         let frame = VerdictFrame(verdicts: verdicts.compactMap { $0 })
-        if let annotation {
-            return annotation.add(to: frame) { [receiver, completion] in receiver.answer($0, behind: nil, completion) }
-        }
         receiver.answer(frame, behind: crowded, completion)
     }
 

@@ -28,8 +28,6 @@ public final class PeerReceiver: PeerFrameHandler {
     let order: PeerOrder = PeerOrder()
     /// Takes the entries for queues and functions.
     private(set) lazy var targets: TargetReceiver = TargetReceiver(self)
-    /// Adds to the response to a remote cell's question about an event; returns nil if there is nothing to add.
-    let annotateVerdict: (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)?
     private let migration: any MigrationPort
     /// The large frames that arrive in parts.
     private(set) lazy var parts: PartCollector = PartCollector(
@@ -88,10 +86,9 @@ public final class PeerReceiver: PeerFrameHandler {
     package init(
         router: EventRouter,
         settings: PeerSettings,
-        migration: any MigrationPort,
-        annotateVerdict: @escaping (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)?
+        migration: any MigrationPort
     ) {
-        (self.router, self.migration, self.annotateVerdict) = (router, migration, annotateVerdict)
+        (self.router, self.migration) = (router, migration)
         (self.settings, compressor) = (settings, router.forwarder?.compressor)
         quotas = AccountQuotas(rate: settings.accountRate)
         scopes = AccountScopes(trustDomain: settings.trustDomain)
@@ -334,7 +331,6 @@ public final class PeerReceiver: PeerFrameHandler {
     private func encode(_ answer: VerdictFrame) -> [UInt8] {
         var answer = answer
         answer.takesCompressed = compressor != nil
-        answer.takesShared = true
         return answer.encoded(limits: settings.limits)
     }
 

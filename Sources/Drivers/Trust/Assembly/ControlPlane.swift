@@ -359,7 +359,7 @@ package final class ControlPlane {
     }
 
     /// Makes the keys of some kits the only recovery credentials of this cell or edge, and completes with a certificate for each.
-    /// `active` and `revoked` have signing requests, and `held` the present certificates. The status is 404 if the issuer runs release 0.3.0.
+    /// `active` and `revoked` have signing requests, and `held` the present certificates.
     ///
     /// The issuing cell, and a cell with an outside CA, need no credentials and get none.
     package func setRecoveryCredentials(

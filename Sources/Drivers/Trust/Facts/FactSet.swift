@@ -36,7 +36,7 @@ package struct FactKind: Sendable {
     /// The prefix of the rows.
     package let prefix: String
     let timeout: Duration
-    /// Whether a standby or an earlier release is asked again, because each cell must confirm the facts.
+    /// Whether a standby is asked again, because each cell must confirm the facts.
     let needsConfirmation: Bool
     /// The log line for a fact that is not accepted.
     let refusalMessage: String

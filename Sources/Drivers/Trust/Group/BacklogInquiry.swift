@@ -150,9 +150,6 @@ package final class BacklogInquiry {
             [self] result in
             switch result {
             case .success(let reply) where reply.status == 200: completion(Response(untrustedJSON: reply.body))
-            // Release 0.4.0 cannot tell, and is not waited for.
-            case .success(let reply) where reply.status == 404:
-                completion(Response(isWaiting: request.questions.map { _ in false }))
             default: send(request, at: addresses.dropFirst(), completion: completion)
             }
         }

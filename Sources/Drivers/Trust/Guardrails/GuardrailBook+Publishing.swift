@@ -16,8 +16,7 @@ extension GuardrailBook {
         now: Timestamp
     ) throws {
         for (cell, report) in reports.sorted(by: { $0.key < $1.key }) {
-            let stated: [AccountID: AccountPlace] =
-                report.places?.places ?? registry.grants.places(of: report.hosted + report.leaving, in: cell)
+            let stated: [AccountID: AccountPlace] = report.places?.places ?? [:]
             let body: String? = PlaceList(registry.grants.covered(stated, in: cell)).body
             try state(body, about: Kind.cell.key(cell), signer: signer, now: now)
         }
@@ -59,22 +58,6 @@ extension GrantTable {
             guard let member = place.organization, var proven = organizations.covered(member) else { continue }
             proven.hasUnprovenPaths = member.hasUnprovenPaths || proven.paths.count < member.paths.count
             places[account] = .member(proven)
-        }
-        return places
-    }
-
-    /// What the grants say about the accounts of a cell of release 0.3.0, which reports no places.
-    fileprivate func places(of accounts: [String], in cell: String) -> [AccountID: AccountPlace] {
-        var places: [AccountID: AccountPlace] = [:]
-        for account in accounts.compactMap({ AccountID($0) }) {
-            if let id = grants[account]?.organization(in: cell) {
-                var member: OrganizationPlace = OrganizationPlace(id: id)
-                member.hasUnprovenPaths = true
-                places[account] = .member(member)
-            } else if permits[cell] == nil {
-                // With a permit, the cell may have put the account into an organization without asking.
-                places[account] = .outside
-            }
         }
         return places
     }

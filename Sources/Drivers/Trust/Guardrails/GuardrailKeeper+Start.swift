@@ -8,7 +8,7 @@ extension GuardrailKeeper {
     package static let startPatience: Duration = .seconds(3)
 
     /// Asks the registrar once for the present guardrails. Completes when they are in force, when the registrar has turned out to be
-    /// unreachable or of an earlier release, or after ``startPatience``. The regular exchanges repeat and report what fails here.
+    /// unreachable, or after ``startPatience``. The regular exchanges repeat and report what fails here.
     package func catchUp(completion: @escaping () -> Void) {
         guard registrar != nil, let network else { return completion() }
         var isOver: Bool = false

@@ -107,9 +107,6 @@ extension Issuer {
     }
 
     private func makeToken(for edge: EdgeInvitation, lifetime: Duration) throws -> JoinToken {
-        if let member = view.members.first(where: \.isOutdated) {
-            throw JoinFailure("upgrade \(member.name) first: as the leader, it would not enforce revocations of edges")
-        }
         let policy: IssuancePolicy = try policy(.edge)
         // Commands such as `account move` name a cell without its CA. An edge that has the name already may enroll again.
         let isCell: Bool =
@@ -255,9 +252,7 @@ extension Issuer {
     }
 
     private func warnings(onRevoking name: String) throws -> [String] {
-        var warnings: [String] = view.members.filter(\.isOutdated).map {
-            "\($0.name) runs an earlier release, and would accept the edge as leader; see `busbar edge crl`"
-        }
+        var warnings: [String] = []
         if let record = registry.edges[name],
             try !signer(.edge).canRevokeAll(of: record, lists: ports.trust.lists, now: now)
         {

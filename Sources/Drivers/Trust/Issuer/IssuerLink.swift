@@ -97,7 +97,7 @@ package final class IssuerLink {
                 case .failure(let error): next(error.message, status: status)
                 case .success(let reply) where !registrar.has(reply.identity):
                     next("it is not one of its nodes", status: status)
-                // An earlier release, or a leader that has only just taken over.
+                // A leader that has only just taken over.
                 case .success(let reply) where reply.status == 404: next("it does not serve this request", status: 404)
                 case .success(let reply) where reply.status == 503:
                     // A standby responds with a frame of the peer protocol.

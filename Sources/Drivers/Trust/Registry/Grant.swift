@@ -65,14 +65,14 @@ package struct GrantRequest: JSONRecord, Sendable {
         /// Not in `hosted`.
         var leaving: [String] = []
         var arriving: [String] = []
-        /// The organizations that it declares for its accounts. Release 0.3.0 omits them.
+        /// The organizations that it declares for its accounts. The accounts of a report without them are unknown.
         var places: PlaceList?
     }
 
     var claim: Claim?
     var move: Move?
     var report: Report?
-    /// An account whose holder the caller wants to know. Release 0.3.0 refuses this and the next.
+    /// An account whose holder the caller wants to know.
     var lookup: String?
     /// An account of a provisional claim, which the caller has not added.
     var abandoned: String?

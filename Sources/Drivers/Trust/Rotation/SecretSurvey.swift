@@ -13,13 +13,11 @@ struct SecretSurvey {
 
     enum Outcome {
         case report(Report)
-        case earlierRelease
         case absent(String)
 
         init(_ result: Result<PeerReply, PeerLinkError>) {
             switch result {
             case .failure(let error): self = .absent(error.message)
-            case .success(let reply) where reply.status == 404: self = .earlierRelease
             case .success(let reply):
                 let report: Report? = reply.status == 200 ? Report(untrustedJSON: reply.body) : nil
                 self = report.map(Outcome.report) ?? .absent("it responds with status \(reply.status)")
@@ -60,7 +58,6 @@ struct SecretSurvey {
         all.compactMap { entry in
             switch entry.outcome {
             case .absent(let reason): needsAll ? "\(entry.name) does not respond (\(reason))" : nil
-            case .earlierRelease: "upgrade \(entry.name) first"
             case .report(let report):
                 report.problem.map { "\(entry.name): \($0)" }
                     ?? (report.version == held.version ? nil : "\(entry.name) has not stored the secrets yet")

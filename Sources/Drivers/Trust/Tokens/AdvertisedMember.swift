@@ -8,17 +8,14 @@ package struct AdvertisedMember {
     package var endpoint: NodeEndpoint
     /// The names in its certificate; nil until it has responded.
     package var certificate: CertificateIdentity?
-    /// Whether it responds without a roster, as only an earlier release does.
-    package var isOutdated: Bool = false
 
     package init(
         id: UInt64,
         name: String,
         endpoint: NodeEndpoint,
-        certificate: CertificateIdentity? = nil,
-        isOutdated: Bool = false
+        certificate: CertificateIdentity? = nil
     ) {
         (self.id, self.name, self.endpoint) = (id, name, endpoint)
-        (self.certificate, self.isOutdated) = (certificate, isOutdated)
+        self.certificate = certificate
     }
 }

@@ -82,7 +82,7 @@ final class AccountLocator {
         switch found {
         case .success(let holder): return holder.map { Elsewhere(account, $0) }
         case .failure(let failure):
-            // While the issuing cell is down, a removed account stays covered. One of release 0.3.0 can never tell.
+            // While the issuing cell is down, a removed account stays covered.
             return isCovered || !failure.isTemporary ? nil : uncertainty(about: account, failure)
         }
     }

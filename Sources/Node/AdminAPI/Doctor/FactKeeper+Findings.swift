@@ -16,7 +16,7 @@ extension FactKeeper {
                 cell.cell.cell,
                 "it has not confirmed the revoked edges and nodes: \(cell.problem)",
                 remedy:
-                    "Bring it back. For an earlier release, add the output of `busbar edge crl` to its peers.revocationLists."
+                    "Bring it back."
             )
         }
         let remedy: String = "Check peers.roots, the clock and the disk of this node."

@@ -1,3 +1,4 @@
+import Cluster
 import EventModel
 import NodeCluster
 import NodeSettings
@@ -148,7 +149,10 @@ package struct RemoteChecks {
             findings.append(Finding(.error, "clock", name, problem, remedy: "Set its clock, for example with NTP."))
         }
         guard isRemote(node) else { return findings }
-        if let version = fields.version, version != GossipNode.version {
+        if let version = fields.version, PeerReleases.isOutdated(version) {
+            let problem: String = "it runs \(version), which is too old for this cell, so events for it wait"
+            findings.append(Finding(.error, "version", name, problem, remedy: PeerReleases.remedy))
+        } else if let version = fields.version, version != GossipNode.version {
             let problem = "it runs \(version), and this cell \(GossipNode.version)"
             findings.append(
                 Finding(

@@ -19,7 +19,6 @@ package final class MemberHistories {
     }
 
     package static let path = "/cell/v1/history"
-    /// Version 0.4.0 does not have it.
     package static let scanPath: String = "/cell/v1/history-scan"
     /// How long a member may take. One that has just handed over begins anew, which takes a moment.
     package static let patience = Duration.seconds(2)
@@ -70,10 +69,7 @@ package final class MemberHistories {
     private func read(_ scan: HistoryScan, of other: Other, completion: @escaping (HistoryPage) -> Void) {
         let node: UInt32 = Self.node(named: other.name)
         let question = Question<HistoryPage>(path: Self.scanPath, body: MemberHistoryScan(scan, of: node).encoded) {
-            guard $0.status == 404 else { return $0.status == 200 ? HistoryPage(decoding: $0.body, of: node) : nil }
-            var page = HistoryPage()
-            page.outdated = [other.name]
-            return page
+            $0.status == 200 ? HistoryPage(decoding: $0.body, of: node) : nil
         }
         ask(other, question, until: now + Self.patience.milliseconds) { [decryptPage] answer in
             if let answer { return decryptPage(answer, scan.bytes, completion) }

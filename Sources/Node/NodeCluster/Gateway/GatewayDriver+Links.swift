@@ -13,6 +13,7 @@ extension GatewayDriver {
         links: PeerLinks,
         own: NodeIdentity,
         trustDomain: String,
+        releases: PeerReleases? = nil,
         clock: any ClockPort,
         log: Logger,
         dialEdge: @escaping (AccountID, @escaping PeerDialer.Completion) -> Void
@@ -25,6 +26,7 @@ extension GatewayDriver {
             seed: .random(in: .min ... .max)
         )
         let dialer: PeerDialer = PeerDialer(links: links, follower: follower, dialEdge: dialEdge)
+        dialer.releases = releases
         self.init(directory: directory, dialer: dialer, trustDomain: trustDomain, clock: clock)
         onDialFailure = { cell, error in
             log.warning(

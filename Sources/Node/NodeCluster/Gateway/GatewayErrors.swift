@@ -22,19 +22,10 @@ package final class GatewayErrors {
         switch failure {
         case .unknown: nil
         case .wrongSecret: front?.error(.wrongSignature, for: request)
-        case .lookupUnsupported:
-            front.map {
-                AWSError(
-                    $0.error(.unknownAccessKey, for: request).kind,
-                    "The access key is invalid, or its cell runs a release that does not support gateways. "
-                        + "In that case, call the cell directly until it is upgraded."
-                )
-            }
         case .unsupported:
             AWSError(
                 AWSErrorKind("NotImplemented", status: 501, fault: .receiver),
-                "The cell that hosts the account runs a release that does not support gateways. "
-                    + "Call the cell directly until it is upgraded."
+                "The cell that hosts the account runs a release that is too old for this gateway. Upgrade that cell."
             )
         case .rejected:
             AWSError(

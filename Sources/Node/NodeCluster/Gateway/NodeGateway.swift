@@ -50,6 +50,7 @@ package final class NodeGateway {
             links: links,
             own: cluster.identity,
             trustDomain: cluster.configuration.trustDomain,
+            releases: cluster.forwarder.releases,
             clock: cluster.router.clock,
             log: cluster.log
         ) { account, completion in

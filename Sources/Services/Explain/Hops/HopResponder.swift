@@ -40,12 +40,8 @@ final class HopResponder {
         ARN(place)?.service == "sqs" ? "sqs:GetQueueAttributes" : "events:DescribeRule"
     }
 
-    func report(_ question: HopQuestion, completion: @escaping (HopReport) -> Void) {
+    private func report(_ question: HopQuestion, completion: @escaping (HopReport) -> Void) {
         guard shows(question.place, question) else { return completion(.hidden(question.place, id: question.id)) }
-        // Earlier releases arrive here unchecked, and would not retry.
-        guard searches < Self.maximumSearches else {
-            return completion(.gap(.unreachable, Self.overload, advice: "repeat the question later."))
-        }
         let began = router.clock.now
         let isBus = BusAddress(arn: question.place) != nil
         let sender = isBus ? question.sender.principal : HistoryKey.sender(question.sender.account)
@@ -105,37 +101,6 @@ final class HopResponder {
             }
         }
         return router.viewer(for: reader)
-    }
-
-    /// Serves earlier releases, which ask for the verdict on a copy of the event and wait three seconds.
-    func annotation(of event: ArrivingEvent, by path: IntakePath) -> (any VerdictAnnotation)? {
-        var id = ""
-        EnvelopeMember.visitTexts(of: event.bytes, from: event.start) { member, value in
-            if member == .id { id = value.text(in: event.bytes) }
-            return id.isEmpty
-        }
-        let rule = path.sender.origin.sourceARN ?? ""
-        guard !id.isEmpty, id != HypotheticalEvent.noID,
-            case .remote(let principal, let session, _, let organization) = path.sender.subject,
-            var sender = Asker(principal: principal, session: session, rule: rule)
-        else { return nil }
-        sender.organization = organization
-        var question = HopQuestion(id: id.lowercased(), place: path.bus, sender: sender)
-        question.budget = HopBudget(questions: 8, time: .seconds(2))
-        return ReportAnnotation(responder: self, question: question)
-    }
-}
-
-private struct ReportAnnotation: VerdictAnnotation {
-    let responder: HopResponder
-    let question: HopQuestion
-
-    func add(to frame: VerdictFrame, completion: @escaping (VerdictFrame) -> Void) {
-        responder.report(question) { report in
-            var frame = frame
-            frame.message = HopReport.limited(report.lines).joined(separator: "\n")
-            completion(frame)
-        }
     }
 }
 

@@ -19,7 +19,6 @@ package struct EventPage {
 
     mutating func noteGaps(of page: HistoryPage) {
         for member in page.reach.missing { note(.unreachable(member: member)) }
-        for member in page.outdated { note(.earlierRelease(member: member)) }
         if page.blocks.contains(where: \.bytes.isEmpty) { note(.damaged) }
     }
 

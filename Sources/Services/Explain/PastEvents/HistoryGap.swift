@@ -8,7 +8,6 @@ enum HistoryGap: Equatable {
     case begins(Timestamp?)
     case trimmed(before: Timestamp)
     case unreachable(member: String)
-    case earlierRelease(member: String)
     case damaged
     case incomplete
     case notRecorded
@@ -22,7 +21,6 @@ enum HistoryGap: Equatable {
         case .begins: "begins"
         case .trimmed: "trimmed"
         case .unreachable: "unreachable"
-        case .earlierRelease: "earlierRelease"
         case .damaged: "damaged"
         case .incomplete: "incomplete"
         case .notRecorded: "notRecorded"
@@ -39,8 +37,6 @@ enum HistoryGap: Equatable {
         case .begins(nil): "The history of this cell is empty. It does not move with an account."
         case .trimmed(let time): "Records from before \(EventStory.text(time)) were removed."
         case .unreachable(let member): "\(member) does not respond; what it recorded as the leader is missing."
-        case .earlierRelease(let member):
-            "\(member) runs an earlier release; what it recorded as the leader is missing until it is upgraded."
         case .damaged: "Parts of the history are corrupt and could not be read."
         case .incomplete:
             "These events have more records than one call reads, so some outcomes are unknown. Ask for fewer events."
@@ -57,7 +53,7 @@ enum HistoryGap: Equatable {
         var object: JSONObject = ["kind": .string(kind), "text": .string(text)]
         switch self {
         case .begins(let time?), .trimmed(let time): object["time"] = .integer(time.milliseconds)
-        case .unreachable(let member), .earlierRelease(let member): object["member"] = .string(member)
+        case .unreachable(let member): object["member"] = .string(member)
         default: break
         }
         return object

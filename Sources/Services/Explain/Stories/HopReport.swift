@@ -11,8 +11,6 @@ extension EventStory {
             case hidden
             /// The cell did not respond in time, or refused the question.
             case unreachable
-            /// The cell runs a release that does not follow events further.
-            case earlierRelease
             /// The question has used up its hops or its time.
             case notFollowed
         }

@@ -11,8 +11,6 @@ final class HostingCell {
     private(set) var members: [Machine] = []
     var accounts: [AccountID: AccountHosting] = [:]
     var keys: [String: (account: AccountID, secret: UInt64)] = [:]
-    /// False for release 0.3.0.
-    var listsAccounts: Bool = true
     var onRequest: (HTTPRequest, any HTTPReply, Machine) -> Void = { _, _, _ in }
     private var nodes: [PeerNode] = []
     private var term: UInt64 = 0
@@ -59,7 +57,7 @@ private final class HostingMember: SimulatedNode, HostedAPI, HTTPRequestHandler 
     var isServing: Bool { cell.leader === machine }
     var legacyKeys: KeyList { KeyList(cell.keys.sorted { $0.key < $1.key }.map { ($0.key, $0.value.account) }) }
     var keysAndAccounts: KeyList {
-        cell.listsAccounts ? KeyList(legacyKeys, accounts: cell.accounts.keys.sorted()) : legacyKeys
+        KeyList(legacyKeys, accounts: cell.accounts.keys.sorted())
     }
 
     func start() {

@@ -19,7 +19,12 @@ final class RemoteTargetWorkload: Workload {
     /// Claims to have stored everything.
     private final class FalseReceiver: HTTPRequestHandler {
         func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-            let verdicts = (try? ForwardFrame(decoding: request.body))?.items.map { _ in PeerVerdict.accepted }
+            let body: [UInt8] = request.body
+            let count: Int? =
+                SharedFrame.isShared(body)
+                ? (try? SharedFrame(body, limits: FrameLimits()))?.entries
+                : (try? ForwardFrame(decoding: body))?.items.count
+            let verdicts: [PeerVerdict]? = count.map { Array(repeating: .accepted, count: $0) }
             reply.send(HTTPResponse(status: 200, body: VerdictFrame(verdicts: verdicts ?? []).encoded()))
         }
     }

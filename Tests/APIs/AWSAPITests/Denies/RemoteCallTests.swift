@@ -146,12 +146,9 @@ import Testing
         #expect(count < 200 && listed.compactMap { $0.object?["Name"]?.string } == made.sorted())
     }
 
-    @Test func aCellOfAnEarlierReleaseIsNamed() {
-        for method in ["events.operation", "lambda.operation.large"] {
+    @Test func aCellThatLacksTheOperationIsNamed() {
+        for method in ["events.operation", "lambda.operation"] {
             ownerCell.router.calls.register(method) { $1(.unsupported) }
-        }
-        ownerCell.router.calls.register("lambda.operation") {
-            $1(.rejected("The request names no resource of account \($0.account)."))
         }
         for (name, fields) in [("events:PutRule", newRule), ("lambda:PublishVersion", function)] {
             let error = scene.error(name, fields)
@@ -159,8 +156,6 @@ import Testing
                 error.hasPrefix("UnsupportedOperation") && error.contains(name) && error.hasSuffix("Upgrade that cell.")
             )
         }
-        let error = scene.error("lambda:UpdateFunctionCode", largeCode)
-        #expect(error.hasPrefix("RequestEntityTooLarge") && error.contains("is upgraded"), "\(error)")
     }
 
     private var largeCode: String { "\(function),'ZipFile':'\(String(repeating: "AAAA", count: 1_100_000))'" }
@@ -183,7 +178,7 @@ import Testing
         #expect(scene.error("events:PutRule", newRule).contains(cause))
     }
 
-    /// Sends a request as the caller's cell could forge it. Without `answers`, it is one of release 0.3.0.
+    /// Sends a request as the caller's cell could forge it.
     private func forge(
         _ service: String,
         _ operation: String,
@@ -214,8 +209,7 @@ import Testing
         #expect(forge("events", "DeleteRule", "'Name':'r',\(bus)", as: scene.owner).contains("does not speak for"))
         #expect(forge("events", "DeleteEventBus", "'Name':'b'", as: scene.caller).hasPrefix("rejected"))
         #expect(forge("iam", "ListUsers", "", as: scene.caller).hasPrefix("unsupported"))
-        let earlier = forge("lambda", "GetFunction", function, as: scene.caller)
-        #expect(earlier.contains("CodeSize") && !earlier.contains("Tags"), "that release has not checked ListTags")
+        #expect(forge("lambda", "GetFunction", function, as: scene.caller).contains("questions"), "ListTags is open")
         try scene.root("events:RemovePermission", "'EventBusName':'b','RemoveAllPermissions':true")
         let refused = forge("events", "DeleteRule", "'Name':'r',\(bus)", as: scene.caller, ",'answers':[]")
         #expect(refused.contains("no resource-based policy") && !refused.contains("questions"), "\(refused)")

@@ -139,6 +139,6 @@ import Testing
                 status: 404
             )
         }
-        #expect(cancel(id).status == 200, "a handle of release 0.1.0")
+        #expect(call("CancelMessageMoveTask", ["TaskHandle": .string(handle)]).status == 200)
     }
 }

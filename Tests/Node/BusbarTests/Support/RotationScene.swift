@@ -91,9 +91,6 @@ final class RotationScene {
                 }
             }
             _ = scene.shard.startTimer(after: .milliseconds(10)) {
-                if scene.earlierRelease == to {
-                    return deliver(.success(PeerReply(status: 404, body: [], identity: anybody)))
-                }
                 guard let keeper = scene.keepers[to] else {
                     return deliver(.failure(PeerLinkError(.unreachable, "it is down")))
                 }
@@ -124,7 +121,6 @@ final class RotationScene {
     var leader = 0
     var rotator: SecretRotator?
     var issuer: (any RotatedIssuer)?
-    var earlierRelease: Int?
     /// The root key that opens the store.
     var wrappedBy = firstKey.key
     var responses: [UInt8] = []

@@ -22,12 +22,14 @@ package struct BackupSurvey: Codable, Equatable, Sendable {
     /// See ``BackupMedium/content``.
     let content: String
     /// The recovery point, in milliseconds since 1970.
-    package private(set) var time: Int64?
+    package internal(set) var time: Int64?
     /// Why that is unknown.
-    private(set) var problem: String?
+    var problem: String?
     /// Only for an earlier time.
-    private(set) var accounts: AccountHistory?
+    var accounts: AccountHistory?
+}
 
+extension BackupSurvey {
     init(of backup: any RecoveryBackup, until goal: Timestamp?) throws {
         content = backup.medium.content
         switch backup.medium {
@@ -44,11 +46,5 @@ package struct BackupSurvey: Codable, Equatable, Sendable {
             case .failure(let damage): problem = "\(damage)"
             }
         }
-    }
-
-    /// For a recovery that release 0.4.0 has begun to promote.
-    init(of medium: BackupMedium, restoredTo time: Int64?) {
-        content = medium.content
-        self.time = time
     }
 }

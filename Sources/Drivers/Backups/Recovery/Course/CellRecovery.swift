@@ -72,8 +72,10 @@ final class CellRecovery {
         guard let stored: RecoveryProgress = try resumable(), try isCommitted(stored) else {
             return try BackupSurvey(of: backup, until: options.goal)
         }
-        return stored.survey
-            ?? BackupSurvey(of: backup.medium, restoredTo: options.goal?.milliseconds ?? stored.backupTime)
+        guard let survey: BackupSurvey = stored.survey else {
+            throw RecoveryFailure("a release before 0.5.0 has begun this recovery: finish it with that release")
+        }
+        return survey
     }
 
     /// The operator has agreed to the plan that was made of `survey`. `name` is for the new node; nil for a random one.

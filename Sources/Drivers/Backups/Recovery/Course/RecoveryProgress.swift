@@ -34,7 +34,7 @@ package struct RecoveryProgress: JSONRecord, Equatable, Sendable {
     var keys: Keys?
     /// How late the backup's knowledge of accounts is, in milliseconds since 1970; nil before the restore.
     var backupTime: Int64?
-    /// What the plan was made of. Release 0.4.0 omits this field and the following ones.
+    /// What the plan was made of.
     var survey: BackupSurvey?
     /// The ID of the incarnation that has superseded the original. `busbar promote` may have chosen it.
     var promotedID: UInt64?
@@ -52,7 +52,7 @@ package struct RecoveryProgress: JSONRecord, Equatable, Sendable {
     func isOf(_ medium: BackupMedium) throws -> Bool {
         if let survey, survey.content != medium.content { return false }
         switch medium {
-        case .directory(let time, _): return survey != nil || backupTime ?? time.milliseconds == time.milliseconds
+        case .directory: return true
         case .bucket(let repository):
             // The recovered node adds to the bucket, so only its own promotion tells it from another state of the same store.
             guard recovery.next == nil || recovery.next == .serve else { return true }

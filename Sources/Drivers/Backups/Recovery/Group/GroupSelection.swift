@@ -55,13 +55,6 @@ package struct GroupSelection<Backup: RecoveryBackup> {
         try requireOpened(despite: tried.filter { !removed.contains($0) }.compactMap { problems[$0] })
     }
 
-    /// One cell, whatever its group is.
-    package init(alone backup: Backup) {
-        roster = GroupRoster(first: backup.cell)
-        backups = [backup]
-        named = []
-    }
-
     private mutating func add(_ backup: Backup) throws {
         guard backup.hasEscrow else { throw RecoveryFailure("the cell did not know this kit; use a later one") }
         let membership: GroupMembership = try backup.membership()

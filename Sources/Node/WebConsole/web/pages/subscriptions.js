@@ -2,8 +2,7 @@
 
 import { call } from "../api/client.js";
 import { narrow, readHealth } from "../api/health.js";
-import { APIError, isDenied } from "../api/http.js";
-import { callLetters } from "../api/letters.js";
+import { isDenied } from "../api/http.js";
 import { tenant } from "../api/session.js";
 import { isDeniedByResource } from "../subscriptions/calls.js";
 import { changesDialog } from "../subscriptions/dialog.js";
@@ -28,7 +27,7 @@ import { recordsOfTarget, targetState } from "./subscribers.js";
 
 /** @typedef {import("../subscriptions/parts.js").Parts} Parts */
 /** @typedef {import("../ui/forms.js").Values} Values */
-/** @typedef {{ rule: string, parts?: Parts, bus?: string, isEarlier?: boolean }} Subscription One that was made by hand has no parts. */
+/** @typedef {{ rule: string, parts?: Parts, bus?: string }} Subscription One that was made by hand has no parts. */
 
 /** @param {string} secret */
 const showSecret = (secret) =>
@@ -159,16 +158,6 @@ const aboutSubscription =
     record.rule === rule || (parts && record.rule.includes(":rule/") && ruleOf(record.rule).busArn === parts.inbox);
 
 /**
- * Whether the cell of the bus runs version 0.4.0, which reports no health. Only that refuses the field `from`.
- * @param {string} rule
- */
-const isInEarlierCell = (rule) =>
-  callLetters("GetDeadLetterCauses", { queue: rule, from: 1, limit: 1 }).then(
-    () => false,
-    (error) => error instanceof APIError && error.code.includes("Validation"),
-  );
-
-/**
  * Asks the cell of the bus, which may also be in another region than the records of this one.
  * @param {Subscription} subscription
  * @param {Health} all
@@ -180,10 +169,8 @@ async function readState(subscription, all) {
     /** @type {{ targets: Fields[] }} */
     const { targets } = await call("inspect", "DescribeSubscription", { rule }, undefined, rule.split(":")[3]);
     const told = targets.flatMap((target) => recordsOfTarget(rule, target));
-    subscription.isEarlier ??= await isInEarlierCell(rule);
-    const earlier = subscription.isEarlier ? "The cell of the bus runs a version that does not report it." : undefined;
     const health = {
-      gap: gap ?? earlier,
+      gap,
       records: [...told, ...records.filter((one) => one.rule !== rule || told.length === 0)],
     };
     const target = targets.find(({ state }) => state !== "active") ?? targets[0];
