@@ -87,8 +87,7 @@ public struct MetricDirectory: Sendable {
     }
 }
 
-/// Earlier releases cannot read a directory with an unknown kind. So newer kinds are stored as queues with the name `KIND/NAME`,
-/// which no queue has.
+/// The kinds after `scheduleGroup` are stored as queues with the name `KIND/NAME`, which no queue has.
 extension MetricSubject {
     fileprivate var stored: MetricSubject {
         guard kind.rawValue > Kind.scheduleGroup.rawValue else { return self }

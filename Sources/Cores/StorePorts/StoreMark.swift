@@ -46,6 +46,10 @@ public struct StoreMark: Equatable, Sendable {
         return bytes
     }
 
+    /// What is said of a member that does not read ``oldestMemberFormat``, in words that follow its name.
+    public static let outdatedMember: String =
+        "runs a version before 0.5.0: upgrade the cell to 0.5.0 first, or stop all its members and upgrade them together"
+
     /// Why a program cannot take part in a cell whose log uses a format; nil if it can.
     public static func obstacle(to format: UInt8, reading newest: UInt8 = StoreMark.newestFormat) -> String? {
         guard format > newest else { return nil }

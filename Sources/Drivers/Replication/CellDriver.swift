@@ -123,6 +123,7 @@ package final class CellDriver {
 
     private func receive(_ message: [UInt8], from member: UInt64) {
         if let report = MemberReport(message) { return fitness.receive(report, from: member) }
+        guard !fitness.outdated.contains(member) else { return }
         replica?.receive(message, from: member)
         updateLease()
     }

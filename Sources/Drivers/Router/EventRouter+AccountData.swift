@@ -39,7 +39,7 @@ extension EventRouter {
             keyRing.service, CatalogData(context, targets), MetricData(metrics), queueData,
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             context.movedRetentions, context.formerTargets,
-            DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
+            DeliveryData(context, targets), targets.keyPauses.table, callMemory,
             KeptLetterData(keptLetters, queueData, context), context.deletedBuses.table,
             context.roleBindings.table,
         ]

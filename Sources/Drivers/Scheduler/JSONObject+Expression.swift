@@ -3,8 +3,7 @@ import EventModel
 extension JSONObject {
     /// A schedule expression in a stored record.
     ///
-    /// Release 0.1.0 reads the names in `cron` only in upper case, and may take over a cell or an account. So they are stored in
-    /// upper case, and a different spelling goes into a second field, which that release skips.
+    /// The names in `cron` are stored in upper case, and a different spelling goes into a second field.
     package subscript(expression key: String) -> String? {
         get { (self[key + "AsGiven"] ?? self[key])?.string }
         set {

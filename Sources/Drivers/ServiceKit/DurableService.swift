@@ -39,6 +39,8 @@ package protocol DurableService: AnyObject {
     func obstacle(toMoving account: AccountID) -> String?
     /// Adds what the receiving cell must support. By default that is this service, unless the inventory is empty.
     func addRequirements(of account: AccountID, to offer: inout MoveOffer)
+    /// The highest ``ConfigurationChange/minimumFormat`` of the account's data. It moves only to a cell that stores such rows.
+    func minimumFormat(of account: AccountID) -> UInt8
     /// The free disk space that the service needs for an offered account, beyond the size of its data.
     func reservedBytes(for offer: MoveOffer) -> UInt64
     /// The steps that read one stage of a paused, idle account.
@@ -69,6 +71,7 @@ extension DurableService {
     package func accountChanged(_ account: AccountID) {}
     package func quiesce(_ account: AccountID) -> () -> AccountActivity { { .idle } }
     package func obstacle(toMoving account: AccountID) -> String? { nil }
+    package func minimumFormat(of account: AccountID) -> UInt8 { 0 }
     package func reservedBytes(for offer: MoveOffer) -> UInt64 { 0 }
     package func owns(_ piece: MovePiece) -> Bool { false }
 

@@ -62,6 +62,10 @@ extension ResourceTable: DurableService {
         if transfer == .servicePieces, index[account] != nil { offer.services[name] = format }
     }
 
+    package func minimumFormat(of account: AccountID) -> UInt8 {
+        keys(of: account).lazy.compactMap { self[$0]?.minimumLogFormat }.max() ?? 0
+    }
+
     package func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .resources else { return [] }
         return ExportStep.batches(of: keys(of: move.account)) { [self] keys in

@@ -14,7 +14,7 @@ extension ClusterNode {
     func startFollowing() {
         follower.onChange = { [weak self] in self?.cellChanged($0, from: $1) }
         forwarder.mayBeAway = { [weak self] in self?.mayBeAway($0) ?? true }
-        follower.use(seeds: seeds, remembering: remembered + cache.take(isReplaced: !remembered.isEmpty))
+        follower.use(seeds: seeds, remembering: remembered)
         remembered = []
     }
 

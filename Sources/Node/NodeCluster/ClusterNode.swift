@@ -39,7 +39,6 @@ package final class ClusterNode {
         releases: forwarder.releases,
         clock: router.clock
     )
-    let cache: RemoteCellCache
     /// What the address book knew at the start.
     var remembered: [RemoteCell] = []
     package var onNeighbours: () -> Void = {}
@@ -91,7 +90,6 @@ package final class ClusterNode {
         _ ports: ClusterPorts,
         router: EventRouter,
         peers: NodePeers,
-        cache: RemoteCellCache,
         clock: any ClockPort,
         log: Logger
     ) throws {
@@ -102,7 +100,7 @@ package final class ClusterNode {
         (self.peers, self.tunnels, self.economies) = (peers, tunnels, economies)
         (links, rosterLinks) = (ports.peerLinks, ports.followerLinks)
         (cells, dialledAccounts, learned) = (ports.configured, ports.dialled, ports.learned)
-        (self.router, self.cache, self.clock, self.log) = (router, cache, clock, log)
+        (self.router, self.clock, self.log) = (router, clock, log)
         (configuredUplink, configuredSeeds) = (ports.configuration.uplink, ports.configuration.uplink?.seeds ?? [])
         namedCells = ports.configuration.cells
         peers.onUplink = { [log] change in

@@ -222,14 +222,10 @@ final class AccountDeparture {
                     return moves.cover(account, in: cell) { [self] _ in hear(MoveAnswer(.refused, text), to: sent) }
                 }
                 guard let answer = try? MoveAnswer(decoding: reply.body) else {
-                    guard sent == .offer else { return lose(sent, "cell \(cell) responds with status \(reply.status)") }
-                    let text = "cell \(cell) runs an earlier release, which cannot take accounts. Upgrade it first"
-                    return hear(MoveAnswer(.refused, text), to: sent)
+                    let text = "cell \(cell) responds with status \(reply.status)"
+                    return sent == .offer ? hear(MoveAnswer(.refused, text), to: sent) : lose(sent, text)
                 }
-                if answer.status == .refused || answer.version < frame.version, leaveOut(request) {
-                    return hear(MoveAnswer(.done), to: sent)
-                }
-                if answer.version < frame.version { hearUnread(frame, to: sent) } else { hear(answer, to: sent) }
+                hear(answer.status == .refused && leaveOut(request) ? MoveAnswer(.done) : answer, to: sent)
             }
         }
     }
@@ -287,23 +283,6 @@ final class AccountDeparture {
         source.leaveOut(service: name, rows: rows.count)
         pieces -= 1
         return true
-    }
-
-    /// Hears that the other cell runs an earlier release and cannot read a request. The account moves without what needs
-    /// version 4.
-    private func hearUnread(_ frame: MoveFrame, to sent: MoveDeparture.Sent) {
-        if frame.version == 4 { source?.leaveOutFourthVersion() }
-        switch frame.request {
-        case .piece(_, .remembered):
-            // The next piece gets the number.
-            pieces -= 1
-            hear(MoveAnswer(.done), to: sent)
-        case .piece(let number, .messages(let queue, let messages)) where frame.version == 4:
-            send(sent, .piece(number, .messages(queue: queue, messages.forThirdVersion)))
-        default:
-            let text = "cell \(cell) runs an earlier release, which cannot take \(frame.requirement). Upgrade it first"
-            hear(MoveAnswer(.refused, text), to: sent)
-        }
     }
 
     private func hear(_ answer: MoveAnswer, to sent: MoveDeparture.Sent) {

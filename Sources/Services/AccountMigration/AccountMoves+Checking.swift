@@ -10,8 +10,7 @@ import StorePorts
 
 /// Asks a cell whether it suits an account.
 ///
-/// The question is JSON at ``PeerPath/move``: `account`, the `needs` by requirement, and in a dry run the encoded `offer`. Earlier
-/// releases refuse it as a malformed ``MoveFrame``, and change nothing.
+/// The question is JSON at ``PeerPath/move``: `account`, the `needs` by requirement, and in a dry run the encoded `offer`.
 extension AccountMoves {
     /// Finds what would prevent a move. It changes nothing in either cell.
     package func check(_ account: AccountID, to cell: String, completion: @escaping (MoveFindings) -> Void) {
@@ -31,6 +30,8 @@ extension AccountMoves {
             bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes + usage.keptBytes))
         )
         for service in router.durableServices.all { service.addRequirements(of: account, to: &offer) }
+        let format: UInt8 = router.durableServices.all.map { $0.minimumFormat(of: account) }.max() ?? 0
+        if format > StoreMark.oldestMemberFormat { offer.services[Self.formatEntry] = format }
         return offer
     }
 
@@ -143,11 +144,7 @@ extension AccountMoves {
                         MoveFindings(obstacles: texts("obstacles"), gaps: texts("gaps"), warnings: texts("warnings"))
                     )
                 }
-                guard reply.status == 404 || (try? MoveAnswer(decoding: reply.body)) != nil else {
-                    return refuse("cell \(cell) responds with status \(reply.status)")
-                }
-                let text = "cell \(cell) runs an earlier release, so its settings could not be checked"
-                completion(MoveFindings(warnings: [text]))
+                refuse("cell \(cell) responds with status \(reply.status)")
             }
         }
     }
@@ -203,7 +200,8 @@ extension AccountMoves {
                     + "Delete it there with `busbar tenant remove \(account) --purge`"
             )
         }
-        for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) where !Self.features.contains(name) {
+        for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) where name != Self.formatEntry {
+            if ServiceList.features.contains(name) { continue }
             if case .failure(let fault) = services.service(name, reading: format) { return completion(fault.text) }
         }
         let figures = context.store.statistics
@@ -214,15 +212,28 @@ extension AccountMoves {
             return completion("the disk of the cell has no space for \(offer.bytes >> 20) MB")
         }
         guard let keeper else { return completion("the cell keeps no identities") }
-        keeper.check(account, isLeaving: false, completion: completion)
+        refusal(ofFormat: offer.services[Self.formatEntry] ?? 0) { text in
+            guard text == nil else { return completion(text) }
+            keeper.check(account, isLeaving: false, completion: completion)
+        }
     }
 
-    /// The features that version 0.5.0 names among the services of an offer. They have no data of their own.
-    private static let features: Set<String> = [
-        "api-destination-settings", "function-destinations", "log-group-keys", "mqtt-destination-settings",
-        "mqtt-source-settings", "networks", "original-cloudevents", "paused-endpoints", "quoted-paths",
-        "quoted-pipe-paths", "signed-webhooks", "subscribed-targets", "subscriber-letters", "webhook-source-settings",
-    ]
+    /// Completes with why this cell cannot store rows with a ``ConfigurationChange/minimumFormat``; nil if it can.
+    private func refusal(ofFormat format: UInt8, completion: @escaping (String?) -> Void) {
+        guard format > StoreMark.oldestMemberFormat else { return completion(nil) }
+        let advice: String = "the account has data of a later version than the cell runs. Upgrade all its members first"
+        guard format <= StoreMark.newestFormat else { return completion(advice) }
+        // Removing a row that never exists changes nothing, but the store checks the format.
+        var probe: ConfigurationChange = ConfigurationChange(key: Self.formatEntry, value: nil)
+        probe.minimumFormat = format
+        context.store.configure([probe]) { result in
+            guard case .failure(let error) = result else { return completion(nil) }
+            completion(error.message == StoreError.upgradeRequired ? advice : "the cell's store fails: \(error.reason)")
+        }
+    }
+
+    /// Stands among the services of an offer, with the log format that the account's rows need. Version 0.5.0 refuses the name.
+    private static let formatEntry: String = "store-format"
 
     /// Disk space beyond the size of the account.
     private static let spareBytes: UInt64 = 64 << 20

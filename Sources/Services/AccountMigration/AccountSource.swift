@@ -11,8 +11,6 @@ final class AccountSource {
     private let move: MoveContext
     /// The steps that are left, the next one last.
     private var steps: [ExportStep]
-    /// Whether the other cell knows only version 3 of ``MoveFrame``.
-    private var isForThirdVersion = false
     /// The optional services whose pieces the other cell does not take.
     private var leftOut: Set<String> = []
     /// Identities are one piece. Nodes refuse requests of more than 8 MB from each other, however often they are repeated.
@@ -42,9 +40,6 @@ final class AccountSource {
         }
     }
 
-    /// Leaves out from now on what needs version 4 of ``MoveFrame``. Each attempt would lengthen the move.
-    func leaveOutFourthVersion() { isForThirdVersion = true }
-
     /// Takes back the last piece, which has these rows of a service, and leaves out the service's other pieces.
     func leaveOut(service name: String, rows: Int) {
         leftOut.insert(name)
@@ -57,9 +52,6 @@ final class AccountSource {
         switch steps.popLast() {
         case nil: completion(.success(nil))
         case .piece(.service(let name, _, _)) where leftOut.contains(name): next(completion: completion)
-        case .piece(.remembered) where isForThirdVersion: next(completion: completion)
-        case .piece(.messages(let queue, let messages)) where isForThirdVersion:
-            completion(.success(.messages(queue: queue, messages.forThirdVersion)))
         case .piece(let piece):
             if case .service(let name, _, let rows) = piece {
                 move.totals.services[name, default: 0] += UInt64(rows.count)
@@ -71,17 +63,6 @@ final class AccountSource {
                 steps += following.reversed()
                 next(completion: completion)
             }
-        }
-    }
-}
-
-extension [QueueMessage] {
-    /// The messages as version 3 of ``MoveFrame`` can express them: all receipts count for the redrive.
-    var forThirdVersion: [QueueMessage] {
-        map { message in
-            var message = message
-            message.earlierReceipts = 0
-            return message
         }
     }
 }

@@ -227,7 +227,6 @@ struct SetAddressCommand: ScopedCommand {
             }
         }
         try edit.check(against: reading, file: file, environment: environment)
-        if edit.text != text { try requireUpgradedMembers(config: file) }
         let former: [String] = Set(edit.former + (earlier?.former ?? [])).subtracting([host, ipAddress]).sorted()
         try PendingAddress(host: host, ipAddress: ipAddress, former: former, others: others).write(
             in: configured.dataDirectory
@@ -237,15 +236,6 @@ struct SetAddressCommand: ScopedCommand {
             print("Wrote the address \(host) to \(file)")
         }
         return configured
-    }
-
-    /// A node that has moved may be stopped or have no leader, so only a response refuses the change.
-    private func requireUpgradedMembers(config: String) throws {
-        let client: AdminClient = try client(config)
-        guard let own = try client.ifAvailable(\.cell), own.active != nil else { return }
-        let view: CellView? = own.role == .active ? own : try client.ifAvailable(\.members)
-        guard let outdated = view?.outdatedMembers, !outdated.isEmpty else { return }
-        throw JoinFailure("upgrade \(outdated.joined(separator: ", ")) first; nothing was changed")
     }
 
     private func isInForce(_ host: String, of member: String, config: String) throws -> Bool {

@@ -64,16 +64,7 @@ enum LetterClient {
         guard body.isSelection else { return try client.call(\.letters, body) }
         var selecting: LetterInput = body
         selecting.action = body.action.map { $0 + LetterInput.selectionSuffix }
-        do {
-            return try client.call(\.letters, selecting)
-        } catch let failure as AdminClient.Failure
-            where failure.description.contains("the action must be")
-            && ARN(body.queue ?? "").flatMap({ QueueKey($0) }) != nil
-        {
-            throw AdminClient.Failure(
-                description: "the node runs a version without --event, --id, --from and --newer-than: upgrade it"
-            )
-        }
+        return try client.call(\.letters, selecting)
     }
 
     /// Whether the ARN of a subscriber's rule stands for its letters.

@@ -68,8 +68,7 @@ extension AccountCommand {
                 try await Task.sleep(for: .milliseconds(500))
                 view = try client.call(\.moveStatus, id)
             }
-            let unchecked = "this cell runs an earlier release, so the settings of the other one could not be checked"
-            if view.state == .moved { for text in view.warnings ?? [unchecked] { report("Warning: \(text).") } }
+            if view.state == .moved { for text in view.warnings ?? [] { report("Warning: \(text).") } }
             report(Self.line(view))
             return view
         }

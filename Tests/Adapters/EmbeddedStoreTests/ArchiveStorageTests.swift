@@ -186,16 +186,10 @@ struct ArchiveStorageTests {
         #expect(try other.archiveDays(7) == test.archiveDays(7))
     }
 
-    /// The other members of the cell would stop at rows that they do not know.
-    @Test func aCellArchivesNothingBeforeAllMembersKnowArchives() throws {
+    @Test func aStandbyFollowsTheExpiryOfAnArchive() throws {
         let log = RecordedLog()
         let test = try StoreUnderTest(changes: log.makeQueue())
-        log.mark(at: .at(1), format: 1)
-        let before = log.entries.count
-        let error = #expect(throws: StoreError.self) { try test.archive(Self.write(1, [.sample(1, minute: 1)])) }
-        #expect(error?.message.contains("all nodes of the cell") == true)
-        #expect(log.entries[before...].allSatisfy { $0 == RowChanges().bytes }, "nothing but a change without rows")
-        log.mark(at: .at(2), format: 2)
+        log.mark(at: .at(1), format: StoreMark.oldestMemberFormat)
         try test.archive(Self.write(1, [.sample(1, minute: 1)]))
         #expect(try test.expireArchive(7, before: nil).events == 1)
         let standby = try StandbyUnderTest(log)

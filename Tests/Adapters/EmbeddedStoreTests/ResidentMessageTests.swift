@@ -164,17 +164,6 @@ struct ResidentMessageTests {
         #expect(try test.inspect { $0.queues[1].count } == 2)
     }
 
-    @Test func aCellWaitsUntilAllMembersAreUpgraded() throws {
-        let log = RecordedLog()
-        let test = try StoreUnderTest(changes: log.makeQueue(), change: Self.patient)
-        for (format, count) in [(StoreMark.formatWithReferences, 0), (RocksEngine.residentFormat, 1)] {
-            log.mark(at: .at(1), format: format)
-            try deliver(1, in: test)
-            #expect(try test.residentCount(1) == count)
-        }
-        withExtendedLifetime(log) { test.close() }
-    }
-
     @Test func recordsKeepTheirBytesAndSurviveNoise() {
         let buffer = RawBuffer(capacity: 0)
         let message = QueuedKey(queue: 4, key: MessageKey(major: 5, minor: 6))

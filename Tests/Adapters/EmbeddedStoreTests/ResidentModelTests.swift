@@ -60,7 +60,7 @@ private final class ResidentRun {
             changes: setting == .cell ? log.makeQueue() : nil,
             change: setting.apply
         )
-        log.mark(at: .at(now), format: RocksEngine.residentFormat)
+        log.mark(at: .at(now), format: StoreMark.oldestMemberFormat)
         sizes = [:]
         test.store.onQueueSize = { [unowned self] in sizes[$0] = [$1.count, $1.bytes] }
         // Deliveries to rows may lack their notes. None is repeated here, so the store alone must restore every message.

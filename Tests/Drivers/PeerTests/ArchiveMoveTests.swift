@@ -169,16 +169,4 @@ import Testing
         scene.peers.cell(0).parts.replays.start(request, at: replay) { outcome = $0 }
         #expect(outcome == .failure(.invalid("Account \(scene.a) is moving.")))
     }
-
-    @Test func aCellWithoutArchivesIsNotGivenTheAccount() throws {
-        let scene = openScene()
-        let machine = scene.peers.machines[1]
-        let release = EarlierRelease(try #require(machine.requestHandler), version: 4)
-        machine.requestHandler = release
-        try scene.begin()
-        scene.peers.run(.seconds(30))
-        #expect(scene.hosts == [0] && release.unread == 1)
-        let text = try #require(scene.status?.text)
-        #expect(text.contains("earlier release, which cannot take archives"), "\(text)")
-    }
 }

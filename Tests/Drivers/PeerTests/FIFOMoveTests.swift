@@ -114,30 +114,11 @@ import Testing
         #expect(scene.moving.peers.cell(1).router.queues.statistics.sent == before)
     }
 
-    @Test func aCellOfAnEarlierReleaseTakesTheMessagesOnly() throws {
-        let scene = Scene()
-        let machine = scene.moving.peers.machines[1]
-        let release = EarlierRelease(try #require(machine.requestHandler), version: 3)
-        machine.requestHandler = release
-        let first = try scene.send(1, group: "g")
-        let other = Scene("other.fifo", of: scene.moving)
-        _ = try other.send(1, group: "g")
-        try scene.move()
-        #expect(release.unread == 1, "the cell is not asked for each queue")
-        #expect(try scene.send(1, group: "g", to: 1).id != first.id, "the cell does not know of the first message")
-        #expect(bodies(scene.receive(from: 1)) == ["1", "1"])
-    }
-
-    /// The message was received in its first queue and in the middle one, which may hand it out once more. An earlier release
-    /// counts both receipts.
-    @Test(arguments: [false, true])
-    func aDeadLetterQueueCountsItsOwnReceiptsAfterTheMove(isEarlierRelease: Bool) throws {
+    /// The message was received in its first queue and in the middle one, which may hand it out once more.
+    @Test func aDeadLetterQueueCountsItsOwnReceiptsAfterTheMove() throws {
         let last = Scene("last.fifo")
         let middle = Scene("middle.fifo", of: last.moving, redrive: (last, 2))
         let first = Scene("first.fifo", of: last.moving, redrive: (middle, 1))
-        let machine = last.moving.peers.machines[1]
-        let release = EarlierRelease(try #require(machine.requestHandler), version: isEarlierRelease ? 3 : 4)
-        machine.requestHandler = release
         _ = try first.send(1, group: "g")
         #expect(first.receive(from: 0).map(\.receiveCount) == [1])
         last.moving.peers.run(.seconds(100))
@@ -145,20 +126,7 @@ import Testing
         #expect(middle.receive(from: 0).map(\.receiveCount) == [2])
         try last.move()
         last.moving.peers.run(.seconds(100))
-        #expect(middle.receive(from: 1).map(\.receiveCount) == (isEarlierRelease ? [] : [3]))
-        #expect(last.receive(from: 1).map(\.receiveCount) == (isEarlierRelease ? [3] : []))
-    }
-
-    @Test func aCellWithoutGroupsIsNotGivenTheAccount() throws {
-        let scene = Scene()
-        let machine = scene.moving.peers.machines[1]
-        let release = EarlierRelease(try #require(machine.requestHandler), version: 2)
-        machine.requestHandler = release
-        _ = try scene.send(1, group: "g")
-        try scene.moving.begin()
-        scene.moving.peers.run(.seconds(30))
-        #expect(scene.moving.hosts == [0])
-        let text = try #require(scene.moving.status?.text)
-        #expect(text.contains("earlier release, which cannot take messages of FIFO queues"), "\(text)")
+        #expect(middle.receive(from: 1).map(\.receiveCount) == [3])
+        #expect(last.receive(from: 1).map(\.receiveCount) == [])
     }
 }

@@ -162,47 +162,6 @@ import Testing
         #expect(count(scene) == [1_000, 0])
     }
 
-    /// Answers like a release that knows no schedules.
-    private final class EarlierCell: HTTPRequestHandler {
-        private let handler: any HTTPRequestHandler
-        private(set) var requests: [UInt8] = []
-
-        init(_ handler: any HTTPRequestHandler) { self.handler = handler }
-
-        func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-            guard request.target == PeerPath.move, request.body.count > 3 else {
-                return handler.handle(request, reply)
-            }
-            if request.body[0] != UInt8(ascii: "{") { requests.append(request.body[3]) }
-            guard request.body[2] > 1 else { return handler.handle(request, reply) }
-            let answer = MoveAnswer(.refused, "version 2 of moves, not 1")
-            reply.send(HTTPResponse(status: 200, body: answer.encoded))
-        }
-    }
-
-    @Test func aCellOfAnEarlierReleaseGetsNoSchedules() throws {
-        let scene = AccountMoveScene()
-        let machine = scene.peers.machines[1]
-        let earlier = EarlierCell(try #require(machine.requestHandler))
-        machine.requestHandler = earlier
-        // It must not have run: its target would outlast it for a while.
-        create(["s"], "at(2100-01-01T00:00:00)", in: scene)
-        try scene.begin()
-        scene.peers.run(.seconds(10))
-        let status = try #require(scene.status)
-        #expect(status.isOver && !status.isMoved)
-        #expect(status.text.contains("cannot take schedules. Upgrade it first"), "\(status.text)")
-        #expect(earlier.requests == [1, 8], "an offer and its cancellation, and no piece")
-        #expect(scene.hosts == [0])
-        // Without schedules, the account can move there.
-        let address = ScheduleAddress(region: "us-east-1", account: scene.a, name: "s")
-        scene.peers.cell(0).router.schedules.delete(address, token: nil) { _ in }
-        scene.peers.run(.seconds(1))
-        try scene.begin()
-        scene.peers.run(.seconds(60))
-        #expect(scene.hosts == [1], "\(scene.status?.text ?? "")")
-    }
-
     @Test func aScheduleForAQueueOfAnotherAccountMoves() throws {
         let scene = AccountMoveScene()
         let target: JSONObject = ["Arn": .string("arn:aws:sqs:us-east-1:\(scene.b):other")]

@@ -1,5 +1,6 @@
 import Consensus
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Replication
@@ -55,6 +56,28 @@ import Testing
         first.machine.crash()
         run(4)
         #expect(fit.mayAnswer && takeovers == 2)
+    }
+
+    private func restart(_ site: CellSite, format: UInt8?) {
+        site.format = format
+        site.machine.crash()
+        site.machine.start()
+        run(8)
+    }
+
+    @Test func aMemberOfAnOldVersionIsRefusedUntilItIsUpgraded() throws {
+        let refusal = "\(third.name) \(StoreMark.outdatedMember)"
+        restart(third, format: StoreMark.oldestMemberFormat - 1)
+        #expect(first.mayAnswer && first.process?.board.status.summary.contains(refusal) == true)
+        let told = third.process?.board.status.members.first { $0.member.id == first.id }
+        #expect(told?.problems?.map(\.text) == [refusal])
+        // It gives no vote.
+        first.machine.pause()
+        run(8)
+        #expect(!second.mayAnswer && !third.mayAnswer)
+        #expect(second.process?.board.status.summary.contains(refusal) == true)
+        restart(third, format: nil)
+        #expect(second.mayAnswer || third.mayAnswer)
     }
 
     @Test func withoutAFitMemberTheLeastUnfitServesAndStays() {

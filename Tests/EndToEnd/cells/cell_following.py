@@ -1,6 +1,5 @@
 """Other cells, an edge and a worker that know one member of a cell follow its leader."""
 
-import pathlib
 import signal
 
 import failover_scene  # First, because it prepares what the others read.
@@ -38,13 +37,10 @@ for peer in scene.peers.values():
 scene.measure(second, lambda: None)
 expect_followers(leader)
 
-part("an edge with all members as seeds reports no uplink as down, and deletes the cache of an earlier release")
+part("an edge with all members as seeds reports no uplink as down")
 edge.stop()
-cache = pathlib.Path(edge.directory, "data", "remote-cells")
-cache.write_bytes(b"member \xff")
 edge.uplink = {"seeds": [member.peer_address for member in scene.cell.members]}
 edge.start()
 scene.measure(second, lambda: None)
 expect_followers(leader)
-check(not cache.exists())
 print(f"figures longest delay of any path after a silent loss={max(delays.values()):.2f} s", flush=True)

@@ -95,9 +95,11 @@ def test_letters_are_selected_by_id_and_period(node):
         assert "1 letter removed" in dlq(who, "purge", KEPT, "--yes", "--id", letter["id"])
         assert f"has the ID {letter['id']}" in dlq(who, "purge", KEPT, "--yes", "--id", letter["id"], status=1)
         if who is node:
-            for fields in ({"ids": [unknown]}, {"eventId": unknown}, {"action": "purge-selected"}, {"action": "purge-selected", "ids": []}):
+            for fields in ({"ids": []}, {"eventId": unknown}, {"action": "purge-selected"}, {"action": "purge-selected", "ids": []}):
                 body = json.dumps({"queue": queue_arn(A, KEPT), "action": "purge", **fields}).encode()
                 assert fetch(f"{node.admin_url}/dead-letters", body, {"Content-Type": "application/json"})[0] == 400
+            body = json.dumps({"queue": queue_arn(A, KEPT), "action": "purge", "eventIds": [unknown]}).encode()
+            assert fetch(f"{node.admin_url}/dead-letters", body, {"Content-Type": "application/json"})[0] == 200
             await_letters(tenant, 2)
 
 

@@ -67,7 +67,6 @@ import Transport
     private let standby: Member
     private var members: [UInt64] = [1]
     private var state = CellState()
-    private var hasEarlierMember = false
 
     init() throws {
         store = MemoryStore { [shard] in shard.post($0) }
@@ -83,7 +82,6 @@ import Transport
         submission.offers = try member.files.offers(to: state, revocationLists: [:])
         submission.bases = member.files.bases(of: submission.edits)
         submission.declarations = member.files.settledDeclarations
-        if hasEarlierMember { submission.sharesOffsite = nil }
         let context = StateMerge.Context(
             members: members,
             submissions: [submission],
@@ -279,12 +277,8 @@ import Transport
         #expect(try follow(standby).node.keptLetters == KeptLetterSettings())
     }
 
-    @Test func networksAreSharedOnceAllMembersCanEnforceThem() throws {
+    @Test func networksAreShared() throws {
         try standby.configure("networks: {shop-1: {accounts: [o-shop], publicHosts: []}}")
-        hasEarlierMember = true
-        #expect(try reload(standby).invalid.values.joined().contains("upgrade all members"))
-        #expect(try follow(leader).node.networks.isEmpty)
-        hasEarlierMember = false
         try reload(standby)
         #expect(try follow(leader).node.networks.map(\.publicHosts) == [[]])
     }
@@ -417,31 +411,19 @@ import Transport
         try run(.enableOffsite(request))
     }
 
-    @Test func untilAllMembersAreUpgradedEachUsesItsOwnOffsiteSection() throws {
-        hasEarlierMember = true
-        try reload(leader)
+    @Test func aStateWithoutTheOffsiteSectionAdoptsTheLeaders() throws {
         try configure(leader, offsite: "url: 'file:///mnt/a', retentionDays: 3")
-        try reload(leader)
-        #expect(try follow(leader).problems.isEmpty && follow(leader).node.offsite?.bucket.url == .directory("/mnt/a"))
-        #expect(!state.entries.keys.contains { $0.hasPrefix("offsite/") || $0.hasPrefix("setting/offsite") })
-        let problem: [UnfitCause: String] = [
-            .settings: "its configuration lacks the cell's `offsite.url`, file:///mnt/a"
-        ]
-        #expect(try follow(standby).problems == problem)
-        try configure(standby, offsite: "url: 'file:///mnt/b'")
-        #expect(try follow(standby).problems == problem)
-        try configure(standby, offsite: nil)
-        hasEarlierMember = false
+        state.entries["cell/sharesOffsite"] = nil
         try reload(leader)
         let shared = try follow(standby)
-        #expect(shared.problems.isEmpty && shared.node.offsite?.retention == .seconds(3 * 86_400))
+        #expect(state.sharesOffsite && shared.problems.isEmpty)
+        #expect(shared.node.offsite?.retention == .seconds(3 * 86_400))
     }
 
     @Test func anEditOfTheOffsiteSectionReachesAllMembers() throws {
         try configure(standby, offsite: "url: 'file:///mnt/a', standby: [dr.example.com]")
         #expect(try reload(standby).applied == ["offsite.standby: changed", "offsite.url: changed"])
         #expect(try follow(leader).node.offsite?.standby == ["dr.example.com"])
-        #expect(state.entries["requires/offsite"] == "file:///mnt/a")
         #expect(leader.files.overwriting(state).isEmpty)
         try standby.configure(offsite(nil))
         #expect(try follow(standby).node.offsite != nil)

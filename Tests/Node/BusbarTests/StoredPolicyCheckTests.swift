@@ -66,35 +66,4 @@ import Testing
         )
         #expect(findings.allSatisfy { $0.check == "policyValue" && $0.problem.hasSuffix("of the Deny always holds") })
     }
-
-    @Test func namesPoliciesThatUseTheKeysOfTheResourcesAccount() throws {
-        let shard = VirtualShard()
-        let account = try #require(AccountID("111122223333"))
-        let environment = MemoryEnvironment(clock: shard, store: MemoryStore { shard.post($0) }, seed: 1)
-        let parts = AssembledNode(hosting: [account], AssemblySettings(), in: environment)
-        parts.start { _ in }
-        shard.run()
-        func policy(_ key: String, _ fields: String = "") -> String {
-            #"{"Statement":{"Effect":"Deny","Action":"*","Resource":"*",\#(fields)"#
-                + #""Condition":{"StringNotEquals":{"\#(key)":"x"}}}}"#
-        }
-        var declaration = AccountDeclaration(account: account)
-        declaration.principals = [PrincipalDeclaration(kind: .user, name: "u")]
-        declaration.principals[0].policies = [policy("aws:PrincipalOrgID")]
-        declaration.principals[0].permissionsBoundary = policy("AWS:resourceaccount")
-        parts.router.decider.directory = IdentityDirectory([declaration])
-        let attribute = QueueAttribute("Policy", policy("aws:ResourceOrgID", #""Principal":"*","#))
-        let queue = QueueKey(region: "us-east-1", account: account, name: "q")
-        parts.router.queues.create(queue, attributes: [attribute], tags: []) { _ in }
-        shard.advance(by: .seconds(1))
-        var findings: [Finding] = []
-        StoredPolicyCheck(parts, cell: "c").run { findings = $0 }
-        shard.advance(by: .seconds(1))
-        #expect(
-            findings.map { "\($0.check) \($0.subject): \($0.problem.prefix { $0 != "," })" } == [
-                "policyKey arn:aws:iam::\(account):user/u: permissions boundary uses aws:ResourceAccount",
-                "policyKey \(queue): its policy uses aws:ResourceOrgID",
-            ]
-        )
-    }
 }

@@ -96,16 +96,12 @@ import Testing
         }
     }
 
-    @Test(arguments: [(UInt8(6), "lacks the service note"), (5, "cannot take resources of the service note")])
-    func aCellWithoutTheServiceRefusesOnlyAccountsThatUseIt(version: UInt8, refusal: String) throws {
+    @Test func aCellWithoutTheServiceRefusesOnlyAccountsThatUseIt() throws {
         try withClient { client in
             let west = try TestNode("west", hosting: [], in: client.node.cluster, hasNotes: false)
-            west.moveVersion = version
-            // Test nodes register every account as a partner, which an earlier release could not take either.
-            client.node.parts.partners.registry.owners = [:]
             for fixture in [ServiceFixture.notes, .destinations] { try fixture.fill(client) }
             let status = try client.node.move(client.account, to: west)
-            #expect(!status.isMoved && status.text.contains(refusal), "\(status.text)")
+            #expect(!status.isMoved && status.text.contains("lacks the service note"), "\(status.text)")
             try client.call("notes", "DeleteNote", "'Name':'a/b'")
             #expect(try client.node.move(client.account, to: west).isMoved)
         }

@@ -40,16 +40,4 @@ import Testing
             #expect(try send(at: node.restarted(), attempt: 3) == first)
         }
     }
-
-    @Test func anAccountMovesWithoutItsCallsToACellThatCannotReadThem() throws {
-        try TestCluster.run { cluster in
-            let (east, west) = (try start(in: cluster), try TestNode("west", hosting: [], in: cluster))
-            west.moveVersion = 5
-            east.parts.partners.registry.owners = [:]
-            let first = try send(at: east, attempt: 1)
-            let status = try east.move(cluster.accounts[0], to: west)
-            try #require(status.isMoved, "\(status.text)")
-            #expect(try Set(send(at: west, attempt: 2)).isDisjoint(with: first))
-        }
-    }
 }

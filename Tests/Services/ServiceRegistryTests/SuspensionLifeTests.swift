@@ -37,20 +37,6 @@ import Testing
         }
     }
 
-    @Test func anEarlierReleaseRefusesTheAccount() throws {
-        try TestCluster.run { cluster in
-            let east = try TestNode("east", hosting: Set(cluster.accounts), in: cluster)
-            let client = TestClient(cluster.accounts[0], at: east)
-            east.parts.partners.registry.owners = [:]
-            try client.suspend()
-            let west = try TestNode("west", hosting: [], in: cluster)
-            west.moveVersion = 5
-            let status = try east.move(client.account, to: west)
-            #expect(!status.isMoved && status.text.contains("the service suspension"), "\(status.text)")
-            #expect(try isRefused(client))
-        }
-    }
-
     @Test func anUnreadableRowLiftsNoSuspension() throws {
         try TestCluster.run { cluster in
             let account = cluster.accounts[0]

@@ -43,7 +43,8 @@ package struct DesiredResource: Equatable, Sendable {
         ResourceShape.files.compactMap { fields[$0]?.string.flatMap(Placeholders.secretName) }
     }
 
-    /// An edge of version 0.3.0 would ignore or misread later settings. So they add this to the kind, for which it refuses the template.
+    /// Follows the kind of a piece with a dialect, a payload format, a quoted name or unchanged CloudEvents. An edge that lacks
+    /// these settings refuses such a template.
     private static let laterMark: String = "+"
 
     private var hasLaterSettings: Bool {

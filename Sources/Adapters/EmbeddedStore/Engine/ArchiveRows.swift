@@ -2,16 +2,9 @@ import StorePorts
 
 /// Archives as rows.
 extension RocksEngine {
-    /// The format of changes from which on the members of a cell know archives.
-    static let archiveFormat: UInt8 = 2
-
     /// Adds blocks to an archive, and removes the deliveries that they replace.
     func archive(_ write: ArchiveWrite, _ blocks: [PackedBlock]) throws(StoreError) {
         try requireSpace()
-        try requireFormat(
-            Self.archiveFormat,
-            "archives take no events before all nodes of the cell have a version of the program that knows archives"
-        )
         let key = ArchiveDayRow.Key(archive: write.archive, day: write.day)
         var day = try archiveDay(key) ?? ArchiveDayRow()
         for block in blocks {
@@ -28,15 +21,6 @@ extension RocksEngine {
         try finish(write.finishing.lazy.map(\.ref))
         settleSpilled(write.settling)
         noteWhenSynchronised(write.settling)
-    }
-
-    /// Throws while a member of the cell does not know a format of changes.
-    func requireFormat(_ format: UInt8, _ reason: String) throws(StoreError) {
-        guard let changes, changes.format < format else { return }
-        // The format rises with the next change only, and there may be no other one. This one has no rows.
-        try changes.commit([RowChanges().bytes]) { () throws(StoreError) in }
-        guard changes.format < format else { return }
-        throw StoreError(.failed, reason)
     }
 
     /// Counts the change in the size of a block that is rewritten.

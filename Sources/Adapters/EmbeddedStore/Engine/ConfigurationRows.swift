@@ -29,8 +29,8 @@ extension RocksEngine {
     func configure(_ changes: [ConfigurationChange], in directory: String) throws(StoreError) {
         if changes.contains(where: { $0.value != nil }) { try requireSpace() }
         let format = changes.lazy.map(\.minimumFormat).max() ?? 0
-        try requireFormat(format, StoreError.upgradeRequired)
-        try StoreFormat.raise(in: directory, for: format)
+        try requireFormat(format)
+        if changes.contains(where: { $0.value != nil }) { try StoreFormat.raise(in: directory, for: format) }
         try flush(before: .configuration)
         var revisions: [[UInt8]: UInt64] = [:]
         var writes: [(key: [UInt8], row: [UInt8]?)] = []
@@ -60,6 +60,14 @@ extension RocksEngine {
             }
         }
         try flush()
+    }
+
+    /// Throws unless all members of the cell read a format of changes.
+    private func requireFormat(_ format: UInt8) throws(StoreError) {
+        guard let changes, changes.format < format else { return }
+        // The format rises with the next change only, and there may be no other one. This one has no rows.
+        try changes.commit([RowChanges().bytes]) { () throws(StoreError) in }
+        if changes.format < format { throw StoreError(.failed, StoreError.upgradeRequired) }
     }
 
     private func revision(of key: [UInt8]) throws(StoreError) -> UInt64 {

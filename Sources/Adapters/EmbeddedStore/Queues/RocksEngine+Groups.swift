@@ -3,8 +3,6 @@ import StorePorts
 
 /// Groups and deduplications as rows.
 extension RocksEngine {
-    /// The format of changes from which on the members of a cell know groups.
-    static let groupFormat: UInt8 = 3
     /// How many old deduplications a send removes for each of its messages, which add one at most.
     private static let deduplicationsPerMessage = 2
 
@@ -85,7 +83,6 @@ extension RocksEngine {
 
     /// Lets a queue remember messages that it had in another store.
     func remember(_ messages: [RememberedMessage], queue: UInt64) throws(StoreError) {
-        try requireGroups()
         for message in messages {
             let place = QueuedDeduplication(queue: queue, digest: message.deduplication.digest)
             let row = DeduplicationRow(sentAt: message.sentAt, key: message.key, id: message.deduplication.id)
@@ -192,28 +189,5 @@ extension RocksEngine {
         }
         groups.forget(queue, batch)
         overlay.deduplications = overlay.deduplications.filter { $0.key.queue != queue }
-    }
-
-    private func requireGroups() throws(StoreError) {
-        try requireFormat(
-            Self.groupFormat,
-            "FIFO queues take no messages before all nodes of the cell have a version of the program that knows them"
-        )
-    }
-
-    /// The messages as the members of the cell can read them. While one of them does not know groups, standard queues do without.
-    func readable(_ messages: [QueueMessage]) throws(StoreError) -> [QueueMessage] {
-        guard let changes, changes.format < Self.groupFormat, messages.contains(where: { $0.group != nil }) else {
-            return messages
-        }
-        if messages.contains(where: { $0.group?.isOrdered == true }) {
-            try requireGroups()
-            return messages
-        }
-        return messages.map { message in
-            var message = message
-            message.group = nil
-            return message
-        }
     }
 }

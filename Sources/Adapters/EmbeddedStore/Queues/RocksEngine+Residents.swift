@@ -6,19 +6,14 @@ import StorePorts
 ///
 /// A spill takes the lowest keys, so the rows of a queue always precede its resident messages.
 extension RocksEngine {
-    /// Every version that reads this format of a cell's log restores resident messages.
-    static let residentFormat: UInt8 = 7
     /// A message with more bytes that the journal lacks would gain nothing.
     private static let residentHeadBytes: Int = 4 << 10
     /// How many old messages spill before other operations get their turn.
     private static let spillsPerPiece: Int = 500
 
-    private var hasResidentLog: Bool { changes?.format ?? .max >= Self.residentFormat }
-
     /// Records the deliveries that a send has turned into rows. The journal's notes come later, and until then a crash would
     /// repeat the deliveries, even after their messages were deleted. A retry may lack the note that it left the journal.
     func recordDeliveries(_ refs: [DeliveryRef], to queue: UInt64) {
-        guard hasResidentLog else { return }
         for ref in refs {
             residents.log.append(.removed, for: QueuedKey(queue: queue, key: MessageKey(ref)), to: batch)
         }
@@ -26,8 +21,7 @@ extension RocksEngine {
 
     /// Keeps the messages of a send in memory. Returns false, and changes nothing, if they need rows.
     func keepResident(_ send: QueueSend, eventEnds ends: [EventEnd]) -> Bool {
-        // A leader of an earlier release would deliver them again, with new ids and receive counts.
-        guard hasResidentLog, !groups.isUsed(send.queue) else { return false }
+        guard !groups.isUsed(send.queue) else { return false }
         let state = queues[send.queue]
         guard var previous = state.newest else { return false }
         let queue = residents[send.queue]

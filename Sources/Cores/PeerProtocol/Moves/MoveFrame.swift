@@ -5,10 +5,9 @@ import StorePorts
 /// A request of the cell that an account leaves to the cell that it moves to.
 ///
 /// Layout, big-endian: `MV`, the version, the kind (1 byte), the account (8 bytes), the copy (8 bytes), and the content.
-/// A request has the lowest version that can express it, so that earlier releases read what they can take: version 2 is for
+/// A request has the lowest version that can express it: version 2 is for
 /// schedules, version 3 for messages of FIFO queues, version 4 for the messages that FIFO queues remember and for receipts in
 /// other queues, version 5 for archives, and version 6 for the pieces of named services, which covers all later services.
-/// An account moves to a cell that knows only version 3 without what needs version 4.
 public struct MoveFrame: Equatable, Sendable {
     /// What the sender wants.
     public enum Request: Equatable, Sendable {
@@ -55,16 +54,6 @@ public struct MoveFrame: Equatable, Sendable {
         case .piece(_, .archived): 5
         case .commit(_, let totals): totals.archives > 0 ? 5 : totals.schedules > 0 ? 2 : 1
         case .piece, .cancel, .forget: 1
-        }
-    }
-
-    /// What a release that cannot read the request does not support, for an operator.
-    public var requirement: String {
-        switch request {
-        case .offer(let offer) where !offer.services.isEmpty:
-            "resources of the service \(offer.services.keys.sorted().joined(separator: ", "))"
-        case .piece(_, .service(let name, _, _)): "resources of the service \(name)"
-        default: version > 4 ? "archives" : version > 2 ? "messages of FIFO queues" : "schedules"
         }
     }
 

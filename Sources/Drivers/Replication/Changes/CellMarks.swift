@@ -13,10 +13,13 @@ final class CellMarks {
 
     init(clock: any ClockPort) { self.clock = clock }
 
+    /// The log of a new or an earlier cell leaves its format at once, also while a member is down.
+    private static func format(of replica: Replica) -> UInt8 { max(replica.commonFormat, StoreMark.oldestMemberFormat) }
+
     /// The mark that must come in front of the next changes; nil if it is not time for one.
     func next(for replica: Replica) -> StoreMark? {
         let now = clock.uptime.milliseconds
-        let format = replica.commonFormat
+        let format = Self.format(of: replica)
         let isDue = latest.map { now - $0 >= Self.interval } ?? true
         guard isDue || format > replica.usedFormat else { return nil }
         return StoreMark(time: clock.wall, format: format)
@@ -24,7 +27,7 @@ final class CellMarks {
 
     /// Ends the log with a mark, so that a checkpoint can end there. If the log takes none, the checkpoint ends earlier.
     func markEnd(of replica: Replica, _ queue: any CommitQueuePort) {
-        let mark = StoreMark(time: clock.wall, format: replica.commonFormat)
+        let mark = StoreMark(time: clock.wall, format: Self.format(of: replica))
         _ = try? submit([], behind: mark, to: replica, queue)
     }
 

@@ -27,6 +27,9 @@ final class CellFitness {
     private var reported: [UnfitCause: String] = [:]
     private var problems: [MemberProblem] = []
     private var reports: [UInt64: MemberReport] = [:]
+    /// The members whose latest report is of a version before 0.5.0. This member takes none of their other messages, because as
+    /// the leader they would skip rows.
+    private(set) var outdated: Set<UInt64> = []
 
     init(_ setup: MemberSetup, ports: MemberPorts, channels: CellChannels, retention: LogRetention, purge: LogPurge?) {
         (self.setup, clock, self.channels) = (setup, ports.clock, channels)
@@ -56,7 +59,7 @@ final class CellFitness {
         return reports[member]?.problems ?? (found.isEmpty ? nil : found)
     }
 
-    /// Members of all versions tell the leader of these in their Raft responses.
+    /// Members tell the leader of these in their Raft responses.
     private func storageProblems(of member: UInt64) -> [MemberProblem] {
         guard let replica else { return [] }
         return (replica.isCorrupt(member) ? [.corruptStore] : []) + (replica.isFull(member) ? [.fullDisk] : [])
@@ -64,12 +67,13 @@ final class CellFitness {
 
     /// Whether another member is connected and not shutting down.
     func isPresent(_ member: CellMember) -> Bool {
-        channels.isConnected(to: member) && reports[member.id]?.isStopping != true
+        channels.isConnected(to: member) && reports[member.id]?.isStopping != true && !outdated.contains(member.id)
     }
 
     func describe(_ status: inout CellStatus.MemberStatus) {
         let (id, isOwn) = (status.member.id, status.member.id == setup.own.id)
         status.problems = problems(of: id)
+        status.isOutdated = outdated.contains(id)
         status.isPresent = isOwn || isPresent(status.member)
         status.isPreferred = isOwn ? isPreferred : reports[id]?.isPreferred == true
         status.catchUp = isOwn ? catchUp : reports[id]?.catchUp
@@ -93,7 +97,7 @@ final class CellFitness {
         var texts = reported
         for problem in storageProblems(of: setup.own.id) { texts[problem.cause] = texts[problem.cause] ?? problem.text }
         if let problem = walls.problem { texts[.clock] = problem }
-        if voters.count(where: { reports[$0]?.format ?? 0 > StoreMark.newestFormat }) > (voters.count + 1) / 2 {
+        if voters.count(where: { reports[$0]?.format ?? 0 > setup.format }) > (voters.count + 1) / 2 {
             texts[.version] = "a majority of the members have a later version"
         }
         guard !texts.isEmpty || !problems.isEmpty else { return }
@@ -143,12 +147,28 @@ final class CellFitness {
     func resign() { cellClock.resign() }
 
     func connectionChanged(to member: UInt64, isUp: Bool) {
-        // The member may return with a version that sends no reports.
+        // The member may return in another state.
         guard isUp else { return reports[member] = nil }
         if let other = others.first(where: { $0.id == member }) { channels.send(own.bytes, to: other, isReply: false) }
     }
 
+    /// Tells both operators what to do. The other member shows the text as a problem of this one.
+    private func refuse(_ report: MemberReport, from member: UInt64) {
+        reports[member] = nil
+        let name: String = others.first { $0.id == member }?.name ?? "another member"
+        let text: String = "\(name) \(StoreMark.outdatedMember)"
+        if outdated.insert(member).inserted { setup.log.error("a member is refused", metadata: ["reason": text]) }
+        guard !report.isResponse else { return }
+        var response: MemberReport = own
+        (response.isResponse, response.askedAt) = (true, report.askedAt)
+        response.problems = [MemberProblem(cause: .version, text: text)]
+        response.penalty = UnfitCause.version.weight
+        channels.respond(response.bytes, to: member)
+    }
+
     func receive(_ report: MemberReport, from member: UInt64) {
+        guard report.format >= StoreMark.oldestMemberFormat else { return refuse(report, from: member) }
+        outdated.remove(member)
         if !report.isResponse {
             var response = own
             (response.isResponse, response.askedAt) = (true, report.askedAt)
@@ -175,7 +195,7 @@ final class CellFitness {
             isStopping: isStopping,
             askedAt: clock.uptime.milliseconds,
             wall: clock.wall.milliseconds,
-            format: StoreMark.newestFormat,
+            format: setup.format,
             penalty: penalty,
             problems: problems,
             reading: cellClock.reading,
@@ -189,6 +209,8 @@ final class CellFitness {
 
     private func broadcast() {
         let bytes = own.bytes
-        for member in others where channels.isConnected(to: member) { channels.send(bytes, to: member, isReply: false) }
+        for member in others where channels.isConnected(to: member) && !outdated.contains(member.id) {
+            channels.send(bytes, to: member, isReply: false)
+        }
     }
 }

@@ -33,8 +33,6 @@ final class LogRetention {
         var heardAt: Int64
         /// Whether the member itself has told its position. What others tell may be outdated.
         var isFirstHand: Bool = false
-        /// False for earlier versions. A member that has not opened its log tells that it is behind.
-        var tellsPosition: Bool = true
     }
 
     /// A member reports once a second.
@@ -81,7 +79,6 @@ final class LogRetention {
     /// Takes the report of another member.
     func note(_ report: MemberReport, from sender: UInt64) {
         records[sender, default: Record(heardAt: now)].heardAt = now
-        records[sender]?.tellsPosition = !report.positions.isEmpty || report.catchUp != nil
         for position in report.positions where position.member != setup.own.id {
             note(position)
             if position.member == sender { records[sender]?.isFirstHand = true }
@@ -111,18 +108,15 @@ final class LogRetention {
                 let committed: UInt64 = min(index, replica.commitIndex)
                 note(MemberPosition(member: member.id, index: committed, lastIndex: index, absentSeconds: seconds))
             }
-            return hold(for: member, isLeading: silence != nil, in: log)
+            return hold(for: member, in: log)
         }
     }
 
-    private func hold(for member: CellMember, isLeading: Bool, in log: CellLog) -> Hold? {
+    private func hold(for member: CellMember, in log: CellLog) -> Hold? {
         let record: Record = records[member.id] ?? Record(heardAt: startedAt)
         let absence: Duration = .milliseconds(now - record.heardAt)
         let isPresent: Bool = records[member.id] != nil && absence <= Self.longestSilence
-        // Only the leader can follow the progress of an earlier version.
-        guard absence < setup.longestAbsence || isPresent, record.tellsPosition || isLeading || !isPresent else {
-            return nil
-        }
+        guard absence < setup.longestAbsence || isPresent else { return nil }
         let remaining: Duration? = isPresent ? nil : setup.longestAbsence - absence
         guard let index = record.index else {
             let bytes: Int = limit(for: log.byteCount(after: 0))

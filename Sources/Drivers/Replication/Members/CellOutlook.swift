@@ -1,4 +1,5 @@
 import Consensus
+import StorePorts
 
 /// What the state of the members means for the cell. Only the active member knows enough to tell.
 extension CellStatus {
@@ -26,6 +27,7 @@ extension CellStatus {
 
     /// Why the cell cannot count on a member at the moment, in words that follow its name; nil if it can.
     package func trouble(of member: MemberStatus) -> String? {
+        if member.isOutdated { return StoreMark.outdatedMember }
         let lack =
             member.isCorrupt ? "has a corrupt store" : member.isFull ? "has too little free space on its disk" : nil
         guard !member.isActive else { return lack }
@@ -119,6 +121,9 @@ extension CellStatus {
             return "\(node) is elected, and serves when a quorum has caught up: \(texts.joined(separator: ", and "))."
         }
         guard let active else {
+            if let refused = members.first(where: \.isOutdated) {
+                return "This node follows no leader, because \(refused.member.name) \(StoreMark.outdatedMember)."
+            }
             return "There is no leader at the moment: a quorum of the members must run and reach each other."
         }
         guard let spareMembers else { return "\(active) is the leader, and knows how the others are." }

@@ -21,6 +21,8 @@ package struct MemberSetup: Sendable {
     package var persistInterval: Duration = Self.defaultPersistInterval
     /// How long the log is kept for a member that does not respond.
     package var longestAbsence: Duration = .seconds(3600)
+    /// The newest format of changes that the member says it reads.
+    package var format: UInt8 = StoreMark.newestFormat
 
     package static let defaultPersistInterval: Duration = .seconds(30)
 
@@ -38,7 +40,7 @@ package struct MemberSetup: Sendable {
     var replicaSettings: Replica.Settings {
         var settings = Replica.Settings()
         settings.keptBytes = members.logBytes
-        settings.format = StoreMark.newestFormat
+        settings.format = format
         return settings
     }
 }

@@ -2,7 +2,7 @@ import SansIO
 
 /// How commands and edits of files change the settings.
 extension CellState {
-    /// Exists once the offsite backup follows the state. Until then each member uses its own file, as version 0.3.0 does.
+    /// Exists once the offsite backup follows the state. Until then each member uses its own file.
     static let sharesOffsiteKey: String = "cell/sharesOffsite"
 
     package var settings: [Setting] { SettingKey.settings(in: entries) }
@@ -75,11 +75,6 @@ extension CellState {
             set(setting.key, to: setting.value)
         }
         set(Self.sharesOffsiteKey, to: "")
-    }
-
-    /// Lets each member use its own section `offsite` again, because one was rolled back. No such member joins after a command.
-    package mutating func unshareOffsite() {
-        if sharesOffsite, ledger.held.isEmpty { set(Self.sharesOffsiteKey, to: nil) }
     }
 
     /// The names of the settings that a file has with another value than the one that is held.

@@ -16,7 +16,7 @@ package struct Setting: Equatable, Sendable {
 
 /// The keys of the entries that hold settings.
 ///
-/// Those of the offsite backup are a kind of their own, because version 0.3.0 refuses to lead with a setting that it does not share.
+/// Those of the offsite backup are a kind of their own.
 package enum SettingKey {
     package static let offsiteURL: String = "offsite.url"
     /// The settings that say where the offsite backup is.

@@ -30,12 +30,6 @@ final class DeliveryData: DurableService {
     /// Deliveries exist only for targets, which the catalog counts.
     func inventory(of account: AccountID) -> [String: Int] { [:] }
 
-    func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
-        if targets(of: account).contains(where: { context.catalog.state.revision($0)?.target.orderBy != nil }) {
-            offer.services[name] = format
-        }
-    }
-
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         let writes = context.writes.begun
         return { [self] in

@@ -87,13 +87,8 @@ final class ScheduleData: DurableService {
         .read { [self] in
             context.schedules.copies(of: move.account, from: position, completion: $0)
         } then: { [self] (page: (copies: [ScheduleDriver.Copy], next: ScheduleDriver.Position?)) in
-            let isForeign = page.copies.contains { copy in
-                let target = copy.schedule.members["Target"]?.object ?? [:]
-                return !RemoteTargetSupport.foreignOwners(in: target, of: move.account).isEmpty
-            }
             move.totals.schedules += UInt64(page.copies.count { !$0.address.isRule })
-            var pieces = ExportStep.pieces(of: page.copies.map { MoveEntry($0.entry) }, as: MovePiece.schedules)
-            if isForeign { pieces.append(.piece(RemoteTargetSupport.requirement)) }
+            let pieces = ExportStep.pieces(of: page.copies.map { MoveEntry($0.entry) }, as: MovePiece.schedules)
             return page.next.map { pieces + [schedules(from: $0, in: move)] } ?? pieces
         }
     }

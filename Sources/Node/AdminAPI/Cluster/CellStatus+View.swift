@@ -14,13 +14,6 @@ extension MemberProblem {
     }
 }
 
-extension CellView {
-    /// The members that are known to run version 0.3.0 or an earlier one.
-    package var outdatedMembers: [String] {
-        members.filter { $0.format ?? .max < Int(StoreMark.oldestMemberFormat) }.map(\.name)
-    }
-}
-
 extension CellStatus {
     /// The text of a member's problem, which has a remedy of its own.
     package static let ungrantedGateway: String =

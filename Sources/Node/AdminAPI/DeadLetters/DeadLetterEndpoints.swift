@@ -14,10 +14,8 @@ struct DeadLetterEndpoints {
     let front: APIFront
 
     func answer(_ input: LetterInput, _ reply: AdminReply<JSONObject>) throws {
-        guard input.isSelection == input.hasSelectionSuffix else {
-            return reply.refuse(
-                "ids, eventIds and from need an action that ends in \(LetterInput.selectionSuffix), and such an action needs one of them"
-            )
+        guard input.isSelection || !input.hasSelectionSuffix else {
+            return reply.refuse("an action that ends in \(LetterInput.selectionSuffix) needs ids, eventIds or from")
         }
         guard input.action != nil else { return list(try AccountEndpoints.filter(input.account), reply) }
         guard let action = input.letterAction,

@@ -5,15 +5,12 @@ import IAM
 import Router
 import SansIO
 
-/// Finds the stored policies of every kind that have a condition value which cannot be read, or that use a condition key which
-/// version 0.3.0 did not supply.
+/// Finds the stored policies of every kind that have a condition value which cannot be read.
 package final class StoredPolicyCheck {
     /// Parsing all policies in one turn would stall the shard.
     private static let policiesPerTurn: Int = 32
     private static let maximumFindings: Int = 100
     private static let remedy: String = "Correct the value, and set the policy again."
-    private static let keyRemedy: String =
-        "If the policy is from before the upgrade, check with `busbar policy explain` that it still does what is intended."
 
     private let node: AssembledNode
     private var router: EventRouter { node.router }
@@ -49,24 +46,13 @@ package final class StoredPolicyCheck {
             let problem = "\(policy.name), \(first)" + (values.count > 1 ? " (and \(values.count - 1) more)" : "")
             found.insert(Finding(.warning, "policyValue", policy.arn, problem, remedy: Self.remedy))
         }
-        let keys: [String] = document.resourceKeys
-        guard !keys.isEmpty else { return }
-        let problem: String =
-            "\(policy.name) uses \(keys.joined(separator: " and ")), which had no value in version 0.3.0"
-        found.insert(Finding(.warning, "policyKey", policy.arn, problem, remedy: Self.keyRemedy))
     }
 
     private var findings: [Finding] {
-        listed("policyValue", with: "a value that cannot be read", remedy: Self.remedy)
-            + listed("policyKey", with: "these keys", remedy: Self.keyRemedy)
-    }
-
-    private func listed(_ check: String, with cause: String, remedy: String) -> [Finding] {
-        let all: [Finding] = found.filter { $0.check == check }.sorted {
-            ($0.subject, $0.problem) < ($1.subject, $1.problem)
-        }
+        let all: [Finding] = found.sorted { ($0.subject, $0.problem) < ($1.subject, $1.problem) }
         guard all.count > Self.maximumFindings else { return all }
-        let problem: String = "further policies with \(cause): \(all.count - Self.maximumFindings)"
-        return Array(all.prefix(Self.maximumFindings)) + [Finding(.warning, check, cell, problem, remedy: remedy)]
+        let problem: String = "further policies with a value that cannot be read: \(all.count - Self.maximumFindings)"
+        let rest: Finding = Finding(.warning, "policyValue", cell, problem, remedy: Self.remedy)
+        return Array(all.prefix(Self.maximumFindings)) + [rest]
     }
 }

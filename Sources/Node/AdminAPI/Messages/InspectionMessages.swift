@@ -83,7 +83,7 @@ package struct LetterInput: AdminBody {
 
     /// Ignoring a misspelled filter would widen a purge or a redrive to the whole queue.
     package static var isClosed: Bool { true }
-    /// Ends the action of a request with ``isSelection``. Version 0.4.0 ignores those filters, but refuses such an action.
+    /// May end the action of a request with ``isSelection``. Version 0.5.0 requires it there.
     package static let selectionSuffix: String = "-selected"
 
     package var isSelection: Bool { ids != nil || eventIds != nil || from != nil }

@@ -150,8 +150,6 @@ final class CellStateService: @unchecked Sendable {
             let response = try await exchangeWithAnyLeader(&report)
             report.needsRestart += response.needsRestart
             if !response.isPropagated { await awaitPropagation(&report) }
-        } catch StateFailure.earlierRelease where occasion != .overwrite {
-            report.notes.append("\(StateFailure.earlierRelease): edit accounts and settings on the leader")
         } catch {
             report.refused.append(.init(file: file, reason: "\(ReloadReport.notShared): \(error)"))
         }
@@ -214,10 +212,7 @@ final class CellStateService: @unchecked Sendable {
         if let request = try await withState({ [self] in hasTakenOver ? nil : try $0.nextRequest() }) {
             // Beside the thread, so that a dead leader does not delay a takeover.
             let reply = try await send(Array(CanonicalJSON.encode(request).utf8))
-            guard reply.status != 404 else {
-                try await withState { $0.noteEarlierRelease() }
-                throw StateFailure.earlierRelease
-            }
+            guard reply.status != 404 else { throw StateFailure.unavailable("the leader \(StoreMark.outdatedMember)") }
             guard reply.status == 200 else {
                 throw StateFailure.unavailable(String(decoding: reply.body, as: UTF8.self))
             }

@@ -87,7 +87,7 @@ extension MemberState {
 
     func merge(_ submission: StateSubmission, from member: String? = nil, into state: CellState) -> StateMerge {
         let submissions = [standing] + (leader?.requests(of: memberNames).map(\.submission) ?? [])
-        var context = StateMerge.Context(
+        let context = StateMerge.Context(
             members: memberIDs,
             submissions: submissions,
             files: files,
@@ -95,9 +95,6 @@ extension MemberState {
             time: .system,
             covers: local.coverage
         )
-        context.hasEarlierMember = board.status.members.contains { member in
-            member.member.id != id && member.format.map { $0 < StoreMark.oldestMemberFormat } == true
-        }
         return StateMerge(submission, into: state, context)
     }
 }

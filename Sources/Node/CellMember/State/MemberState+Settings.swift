@@ -22,16 +22,11 @@ extension MemberState {
     /// Returns once a quorum has the change, and the node uses what it can change while it runs.
     func run(_ command: SettingsCommand, by author: String, isConfirmed: Bool) throws -> SettingsOutcome {
         guard uncommitted == nil, let leader, let former = state else { throw Self.unavailable }
-        var draft: SettingsDraft = try files.editor.draft(command, on: former, by: author, at: .system)
+        let draft: SettingsDraft = try files.editor.draft(command, on: former, by: author, at: .system)
         let plan: ChangePlan = ChangePlan(try leader.node.harms(from: former, to: draft.state), from: .command)
         guard isConfirmed || !plan.isHarmful else { throw plan.unconfirmed }
-        SharedOffsite.requireLocation(in: &draft.state)
         if draft.state.revision != former.revision {
-            do {
-                try leader.commit(draft.state, after: former)
-            } catch let error as StoreError where error.message == StoreError.upgradeRequired {
-                throw AdminRefusal(upgradeAdvice, status: 409)
-            }
+            try leader.commit(draft.state, after: former)
             state = draft.state
             version?.revision = draft.state.revision
             try refresh()
@@ -42,12 +37,5 @@ extension MemberState {
             ReloadLog.writeChanges(report, to: log)
         }
         return SettingsOutcome(draft, after: former, pending: leader.needsRestart)
-    }
-
-    private var upgradeAdvice: String {
-        let behind: [String] = board.status.members
-            .filter { $0.member.id != id && $0.format ?? 0 < StoreMark.oldestMemberFormat }.map(\.member.name)
-        let who: String = behind.isEmpty ? "all members" : behind.joined(separator: ", ")
-        return "upgrade \(who) first, because an earlier release would undo this; until then, edit a file and reload"
     }
 }

@@ -96,9 +96,6 @@ final class MemberState {
         isConfirmed = false
     }
 
-    /// Under a leader of version 0.1.0, operators edit all files and expect the next leader to use them. Its members propose nothing.
-    func noteEarlierRelease() { due = max(due, .reload) }
-
     /// The revocation lists in this member's files that the cell lacks.
     var unsharedLists: [String: String] {
         local.revocationLists.filter { SharedRevocations.isNewer($0.value, than: state?.entries[$0.key]) }

@@ -12,7 +12,7 @@ struct StateRequest: Codable, Sendable {
     var submission: StateSubmission
 }
 
-/// A leader of version 0.1.0 changes identities without counting revisions, so revisions are comparable only within a term.
+/// Revisions are comparable only within a term.
 struct StateVersion: Codable, Equatable, Sendable {
     var term: UInt64
     var revision: UInt64
@@ -38,12 +38,10 @@ struct StateResponse: Codable, Sendable {
 
 /// Why a member cannot exchange state with the leader.
 enum StateFailure: Error, CustomStringConvertible {
-    case earlierRelease
     case unavailable(String)
 
     var description: String {
         switch self {
-        case .earlierRelease: "the leader runs an earlier release, which accepts no changes from other members"
         case .unavailable(let reason): reason
         }
     }

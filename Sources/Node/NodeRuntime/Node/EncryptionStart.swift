@@ -16,9 +16,6 @@ struct EncryptionStart: Sendable {
     let configuration: NodeConfiguration
     let log: Logger
 
-    /// How long the first leader of a cell waits for all members to report their formats.
-    private static let formatPatience: Duration = .seconds(5)
-
     /// Runs before the router starts.
     func unlock() async throws {
         let rows = try await core.perform { $0.store.configuration(keys: [WrappedStoreKey.row], completion: $1) }
@@ -42,14 +39,10 @@ struct EncryptionStart: Sendable {
     /// Runs after the router has started: a store that has a key never serves unencrypted.
     func enable() async throws {
         guard keys.status.wrapped != nil else { return }
-        let deadline = ContinuousClock.now + Self.formatPatience
-        while try await core.eventLoop.submit({ core.value.router.encryption.status.phase == .off }).get() {
-            do {
-                return try await core.perform { $0.router.encryption.enable(completion: $1) }
-            } catch  where configuration.cellMembers != nil && .now < deadline {
-                try await Task.sleep(for: .milliseconds(50))
-            }
+        guard try await core.eventLoop.submit({ core.value.router.encryption.status.phase == .off }).get() else {
+            return
         }
+        try await core.perform { $0.router.encryption.enable(completion: $1) }
     }
 
     /// The key is the store's first row, so a crash cannot make a new store look like an existing one.

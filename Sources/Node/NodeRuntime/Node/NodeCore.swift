@@ -131,8 +131,7 @@ package final class NodeCore {
         let settings = configuration.assemblySettings(isReplicated: changes != nil)
         parts = AssembledNode(hosting: Set(configuration.accounts.map(\.id)), settings, in: environment)
         if let ports, let peers = parts.peers {
-            let cache = RemoteCellCache(directory: configuration.dataDirectory, log: log)
-            cluster = try ClusterNode(ports, router: parts.router, peers: peers, cache: cache, clock: clock, log: log)
+            cluster = try ClusterNode(ports, router: parts.router, peers: peers, clock: clock, log: log)
             if configuration.cellMembers != nil { peers.forwarder.expectRoutes() }
         } else {
             cluster = nil

@@ -82,9 +82,4 @@ package struct SharedOffsite: Sendable {
         guard let bucket, case .s3 = bucket.url else { return location(url: bucket?.url, endpoint: nil, region: nil) }
         return location(url: bucket.url, endpoint: bucket.endpoint, region: bucket.region)
     }
-
-    /// Keeps a member of version 0.3.0 from leading unless its own file has the cell's URL.
-    package static func requireLocation(in state: inout CellState) {
-        if state.sharesOffsite { state.set(MemberSecrets.offsiteTrait, to: url(in: state)) }
-    }
 }

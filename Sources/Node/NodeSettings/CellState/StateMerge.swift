@@ -17,8 +17,6 @@ package struct StateMerge {
         /// The name of the member that submits, and the time, for the history of the settings.
         let submitter: String
         let time: Timestamp
-        /// Whether a member, which may be down, is known to run version 0.3.0 or an earlier one.
-        package var hasEarlierMember: Bool = false
 
         package init(
             members: [UInt64],
@@ -54,7 +52,6 @@ package struct StateMerge {
             needsHandOver = !SharedSettings.needingRestart(from: edited.entries, to: state.entries).isEmpty
         }
         state.noteDeclarations(context.submissions.compactMap(\.declarations))
-        SharedOffsite.requireLocation(in: &state)
         if submission.dropsUnusedLists, context.submissions.count == context.members.count {
             let used = Set(context.submissions.flatMap(\.revocationLists))
             remove(.crl) { !used.contains($0) }
@@ -98,9 +95,8 @@ package struct StateMerge {
         }
     }
 
-    /// The cell takes the leader's section `offsite` once all members would follow it, and agree that its URL is the right one.
+    /// The cell takes the leader's section `offsite` once all members agree that its URL is the right one.
     private mutating func shareOffsite() {
-        guard context.submissions.allSatisfy({ $0.sharesOffsite == true }) else { return state.unshareOffsite() }
         guard !state.sharesOffsite, context.submissions.count == context.members.count,
             state.entries[MemberSecrets.offsiteTrait] == context.files.traits[MemberSecrets.offsiteTrait]
         else { return }
@@ -155,16 +151,9 @@ package struct StateMerge {
             let inherited = CellState.parent(of: edit.key).flatMap { verdict.invalid[$0] }
             verdict.invalid[edit.key] = inherited ?? error(in: edit, counts)
         }
-        if context.hasEarlierMember || context.submissions.contains(where: { $0.sharesOffsite != true }) {
-            for edit: StateEdit in edits where edit.value != nil && edit.key.isWithin(Self.networksKey) {
-                verdict.invalid[edit.key] = "upgrade all members first, because an earlier release cannot enforce it"
-            }
-        }
         verdict.stale += state.apply(edits.filter { verdict.invalid[$0.key] == nil })
         state.noteFileEdits(since: former, by: author, at: context.time)
     }
-
-    private static let networksKey: String = EntryKind.setting.key("networks")
 
     private static func isOfAccount(_ key: String) -> Bool {
         EntryKind.identity.contains(key) || EntryKind.declared.contains(key)

@@ -4,8 +4,7 @@ import StorePorts
 
 /// The cell state in the configuration entries of a store.
 ///
-/// The identity file has one row for each account, and a random version. Members of version 0.1.0 read and write these rows, and
-/// ignore the others.
+/// The identity file has one row for each account, and a random version.
 extension CellState {
     fileprivate static let rowPrefixes: [String] = ["identity/", "cell-state/"]
     private static let accountPrefix: String = "identity/account/"

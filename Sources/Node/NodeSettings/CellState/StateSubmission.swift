@@ -4,7 +4,7 @@ import Replication
 package struct StateSubmission: Codable, Sendable {
     /// Edits to apply now.
     package var edits: [StateEdit] = []
-    /// The accounts of the identity file before these edits. Nil from a member of version 0.3.0.
+    /// The accounts of the identity file before these edits.
     package var bases: [String: String]?
     /// Edits of the configuration file that the member found at its start. They apply when a majority proposes them.
     package var proposals: [StateEdit] = []
@@ -17,9 +17,9 @@ package struct StateSubmission: Codable, Sendable {
     package var dropsUnusedLists: Bool = false
     /// The digest of the declared accounts in the member's file; nil while it has unsubmitted edits of them.
     package var declarations: String?
-    /// Nil from a member of version 0.3.0, which takes the section `offsite` from its own file.
-    package var sharesOffsite: Bool? = true
-    /// Whether the operator has agreed to the harm that the edits do. Nil from a member of version 0.4.0.
+    /// A leader of version 0.5.0 stops sharing the section `offsite` unless all members send this.
+    private var sharesOffsite: Bool? = true
+    /// Whether the operator has agreed to the harm that the edits do.
     package var isConfirmed: Bool?
 
     package init() {}

@@ -39,6 +39,8 @@ final class CellSite: IntegrityPort {
     /// The clock record as it is on the disk, because it is never fsynced.
     private var flushedClockRecord: [UInt8]?
     var hasWrongKey: Bool = false
+    /// The newest format that its program says it reads, from its next start; nil for the present one.
+    var format: UInt8?
     /// The cell state according to this machine's configuration and identity files.
     var entries: [String: String] = TenantLedger.firstEntries
     var baseline: StateBaseline = StateBaseline(entries: TenantLedger.firstEntries, revision: 0)

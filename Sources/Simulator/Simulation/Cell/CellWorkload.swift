@@ -223,6 +223,7 @@ public final class CellWorkload: Workload {
             log: CellLogger { _, _, _ in }
         )
         setup.minimumFreeBytes = 1 << 20
+        setup.format = site.format ?? setup.format
         setup.longestAbsence = longestAbsence ?? setup.longestAbsence
         setup.persistInterval = .milliseconds(200 + generator.below(4000))
         return setup

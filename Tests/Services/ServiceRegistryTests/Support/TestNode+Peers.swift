@@ -71,11 +71,6 @@ extension TestNode: IdentityKeeper {
                     )
                 }
             }
-            guard path != PeerPath.move || MoveFrame.answerVersion(for: body) <= other.moveVersion else {
-                var answer = MoveAnswer(.refused)
-                answer.version = other.moveVersion
-                return reply.send(HTTPResponse(status: 200, body: answer.encoded))
-            }
             var connection = HTTPConnectionInfo(remoteAddress: node.cell, isSecure: true, majorVersion: 2)
             connection.clientIdentity = node.certificate
             let request = HTTPRequest(method: "POST", target: path, headers: [], body: body, connection: connection)

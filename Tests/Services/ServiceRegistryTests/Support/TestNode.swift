@@ -35,8 +35,6 @@ final class TestNode: ServiceHost {
     let log: ReplicatedLog?
     private let directory: String
     private(set) var isRunning = true
-    /// The highest version of move frames that the node's release reads.
-    var moveVersion = UInt8.max
     var accounts: Set<AccountID> { didSet { router.host(accounts) } }
 
     /// Each cell has its own key.
