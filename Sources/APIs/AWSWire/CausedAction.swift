@@ -10,6 +10,9 @@ package struct CausedAction {
     /// The condition keys that an operation declares for an action with a source.
     package static let sourceKeys: [String] = ["aws:SourceArn", "aws:SourceAccount"]
 
+    /// What an operation declares for the actions of its targets.
+    package static let ofTargets: DeclaredAction = DeclaredAction(DeclaredAction.ofTarget, on: [], keys: sourceKeys)
+
     /// The use of the KMS key of a resource, if it has one.
     package struct KeyUse {
         fileprivate let key: String?
@@ -74,6 +77,30 @@ extension CallAuthorizer {
             return text
         }
         return caused.keyUse.flatMap { denial(ofKeyUse: $0) }
+    }
+
+    /// Why the caller could not do an action itself; nil if it could. For effects that no policy of a role or a resource limits.
+    package func refusal(toDo caused: CausedAction) -> String? {
+        if let text = denial(of: caused) { return text }
+        // The policy of another account's resource decides about each delivery.
+        let isOwn: Bool = caused.resource.account == subject.account
+        let resource: PolicyResource = isOwn ? caused.resource : caused.resource.forIdentityPolicies(of: subject.account)
+        guard !caused.events.isEmpty else {
+            return refusal(of: caused.action, on: resource, conditions: caused.conditions)
+        }
+        return caused.events.lazy.compactMap {
+            initiator.denial(of: $0, on: resource, conditions: caused.conditions, needsAllow: true, by: decider, work: work)
+        }.first
+    }
+
+    /// Checks what a stored role will do. A placeholder has no policy that would limit it, so the caller must itself be allowed
+    /// whatever it gives a placeholder to do.
+    package func requireCausing(_ caused: CausedAction, isNewForPlaceholder: Bool) throws(AWSError) {
+        guard isNewForPlaceholder else { return try requireCausing(caused) }
+        guard let text = refusal(toDo: caused) else { return }
+        let cause: String =
+            "The role is a placeholder, so the caller needs this permission itself. Or create the role and give it a policy."
+        throw AWSError(policies.denied, "\(text). \(cause)")
     }
 
     private func denial(ofKeyUse use: CausedAction.KeyUse) -> String? {

@@ -39,7 +39,7 @@ package struct RoleUser<Address: Sendable> {
         (self.principal, self.resolve, self.names, self.refusal) = (principal, resolve, names, refusal)
     }
 
-    func check<Fields>(_ text: String, _ request: Request<Address, Fields>) throws(AWSError) {
+    package func check<Fields>(_ text: String, _ request: Request<Address, Fields>) throws(AWSError) {
         guard let role = resolve(text, request.resource.region) else { throw refusal(text, nil) }
         let (access, (resource, source)) = (request.access, names(request.address))
         try access.requirePassing(role.resource, to: principal, for: resource)

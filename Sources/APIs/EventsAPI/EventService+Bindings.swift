@@ -13,6 +13,13 @@ extension EventService {
         return request.address.bus.account != caller && Subscription.isRole(role, of: caller)
     }
 
+    /// Whether the cell of a rule must check that the caller may pass a role. A placeholder that stays is not passed anew.
+    func isPassed<Fields>(_ role: String?, replacing former: String?, by request: Request<RuleAddress, Fields>) -> Bool {
+        guard let role, !isLent(role, by: request) else { return false }
+        let account: AccountID = request.address.bus.account
+        return role != former || request.call.caller.account != account || !router.decider.isPlaceholder(role, in: account)
+    }
+
     func checkLending<Fields>(_ text: String, by request: Request<RuleAddress, Fields>) throws(AWSError) {
         let bus: BusAddress = request.address.bus
         guard let role = resources.role(text, in: bus.region) else { throw Self.refusal(ofRole: text, nil) }
@@ -105,6 +112,11 @@ extension EventService {
         guard destination.account == request.call.caller.account, !router.isElsewhere(destination.arn) else {
             throw Self.unboundTarget(destination.arn)
         }
+        try checkLastingPermission(for: destination, by: request)
+    }
+
+    /// Makes the check that each delivery repeats for a target of another account.
+    func checkLastingPermission(for destination: BusAddress, by request: NewTargets) throws(AWSError) {
         let authorizer: SubscriptionAuthorizer = router.context.subscriptions
         let denial: String? = authorizer.denial(
             of: authorizer.subscription(by: request.call.caller.subject),

@@ -32,8 +32,11 @@ extension EventService {
                     try Self.requireOwner(forTags: request.fields.tags.tags.map(\.key), of: request)
                 }
                 .tagging(as: "events:TagResource") { $0.fields.tags }
-                .passing(roleUser) { [self] in isLent($0.fields.role, by: $0) ? [] : [$0.fields.role] }
-                .checking(Self.delivering) { [self] request throws(AWSError) in
+                .passing(roleUser) { [self] request in
+                    let former: String? = catalog.state.rule(request.address.name, on: request.address.bus)?.roleARN
+                    return isPassed(request.fields.role, replacing: former, by: request) ? [request.fields.role] : []
+                }
+                .checking(CausedAction.ofTargets) { [self] request throws(AWSError) in
                     try checkTargets(of: request, becoming: request.fields.state) {
                         $0.pattern = request.fields.pattern
                         $0.schedule = request.fields.schedule
@@ -46,7 +49,7 @@ extension EventService {
                     catalog.deleteRule(name, on: bus, isForced: isForced) { answer($0.emptyAnswer) }
                 },
             AWSOperation("EnableRule", on: rule(), audit: state)
-                .checking(.passRole, Self.delivering) { [self] request throws(AWSError) in
+                .checking(.passRole, CausedAction.ofTargets) { [self] request throws(AWSError) in
                     try checkTargets(of: request, becoming: .enabled) { _ in }
                 }
                 .inCallerCell { [self] request, send, respond throws(AWSError) in
@@ -107,13 +110,7 @@ extension EventService {
         send(nil, respond)
     }
 
-    private static let delivering: DeclaredAction = DeclaredAction(
-        DeclaredAction.ofTarget,
-        on: [],
-        keys: CausedAction.sourceKeys
-    )
-
-    /// Checks a caller who lets the roles of a rule's targets deliver other events than before.
+    /// Checks a caller who lets a rule deliver other events than before.
     private func checkTargets<Fields>(
         of request: Request<RuleAddress, Fields>,
         becoming state: Rule.State,
@@ -132,9 +129,10 @@ extension EventService {
         // The change voids the targets that have roles of other accounts.
         for target in rule.targets where target.subscription == nil {
             guard let role = target.definition["RoleArn"]?.string.flatMap({ resources.role($0, in: bus.region) }) else {
+                try TargetAuthority(request, for: changed, in: router)?.checkWidening(of: target)
                 continue
             }
-            // Nobody but the root and the configuration's users can pass a placeholder.
+            // Only a caller with full rights can pass a placeholder, so a Deny of that tells nothing.
             let isReal = router.decider.role(role.address.description) != nil
             try access.requireUse(
                 of: role.resource,

@@ -35,7 +35,16 @@ extension EventService {
             .conditions([key], aliases: { [(key, names($0).aliases)] }, { [(key, names($0).arns)] })
             .checking(step: checkDefinitions)
             .passing(roleUser) { [self] request in
-                request.fields.map { $0["RoleArn"]?.string }.filter { !isLent($0, by: request) }
+                let stored: [Target] = router.catalog.state.rule(request.address.name, on: request.address.bus)?.targets ?? []
+                return request.fields.map { definition -> String? in
+                    let role: String? = definition["RoleArn"]?.string
+                    let former: String? = stored.first { $0.id == definition["Id"]?.string }?.definition["RoleArn"]?.string
+                    return isPassed(role, replacing: former, by: request) ? role : nil
+                }
+            }
+            .checking(CausedAction.ofTargets) { [self] request throws(AWSError) in
+                let authority: TargetAuthority? = TargetAuthority(request, for: try existingRule(request.address), in: router)
+                for definition in request.fields { try authority?.check(definition) }
             }
             .checking(DeclaredAction("events:PutEvents", on: ["event-bus"]), step: checkForeignCaller)
             .checking { [self] request throws(AWSError) in
@@ -88,7 +97,7 @@ extension EventService {
     }
 
     /// A caller from another account may attach nothing but buses (spec: patterns §6.2), and only buses that would take its
-    /// own events: the rule's owner must not deliver for it where it may not go itself.
+    /// own events: the rule's owner must not deliver for it where it may not go itself. Each delivery checks that again.
     private func checkForeignCaller(_ request: NewTargets) throws(AWSError) {
         for definition in request.fields where request.address.bus.account != request.call.caller.account {
             guard let destination = BusAddress(arn: definition["Arn"]?.string ?? "") else {
@@ -99,6 +108,7 @@ extension EventService {
                 try checkSubscribing(to: destination, by: request)
             } else {
                 try requirePutting(to: destination, by: request)
+                try checkLastingPermission(for: destination, by: request)
             }
         }
     }

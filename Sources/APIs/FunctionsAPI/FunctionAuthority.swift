@@ -37,7 +37,11 @@ final class FunctionAuthority {
         guard let function = Self.function(of: mapping) else { return }
         try requireUse(ofRoleOf: function, access) { () throws(AWSError) in
             try requireReading(mapping.queue, access)
-            try access.requireCausing(CausedAction(Self.delete.name, on: resource(mapping.queue), for: nil))
+            let isNew: Bool = hasPlaceholder(function) && !feeds(of: function.function).contains { $0.queue == mapping.queue }
+            for action in isNew ? [Self.receive, Self.delete] : [Self.delete] {
+                let caused: CausedAction = CausedAction(action.name, on: resource(mapping.queue), for: nil)
+                try access.requireCausing(caused, isNewForPlaceholder: isNew)
+            }
             let target: PolicyResource = router.resources.function(function).resource
             try access.requireCausing(CausedAction(Self.invoke.name, on: target, for: nil))
         }
@@ -74,7 +78,8 @@ final class FunctionAuthority {
                     let types: [String] = [true, false].map(ResultEvent.detailType)
                     caused.events = [CausedEvents(sources: [ResultEvent.source], detailTypes: types, isFromRule: false)]
                 }
-                try access.requireCausing(caused.usingKey(to: .send, in: router.keys))
+                let isNew: Bool = hasPlaceholder(version) && !self.destinations(reachedBy: version).contains(text)
+                try access.requireCausing(caused.usingKey(to: .send, in: router.keys), isNewForPlaceholder: isNew)
             }
         }
     }
@@ -163,6 +168,16 @@ final class FunctionAuthority {
 
     private static func function(of mapping: Mapping) -> FunctionReference? {
         ARN(mapping.function).flatMap { FunctionReference($0) }
+    }
+
+    /// The role that a change of a function's settings passes. A placeholder that stays is not passed anew.
+    func passedRole(_ given: String?, to function: FunctionAddress) -> String? {
+        let latest: FunctionReference = FunctionReference(function)
+        return given == role(of: latest) && hasPlaceholder(latest) ? nil : given
+    }
+
+    private func hasPlaceholder(_ version: FunctionReference) -> Bool {
+        role(of: version).map { router.decider.isPlaceholder($0, in: version.function.account) } ?? false
     }
 
     private func role(of reference: FunctionReference) -> String? {

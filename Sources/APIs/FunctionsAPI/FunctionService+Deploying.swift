@@ -181,12 +181,13 @@ extension FunctionService {
             audit: .change(Self.deploymentFields, name: "UpdateFunctionConfiguration20150331v2"),
             rest: RESTBinding("PUT", Self.functionPath + "/configuration")
         ) { (settings: FunctionSettings(&$0, isNew: false), revision: $0.string("RevisionId")) }
-        .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
+        .passing(roleUser) { [authority] in [authority.passedRole($0.fields.settings.fields["Role"]?.string, to: $0.address)] }
         .checking(FunctionAuthority.receive)
         .checkingDestinations { [authority] request throws(AWSError) in
             let added: [String] = request.fields.settings.addedDestinations
             try authority.checkDecrypting(for: added, of: request.address, request.access)
-            guard request.fields.settings.fields["Role"] == nil else { return }
+            let role: String? = request.fields.settings.fields["Role"]?.string
+            guard authority.passedRole(role, to: request.address) == nil else { return }
             let latest: FunctionReference = FunctionReference(request.address)
             try authority.checkChange(of: latest, request.access)
             try authority.checkSending(to: added, by: latest, request.access)

@@ -121,23 +121,10 @@ extension InspectionService {
         output["role"] = target.definition["RoleArn"]
         output["deadLetterQueue"] = target.definition["DeadLetterConfig"]?.object?["Arn"]
         addBacklog(of: target, to: &output)
-        let authorizer: SubscriptionAuthorizer = router.context.subscriptions
-        let destination: BusAddress? = BusAddress(arn: target.arn)
-        var refusal: SubscriptionAuthorizer.Refusal?
-        if let subscription = target.subscription {
+        if let subscription = router.catalog.state.subscription(of: target, rule: rule.name, on: bus), !subscription.isPresumed {
             output["principal"] = .string(subscription.principal)
-            refusal = authorizer.refusal(
-                of: subscription,
-                rule: bus.ruleARN(rule.name),
-                target: destination?.arn ?? target.arn,
-                work: work
-            )
         }
-        // A target with a role of the rule's own account is not sent by its root.
-        if refusal == nil, let destination, target.subscription != nil || target.definition["RoleArn"] == nil {
-            refusal = authorizer.guardrailRefusal(ofRule: rule.name, on: bus, to: destination, work: work)
-        }
-        if let refusal {
+        if let refusal = router.context.subscriptions.refusal(of: target, rule: rule.name, on: bus, work: work) {
             output["state"] = .string(refusal.fault.rawValue)
             output["reason"] = .string(refusal.text)
             output["guardrail"] = refusal.guardrail.map(JSONValue.string)
@@ -227,7 +214,7 @@ extension InspectionService {
         return page.output("rules", state.ruleNames(on: bus)) { name in
             guard let rule = state.rule(name, on: bus) else { return nil }
             let targets: [Target] = rule.targets.filter {
-                rule.createdBy != bus.account || router.targets.subscriber(of: $0.key) != nil
+                rule.createdBy != bus.account || router.targets.subscriber(of: $0.key) != nil || $0.author != nil
             }
             let resource: PolicyResource = router.resources.rule(name, on: bus, caller: bus.account).resource
             guard rule.createdBy != bus.account || !targets.isEmpty,
@@ -241,7 +228,8 @@ extension InspectionService {
                     output["state"] = .string(SubscriptionFault.unbound.rawValue)
                 }
                 let creator: AccountID? = rule.createdBy == bus.account ? nil : rule.createdBy
-                let account: AccountID? = target.subscription?.account ?? creator ?? AccountID(owning: target.arn)
+                let author: AccountID? = state.subscription(of: target, rule: name, on: bus)?.account
+                let account: AccountID? = author ?? creator ?? AccountID(owning: target.arn)
                 output["account"] = account.map { .string($0.description) }
                 return .object(output)
             }

@@ -51,21 +51,37 @@ extension PipeService {
     }
 
     var update: DeclaredOperation {
-        onPipe("UpdatePipe", "PUT", audit: Self.definitionAudit)
+        let operation = onPipe("UpdatePipe", "PUT", audit: Self.definitionAudit)
             .checking { request throws(AWSError) in _ = try PipeRequest(request.call.input, isCreation: false) }
-            .passing(roleUser) { [$0.call.input["RoleArn"]?.string] }
+            .passing(roleUser) { [self] request in
+                let role: String? = request.call.input["RoleArn"]?.string
+                return keepsPlaceholder(role, in: pipes.table[request.address], at: request.address) ? [] : [role]
+            }
+        return Self.roleActions.reduce(operation) { $0.checking($1) }
             .logging(in: router)
             .run { [self] request, respond throws(AWSError) in
                 let wanted = try PipeRequest(request.call.input, isCreation: false)
+                let isPassed: Bool = !keepsPlaceholder(wanted.role, in: pipes.table[request.address], at: request.address)
                 modify(request.address, respond) { [self] pipe throws(AWSError) in
+                    let former: Pipe = pipe
                     pipe.change(
                         to: wanted.desired ?? pipe.state.desired == .stopped ? .stopped : .updating,
                         at: router.now
                     )
                     try apply(wanted, to: &pipe, at: request.address, request.call)
                     if pipe.state != .stopped { try checkStoredLog(of: pipe, at: request.address, request.access) }
+                    let hasNewEnds: Bool =
+                        pipe.target != former.target || pipe.enrichment != former.enrichment || pipe.role != former.role
+                    guard !isPassed else { return }
+                    try checkUse(ofRoleOf: pipe, at: request.address, hasNewEnds: hasNewEnds, request.access)
                 }
             }
+    }
+
+    /// A placeholder that stays is not passed anew.
+    private func keepsPlaceholder(_ role: String?, in pipe: Pipe?, at key: ResourceKey) -> Bool {
+        guard let pipe, let given = role.flatMap({ router.resources.role($0, in: key.region) }) else { return false }
+        return given.address.description == pipe.role && router.decider.isPlaceholder(pipe.role, in: key.account)
     }
 
     var stop: DeclaredOperation {

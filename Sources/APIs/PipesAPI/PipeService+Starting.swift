@@ -30,9 +30,12 @@ extension PipeService {
         ]
     }
 
+    /// What the role of a pipe may do.
+    static var roleActions: [DeclaredAction] { reading + sending.values.sorted { $0.name < $1.name } }
+
     var start: DeclaredOperation {
         let operation = onPipe("StartPipe", "POST", "/start").checking(.passRole, step: checkStart)
-        return (Self.reading + Self.sending.values.sorted { $0.name < $1.name }).reduce(operation) { $0.checking($1) }
+        return Self.roleActions.reduce(operation) { $0.checking($1) }
             .run { [self] request, respond in
                 modify(request.address, respond) { [router] in
                     if $0.state != .running { $0.change(to: .starting, at: router.now) }
@@ -48,6 +51,11 @@ extension PipeService {
         try access.requireCausing(
             keyUse: CausedAction.KeyUse(to: .receive, key: pipe.boundKey, for: .pipe(key.pipeARN), in: router.keys)
         )
+        try checkUse(ofRoleOf: pipe, at: key, hasNewEnds: false, access)
+    }
+
+    /// Checks a caller who does not pass the role. `hasNewEnds` tells that it gives a placeholder another enrichment or target.
+    func checkUse(ofRoleOf pipe: Pipe, at key: ResourceKey, hasNewEnds: Bool, _ access: CallAuthorizer) throws(AWSError) {
         let role = router.resources.resource(named: pipe.role, caller: key.account, region: key.region)
         var effects = Self.reading.map { ($0, pipe.source) }
         for case let arn? in [pipe.enrichment, pipe.target] {
@@ -61,7 +69,8 @@ extension PipeService {
                 let isReading: Bool = arn == pipe.source
                 var caused: CausedAction = CausedAction(action.name, on: resource, for: isReading ? nil : key.pipeARN)
                 if action.name == Initiator.action { caused.events = [pipes.events(of: pipe, at: key)] }
-                try access.requireCausing(caused.usingKey(to: isReading ? .receive : .send, in: router.keys))
+                caused = caused.usingKey(to: isReading ? .receive : .send, in: router.keys)
+                try access.requireCausing(caused, isNewForPlaceholder: hasNewEnds)
             }
         }
     }

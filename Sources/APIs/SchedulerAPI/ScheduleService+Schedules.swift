@@ -1,4 +1,5 @@
 import AWSWire
+import Authorization
 import EventModel
 import Router
 import Scheduler
@@ -21,7 +22,7 @@ extension ScheduleService {
         let writes: Int = 512
         return [
             definition("CreateSchedule", "POST").limited(calls: writes, bytes: 16 << 10).run(createSchedule),
-            definition("UpdateSchedule", "PUT").limited(calls: writes, bytes: 16 << 10).run(updateSchedule),
+            definition("UpdateSchedule", "PUT").checking(CausedAction.ofTargets).limited(calls: writes, bytes: 16 << 10).run(updateSchedule),
             AWSOperation("GetSchedule", on: schedule, audit: .read, rest: reading).run { [self] request, answer in
                 driver.read(request.address) { [self] result in
                     answer(result.mapError { AWSError($0) }.flatMap { describe($0, at: request.address, request.call) })
@@ -51,8 +52,26 @@ extension ScheduleService {
             FlexibleTimeWindow ActionAfterCompletion Target.Arn Target.RoleArn -Target.Input Target.DeadLetterConfig \
             Target.RetryPolicy Target.SqsParameters Target.EventBridgeParameters Target.KinesisParameters
             """
+        return AWSOperation(name, on: schedule, audit: .change(audited), rest: RESTBinding(method, Self.place)) {
+            [router] in (ScheduleBody(&$0, now: router.now), Self.token(&$0))
+        }
+        .checking { [zones] request throws(AWSError) in try request.fields.body.check(zones) }
+        .passing(roleUser) { [router] request in
+            let role: String = request.fields.body.target["RoleArn"]?.string ?? ""
+            // Whether an update passes a placeholder anew depends on the stored schedule.
+            return method == "PUT" && router.decider.isPlaceholder(role, in: request.address.account) ? [] : [role]
+        }
+        .ignoring([
+            .targetParameters("Target.EcsParameters"), .targetParameters("Target.SageMakerPipelineParameters"),
+            .targetParameters("Target.EventBridgeParameters") { $0.service == "events" },
+            .targetParameters("Target.KinesisParameters") { $0.service == "kinesis" },
+            .targetParameters("Target.SqsParameters") { $0.service == "sqs" || $0.service == "sns" },
+        ])
+    }
+
+    private var roleUser: RoleUser<ScheduleAddress> {
         // The service assumes the role for the group (spec: patterns §8.6).
-        let user = RoleUser<ScheduleAddress>("scheduler.amazonaws.com", resolve: router.resources.role) {
+        RoleUser<ScheduleAddress>("scheduler.amazonaws.com", resolve: router.resources.role) {
             ($0.arn, $0.groupARN)
         } refusal: { _, reason in
             let text = "The execution role you provide must allow AWS EventBridge Scheduler to assume the role."
@@ -60,17 +79,33 @@ extension ScheduleService {
             error.reason = reason
             return error
         }
-        return AWSOperation(name, on: schedule, audit: .change(audited), rest: RESTBinding(method, Self.place)) {
-            [router] in (ScheduleBody(&$0, now: router.now), Self.token(&$0))
+    }
+
+    /// Checks an update with a placeholder role. One that stays is not passed anew, so the caller is checked for what it will do.
+    private func checkPlaceholder(of request: Definition, replacing former: JSONObject) throws(AWSError) {
+        let target: JSONObject = request.fields.body.target
+        let address: ScheduleAddress = request.address
+        guard let role = target["RoleArn"]?.string, router.decider.isPlaceholder(role, in: address.account) else { return }
+        let arn: String = target["Arn"]?.string ?? ""
+        // The input of a universal target can name any resource.
+        let isUniversal: Bool = ARN(arn).flatMap(OperationName.init) != nil
+        let isOnlyStopped: Bool = target == former && request.call.input["State"] == "DISABLED"
+        guard !isOnlyStopped else { return }
+        guard former["RoleArn"]?.string == role, !isUniversal else { return try roleUser.check(role, request) }
+        func ends(_ target: JSONObject) -> [String] {
+            [target["Arn"]?.string, target["DeadLetterConfig"]?.object?["Arn"]?.string].compactMap(\.self)
         }
-        .checking { [zones] request throws(AWSError) in try request.fields.body.check(zones) }
-        .passing(user) { [$0.fields.body.target["RoleArn"]?.string ?? ""] }
-        .ignoring([
-            .targetParameters("Target.EcsParameters"), .targetParameters("Target.SageMakerPipelineParameters"),
-            .targetParameters("Target.EventBridgeParameters") { $0.service == "events" },
-            .targetParameters("Target.KinesisParameters") { $0.service == "kinesis" },
-            .targetParameters("Target.SqsParameters") { $0.service == "sqs" || $0.service == "sns" },
-        ])
+        for end in ends(target) {
+            guard let action = router.targets.kinds.deliveryAction(to: end) else { continue }
+            let found: PolicyResource = router.resources.resource(named: end, caller: address.account, region: address.region)
+            let resource: PolicyResource = router.isInAnotherCell(end) ? found.inRemoteCell : found
+            var caused: CausedAction = CausedAction(action, on: resource, for: address.groupARN)
+            if action == Initiator.action { caused.events = [CausedEvents(ofScheduled: target)] }
+            try request.access.requireCausing(
+                caused.usingKey(to: .send, in: router.keys),
+                isNewForPlaceholder: !ends(former).contains(end)
+            )
+        }
     }
 
     static func token(_ checker: inout ConstraintChecker) -> String? {
@@ -108,6 +143,7 @@ extension ScheduleService {
                 case .failure(let fault): throw AWSError(fault)
                 // Clients repeat the start date of a schedule that runs already.
                 case .success(let present):
+                    try checkPlaceholder(of: request, replacing: present.members["Target"]?.object ?? [:])
                     try body.checkStart(now: call.now, known: present.start)
                     schedule = try sealed(body.schedule, at: address, replacing: present, call)
                 }

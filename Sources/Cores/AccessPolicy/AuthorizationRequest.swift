@@ -1,3 +1,5 @@
+import EventModel
+
 /// What a caller wants to do, e.g. `events:PutEvents`.
 public struct PolicyAction: Hashable, Sendable, CustomStringConvertible {
     /// The name as AWS spells it.
@@ -40,6 +42,8 @@ public struct AuthorizationRequest: Sendable {
     /// Other values of condition keys. They too count only where a match restricts.
     public var contextAliases: RequestContext?
     package var unknownKeys: UnknownConditionKeys = []
+    /// The account for which the principal, a service, acts on a resource of another. See ``noteService(for:on:)``.
+    package internal(set) var foreignSource: AccountID?
 
     /// Creates a request.
     public init(

@@ -49,11 +49,11 @@ package struct BindingGuardrails {
         return ApplicablePolicies(resource: nil, resourceAccount: account, identity: .policies(all))
     }
 
-    /// Those with one value of ``Guardrail/bindsOwnWorkAsRoot``.
-    package func bindingOwnWork(asRoot: Bool) -> BindingGuardrails {
+    /// Those that have ``Guardrail/bindsOwnWorkAsRoot``.
+    package var bindingOwnWorkAsRoot: BindingGuardrails {
         var part: BindingGuardrails = BindingGuardrails()
-        part.ofPrincipal = ofPrincipal.filter { $0.bindsOwnWorkAsRoot == asRoot }
-        part.ofResource = ofResource.filter { $0.bindsOwnWorkAsRoot == asRoot }
+        part.ofPrincipal = ofPrincipal.filter(\.bindsOwnWorkAsRoot)
+        part.ofResource = ofResource.filter(\.bindsOwnWorkAsRoot)
         return part
     }
 

@@ -24,7 +24,7 @@ public struct Guardrail: Sendable, Equatable {
     public let attachments: [Attachment]
     /// The text of the policy.
     public let document: String
-    /// Whether it takes Busbar's own work for calls of the account's root, as the guardrails that version 0.4.0 has stored do.
+    /// Whether it also takes Busbar's own work for calls of the account's root, as the guardrails that version 0.4.0 has stored do.
     public package(set) var bindsOwnWorkAsRoot: Bool = false
     /// Nil if the document cannot be read. No request that it might bind can then be decided.
     let policy: CompiledPolicy?

@@ -28,6 +28,7 @@ struct PolicyCompiler {
                 notPrincipals: statement.principals?.isNegated ?? false,
                 notActions: statement.actions.isNegated,
                 notResources: statement.resources.isNegated,
+                admitsOnlyOwnServices: statement.admitsOnlyOwnServices,
                 principals: principals,
                 actions: actions,
                 resources: resources,

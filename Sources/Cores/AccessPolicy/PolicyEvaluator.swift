@@ -174,6 +174,7 @@ extension PolicyTables {
         for index in statements.indices {
             let statement = statements[index]
             if !statement.isDeny, best == .direct { continue }
+            if statement.admitsOnlyOwnServices, request.foreignSource != nil { continue }
             guard actionMatches(statement, request), resourceMatches(statement, request) else { continue }
             let match = principalMatch(statement, request.principal.storage)
             guard match > (statement.isDeny ? .none : best), conditionsHold(statement, request) else { continue }

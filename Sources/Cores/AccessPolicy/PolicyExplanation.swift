@@ -1,3 +1,5 @@
+import EventModel
+
 /// Explains to people why a request was allowed or refused (`explain`).
 public struct PolicyExplanation: Sendable, Hashable {
     /// A reference to a statement that people can read.
@@ -28,6 +30,8 @@ public struct PolicyExplanation: Sendable, Hashable {
         case condition(name: String, key: String, listed: [String], seen: [String])
         /// A condition does not hold because one of its values cannot be read.
         case unreadableValue(UnreadableValue)
+        /// The service acts for another account, which no condition names.
+        case unnamedSource(AccountID)
 
         /// The mismatch in words.
         public var description: String {
@@ -47,6 +51,10 @@ public struct PolicyExplanation: Sendable, Hashable {
                 let value = seen.isEmpty ? "is absent" : "is " + Self.list(seen)
                 return "condition \(name) on \(key) wants \(Self.list(listed)), the key \(value)"
             case .unreadableValue(let value): return "condition \(value)"
+            case .unnamedSource(let account):
+                return "a statement for a service admits only the resource's own account, unless a condition on "
+                    + "aws:SourceAccount, aws:SourceArn or aws:SourceOrgID names another. Name account \(account), "
+                    + "or use a role"
             }
         }
 
@@ -186,7 +194,7 @@ extension PolicyEvaluator {
         case .action: 1_000_000
         case .resource: 300_000
         case .principal: 100_000
-        case .condition, .unreadableValue: 1
+        case .condition, .unreadableValue, .unnamedSource: 1
         }
     }
 }
@@ -244,6 +252,9 @@ extension CompiledPolicy {
                     seen: request.values(of: ConditionKey(condition.key))
                 )
             )
+        }
+        if found.isEmpty, statement.admitsOnlyOwnServices, let account = request.foreignSource {
+            found.append(.unnamedSource(account))
         }
         return found
     }

@@ -81,6 +81,7 @@ struct CompiledStatement: Sendable {
     var notPrincipals: Bool
     var notActions: Bool
     var notResources: Bool
+    var admitsOnlyOwnServices: Bool
     var principals: TableRange
     var actions: TableRange
     var resources: TableRange

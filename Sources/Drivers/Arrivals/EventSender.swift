@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import RuleCatalog
+import SansIO
 
 /// The sender of events to a bus, as policies see it.
 package struct EventSender {
@@ -13,6 +14,8 @@ package struct EventSender {
     package var isRule: Bool
     package var isRoot: Bool
     package var origin: RequestOrigin
+    /// Set if another account has put the rule's target, without a role. The events must be allowed for that account too.
+    package var author: Author?
 
     package init(
         subject: AccessRequest.Subject,
@@ -62,9 +65,34 @@ package struct EventSender {
         }
     }
 
+    /// The account that has put a target without a role. It is an object, so that other senders do not grow.
+    package final class Author {
+        private static let prefix: String = "author:"
+
+        package let account: AccountID
+        /// Nil if another cell has the rule.
+        package let subscription: Subscription?
+
+        package init(_ subscription: Subscription) {
+            account = subscription.account
+            self.subscription = subscription
+        }
+
+        /// Reads ``session``.
+        package init?(session: String) {
+            guard session.hasBytePrefix(Self.prefix), let named = AccountID(String(session.dropFirst(Self.prefix.count)))
+            else { return nil }
+            account = named
+            subscription = nil
+        }
+
+        /// Tells another cell of the author, in place of the session that a root does not have. It can only restrict access.
+        package var session: String { "\(Self.prefix)\(account)" }
+    }
+
     /// Whether the sender is the root of that account, which only a policy of the bus can refuse.
     package func isRoot(of account: AccountID) -> Bool {
-        guard isRoot, role == nil, case .principal(_, let own) = subject else { return false }
+        guard isRoot, role == nil, author == nil, case .principal(_, let own) = subject else { return false }
         return own == account
     }
 }

@@ -28,10 +28,13 @@ package struct Initiator: Sendable, Equatable {
     }
 
     /// The text of a Deny that covers one of the events, or may cover one; nil if there is none.
+    ///
+    /// With `needsAllow`, the lack of an Allow counts too.
     package func denial(
         of events: CausedEvents,
         on bus: PolicyResource,
         conditions: ConditionValues = [],
+        needsAllow: Bool = false,
         by decider: any AccessDecider,
         work: WorkBudget
     ) -> String? {
@@ -47,7 +50,7 @@ package struct Initiator: Sendable, Equatable {
                 origin: origin,
                 keys: keys + conditions
             )
-            request.needsAllow = false
+            request.needsAllow = needsAllow
             request.isForAnyEvent = source.isEmpty || detailType.isEmpty
             guard case .denied(let text) = decider.decide(request, work: work) else { return nil }
             guard request.isForAnyEvent else { return text }

@@ -56,10 +56,10 @@ extension PolicyDecider {
         finding(for: request, only: kind, work: work)?.text
     }
 
-    /// Why the guardrails of a subscriber refuse what Busbar does for the owner of a bus. Those of version 0.4.0 see only the role.
+    /// Why the guardrails of a subscriber refuse what Busbar does for the owner of a bus.
     package func guardrailRefusal(ofOwner request: AccessRequest, work: WorkBudget) -> String? {
         assert(request.isOwnWork, "the owner does not call")
-        let binding: BindingGuardrails = self.binding(request, only: .resourceControl).bindingOwnWork(asRoot: false)
+        let binding: BindingGuardrails = self.binding(request, only: .resourceControl)
         let service: Principal = .service(Self.ownService, for: request.subject.account)
         return finding(for: request, by: service, under: binding, work: work)?.text
     }
@@ -105,14 +105,9 @@ extension PolicyDecider {
             return finding(for: request, by: principal ?? actor(of: request), under: binding, work: work)
         }
         let service: Principal = .service(Self.ownService, for: request.subject.account)
-        let present: GuardrailFinding? = finding(
-            for: request,
-            by: service,
-            under: binding.bindingOwnWork(asRoot: false),
-            work: work
-        )
+        let present: GuardrailFinding? = finding(for: request, by: service, under: binding, work: work)
         if present?.match?.outcome == .denies { return present }
-        return finding(for: request, by: actor(of: request), under: binding.bindingOwnWork(asRoot: true), work: work)
+        return finding(for: request, by: actor(of: request), under: binding.bindingOwnWorkAsRoot, work: work)
             ?? present
     }
 

@@ -133,6 +133,7 @@ public final class PolicyDecider: AccessDecider {
             }
             if let text = undecidedText(of: request, question, decision, under: policies) { return .denied(text) }
             var remarks = [question.unknownKeysRemark(under: policies)]
+            if case .deny(.implicit) = decision { remarks.append(policies.resource?.remedy(forForeignSource: question)) }
             // The cell that sends the event must learn why its organization did not help.
             if case .remote = request.subject { remarks.append(remark(request, policies)) }
             return .denied(remarks.compactMap { $0 }.reduce(text) { "\($0) (\($1))" })
@@ -243,10 +244,13 @@ public final class PolicyDecider: AccessDecider {
             return .refused("The caller's identity \(request.subject.name) is not one that policies know.")
         }
         var question = requestWithoutContext(request, by: identity.principal)
+        if case .service(_, _, let account) = request.subject {
+            question.noteService(for: account, on: request.resourceAccount)
+        }
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")
         }
-        if let reason = placeholderRefusal(request, by: identity.origin) {
+        if let reason = placeholderRefusal(request, by: identity) {
             let head = "User: \(identity.principal.arn) is not authorized to perform: \(request.action)"
             return .refused("\(head) on resource: \(request.resource) because \(reason)")
         }
@@ -296,17 +300,17 @@ public final class PolicyDecider: AccessDecider {
             + WorkBudget.excess("comparing the values of the request with the policies")
     }
 
-    /// A placeholder role has the rights of its account. So it cannot manage identities, and those that tenants make cannot
-    /// pass it, which would take them beyond their policies.
-    private func placeholderRefusal(_ request: AccessRequest, by origin: IdentityDirectory.Origin) -> String? {
-        guard origin != .configuration, Self.managesIdentities(request) else { return nil }
+    /// A placeholder role has the rights of its account. So it cannot manage identities, and it would take a caller without full
+    /// rights beyond its policies.
+    private func placeholderRefusal(_ request: AccessRequest, by identity: IdentityDirectory.Identity) -> String? {
+        guard Self.managesIdentities(request) else { return nil }
         guard request.action == PolicyAction.passRole.name else {
-            return origin == .placeholder ? "its role is a placeholder" : nil
+            return identity.origin == .placeholder ? "its role is a placeholder" : nil
         }
-        guard origin == .tenant,
-            identities.serviceRole(request.resource, in: request.resourceAccount)?.identity.origin == .placeholder
+        guard request.needsAllow, isPlaceholder(request.resource, in: request.resourceAccount), !identity.hasFullRights
         else { return nil }
-        return "the role is a placeholder. Create the role and give it a policy first."
+        return "the role is a placeholder: it does not exist, and so has all rights of the account. Only a caller with "
+            + "full rights may pass it. Create the role and give it a policy first."
     }
 
     /// The decision of such a request may read other identities than the caller's.
@@ -359,6 +363,18 @@ public final class PolicyDecider: AccessDecider {
         else { return key }
         conditionKeys[TextKey(name)] = key
         return key
+    }
+
+    /// Whether the request of a service is refused only because no condition names the account for which it acts.
+    package func lacksSourceCondition(_ request: AccessRequest, work: WorkBudget) -> Bool {
+        guard case .ask(let question, let policies) = question(request, passes: 2, work: work) else { return false }
+        return !PolicyEvaluator.decide(question, under: policies).isAllowed
+            && policies.resource?.remedy(forForeignSource: question) != nil
+    }
+
+    /// The users and roles of an account that an Allow of a resource's policy names.
+    package func principals(of account: AccountID, allowedBy policy: String, work: WorkBudget) -> [String] {
+        resourcePolicy(policy, work: work)?.allowedPrincipals(of: account) ?? []
     }
 
     private func resourcePolicy(_ text: String, work: WorkBudget) -> CompiledPolicy? {

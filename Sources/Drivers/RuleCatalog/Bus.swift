@@ -89,6 +89,8 @@ public struct Target: Sendable, Equatable {
     public var orderBy: String?
     /// Set if the role belongs to another account than the rule.
     package var subscription: Subscription?
+    /// Read it with ``CatalogState/author(of:rule:on:)``.
+    package var author: TargetAuthor?
     /// Whether its default is ``WhenFull/dropOldest``. False for the owner's targets, and for those of version 0.4.0.
     package var givesWay: Bool = false
 

@@ -101,6 +101,7 @@ package enum CatalogCoding {
         ]
         object["orderBy"] = target.orderBy.map(JSONValue.string)
         object["subscription"] = target.subscription?.json
+        object["author"] = target.author?.json
         if target.givesWay { object["givesWay"] = .bool(true) }
         return .object(object)
     }
@@ -115,6 +116,10 @@ package enum CatalogCoding {
         if let stored = object["subscription"] {
             guard let subscription = Subscription(json: stored) else { return nil }
             target.subscription = subscription
+        }
+        if let stored = object["author"] {
+            guard let author = TargetAuthor(json: stored) else { return nil }
+            target.author = author
         }
         return target
     }

@@ -149,10 +149,12 @@ extension Catalog {
                     let subscription: Subscription? = subscriber.flatMap {
                         Subscription.isRole(target.definition["RoleArn"]?.string, of: $0.account) ? $0 : nil
                     }
+                    var author: TargetAuthor? = rule.createdBy == address.account ? nil : .owner
+                    if let subscriber { author = subscription == nil ? .other(subscriber) : nil }
                     // A target whose revision was lost with a damaged entry gets a new one.
                     if let index, state.revision(rule.targets[index].key) != nil,
                         rule.targets[index].isSame(arn: target.arn, definition: target.definition),
-                        rule.targets[index].subscription == subscription
+                        rule.targets[index].subscription == subscription, rule.targets[index].author == author
                     {
                         continue
                     }
@@ -164,6 +166,7 @@ extension Catalog {
                         definition: target.definition
                     )
                     revision.subscription = subscription
+                    revision.author = author
                     if let subscriber {
                         revision.givesWay = rule.givesWay(
                             replacing: index.map { rule.targets[$0] },

@@ -1,9 +1,10 @@
 import EventModel
 import SansIO
 
-/// Marks a target that another account has put with a role of its own (decision 77). The role's cell has the matching binding.
+/// Marks a target that another account has put. If it has a role of that account, the role's cell has the matching binding
+/// (decision 77).
 public struct Subscription: Sendable, Equatable {
-    /// The account of the role, and of the bus that gets the events.
+    /// The account that has put the target. With a role, also that of the role and of the bus that gets the events.
     package let account: AccountID
     /// The ARN of the user, role or root that has put the target. The policy of the bus must go on allowing that.
     package let principal: String
@@ -13,6 +14,8 @@ public struct Subscription: Sendable, Equatable {
     package let organization: OrganizationPlace?
     /// Whether another account has changed since then which events the target gets.
     package var isVoid: Bool = false
+    /// Whether only the account is known, so that any of its principals may have put the target. It is never stored.
+    package var isPresumed: Bool = false
 
     package init(account: AccountID, principal: String, session: String, organization: OrganizationPlace?) {
         self.account = account

@@ -17,7 +17,9 @@ extension Rule {
 
     /// The ``Target/givesWay`` of a target that another account puts. One that replaces its own earlier target keeps that behaviour.
     func givesWay(replacing former: Target?, by subscriber: AccountID) -> Bool {
-        guard let former, former.subscription?.account ?? createdBy == subscriber else { return true }
+        guard let former else { return true }
+        if case .other(let author)? = former.author, author.account == subscriber { return former.givesWay }
+        guard former.subscription?.account ?? createdBy == subscriber else { return true }
         return former.givesWay
     }
 }

@@ -52,6 +52,9 @@ struct PolicyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let document = try PolicyCommand.parse(file, kind, mode: .new)
+            if kind.attachment == .guardrail, let fault = document.deadDeny(with: PolicyCommand.vocabulary()) {
+                throw ValidationError("\(file): \(fault).")
+            }
             let count = document.statements.count
             print("\(file) is valid: \(count) statement\(count == 1 ? "" : "s").")
             let advisor: PolicyTreeAdvice = PolicyTreeAdvice(

@@ -131,6 +131,12 @@ extension PolicyCommand {
                 identity: identity.isEmpty ? .none : .policies(identity),
                 permissionsBoundary: try boundary.map { CompiledPolicy(try PolicyCommand.parse($0, .identity)) }
             )
+            let sources: [AccountID?] =
+                request.values(of: ConditionKey("aws:SourceAccount")).map { AccountID($0) }
+                + request.values(of: ConditionKey("aws:SourceArn")).map { AccountID(owning: $0) }
+            if caller.account == nil, let source = sources.compactMap(\.self).first {
+                request.noteService(for: source, on: policies.resourceAccount)
+            }
             let explanation = PolicyEvaluator.explain(request, under: policies)
             return AccessView(AccessExplanation(explanation, of: request))
         }

@@ -84,7 +84,7 @@ package struct BusHop {
         return context.decider.guardrailRefusal(ofOwner: request(by: subject, in: context), work: work)
     }
 
-    private func request(by subject: AccessRequest.Subject, in context: RouterContext) -> AccessRequest {
+    func request(by subject: AccessRequest.Subject, in context: RouterContext) -> AccessRequest {
         var request: AccessRequest = AccessRequest(
             subject: subject,
             action: IntakePath.action,

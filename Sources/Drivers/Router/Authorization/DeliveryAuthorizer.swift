@@ -47,6 +47,14 @@ package struct DeliveryAuthorizer {
         return .refusal(text)
     }
 
+    /// Why a target that another account has put without a role gets no more events, for a bus that no intake checks.
+    package func withdrawal(of target: RuleTarget) -> DeliveryFailure? {
+        guard let author = target.author else { return nil }
+        let work: WorkBudget = context.work(of: target.account)
+        return context.subscriptions.refusal(of: author, rule: target.rule, target: target.revision.target.arn, work: work)
+            .map { .refusal($0.text) }
+    }
+
     /// Why the guardrails refuse a delivery about which no other policy of this cell is asked; nil if they do not.
     package func guardrailFailure(
         of action: String,

@@ -110,7 +110,7 @@ package struct IntakeRules {
             }
             path.admittedHops = event.hops
         }
-        guard path.sender.role != nil || mayBeGuarded(path) else { return nil }
+        guard path.sender.role != nil || path.sender.author != nil || mayBeGuarded(path) else { return nil }
         return denial(event, by: path, policy: DeliveryAuthorizer.openPolicy).map(RefusalToLeave.denied)
     }
 
@@ -192,6 +192,11 @@ package struct IntakeRules {
             } else if let failure = DeliveryAuthorizer(context).refusalToAssume(role, work: path.work) {
                 return failure
             }
+        }
+        if let author = path.sender.author,
+            let text = context.subscriptions.refusal(as: author, by: path, sources: sources, detailTypes: detailTypes)
+        {
+            return .refusal(text)
         }
         var request = path.request(sources: sources, detailTypes: detailTypes, context.resources)
         request.policy = policy

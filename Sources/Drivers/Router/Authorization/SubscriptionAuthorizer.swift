@@ -31,7 +31,7 @@ package enum SubscriptionFault: String, CaseIterable {
     }
 }
 
-/// Checks the deliveries of targets that have a role of another account than their rule (decision 77).
+/// Checks the deliveries of targets that another account has put on a rule, with its role (decision 77) or without one.
 ///
 /// The rule's cell checks the subscription, and the role's cell the binding. Every refusal is `NO_PERMISSIONS`, which is all
 /// that a verdict can say, so that the result does not depend on where the accounts are.
@@ -74,24 +74,81 @@ package struct SubscriptionAuthorizer {
     package func denial(of subscription: Subscription, rule: String, target: String, work: WorkBudget) -> String? {
         guard let place = BusAddress.rule(arn: rule) else { return "\(rule) is not the ARN of a rule." }
         let account: AccountID = subscription.account
-        var organization: RemoteOrganization = context.statedOrganizations[account]
-        if organization == .unheard {
-            organization = subscription.organization.map(RemoteOrganization.proven) ?? .unstated
+        let resource: PolicyResource = context.resources.rule(place.rule, on: place.bus, caller: account).resource
+        let organization: RemoteOrganization = organization(of: account, recorded: subscription.organization)
+        func verdict(on principal: String, session: String) -> AccessVerdict {
+            let request: AccessRequest = AccessRequest(
+                subject: .remote(arn: principal, session: session, account: account, organization: organization),
+                action: "events:PutTargets",
+                resource: resource,
+                origin: .node(in: place.bus.region),
+                keys: [("events:TargetArn", [target])]
+            )
+            return context.decider.decide(request, work: work)
         }
-        let request: AccessRequest = AccessRequest(
-            subject: .remote(
-                arn: subscription.principal,
-                session: subscription.session,
-                account: account,
-                organization: organization
-            ),
-            action: "events:PutTargets",
-            resource: context.resources.rule(place.rule, on: place.bus, caller: account).resource,
-            origin: .node(in: place.bus.region),
-            keys: [("events:TargetArn", [target])]
-        )
-        guard case .denied(let text) = context.decider.decide(request, work: work) else { return nil }
-        return text
+        guard case .denied(let text) = verdict(on: subscription.principal, session: subscription.session) else {
+            return nil
+        }
+        guard subscription.isPresumed, let policy = resource.policy else { return text }
+        let named: [String] = context.decider.principals(of: account, allowedBy: policy, work: work)
+        return named.contains { verdict(on: $0, session: place.rule).isAllowed } ? nil : text
+    }
+
+    private func organization(of account: AccountID, recorded: OrganizationPlace?) -> RemoteOrganization {
+        let stated: RemoteOrganization = context.statedOrganizations[account]
+        guard stated == .unheard else { return stated }
+        return (recorded ?? context.decider.place(of: account).organization).map(RemoteOrganization.proven) ?? .unstated
+    }
+
+    /// Why the author of a target without a role may not have these events delivered; nil if it may.
+    ///
+    /// The rule's cell checks the subscription, and the cell of the bus whether the author could put the events there itself.
+    func refusal(as author: EventSender.Author, by path: IntakePath, sources: [String], detailTypes: [String])
+        -> String?
+    {
+        if let subscription = author.subscription,
+            let refusal = refusal(of: subscription, rule: path.sender.name, target: path.bus, work: path.work)
+        {
+            return refusal.text
+        }
+        var request: AccessRequest = path.request(sources: sources, detailTypes: detailTypes, context.resources)
+        request.isInRemoteCell = context.isRemote(path.destination.account)
+        return denial(of: request, asAuthor: author, work: path.work)
+    }
+
+    /// Why the author of a target may not put a sample of its rule's events to the bus; nil if it may.
+    package func denial(
+        ofRule rule: String,
+        of owner: AccountID,
+        to destination: BusAddress,
+        asAuthor author: Subscription,
+        work: WorkBudget
+    ) -> String? {
+        guard let place = BusAddress.rule(arn: rule), let stored = context.catalog.state.rule(place.rule, on: place.bus)
+        else { return nil }
+        return stored.causedEvents(work: work).lazy.compactMap { events in
+            let hop: BusHop = BusHop(rule: rule, of: owner, to: destination)
+                .carrying(sources: Array(events.sources.prefix(1)), detailTypes: Array(events.detailTypes.prefix(1)))
+            return denial(of: hop.request(by: .root(of: owner), in: context), asAuthor: .init(author), work: work)
+        }.first
+    }
+
+    /// Repeats the request of a rule's account for the author of its target.
+    private func denial(of owners: AccessRequest, asAuthor author: EventSender.Author, work: WorkBudget) -> String? {
+        let account: AccountID = author.account
+        var request: AccessRequest = owners
+        request.subject = .root(of: account)
+        var text: String?
+        if request.isInRemoteCell || !context.hosts(account) {
+            // The author's own cell may not see the event at all.
+            text = context.decider.guardrailRefusal(of: request, only: .serviceControl, work: work)
+            let stated: RemoteOrganization = organization(of: account, recorded: author.subscription?.organization)
+            request.subject = .remote(arn: request.subject.name, session: "", account: account, organization: stated)
+        }
+        if text == nil, !request.isInRemoteCell, case .denied(let denial) = context.decider.decide(request, work: work) {
+            text = denial
+        }
+        return text.map { "\($0) (account \(account) has put the target without a role, so it must be allowed too)" }
     }
 
     /// Why the cell of the rule sends nothing to a target; nil if it sends.
@@ -113,6 +170,19 @@ package struct SubscriptionAuthorizer {
         let hop: BusHop = BusHop(rule: bus.ruleARN(name), of: bus.account, to: target)
         guard !hop.dependsOnEvent(in: context) else { return nil }
         return hop.refusalToLeave(in: context, work: work).map { Refusal(.guardrail, $0) }
+    }
+
+    /// Why a rule sends nothing to a bus, as far as that depends neither on the event nor on the bus; nil if it sends.
+    package func refusal(of target: Target, rule name: String, on bus: BusAddress, work: WorkBudget) -> Refusal? {
+        let destination: BusAddress? = BusAddress(arn: target.arn)
+        if let subscription = context.catalog.state.subscription(of: target, rule: name, on: bus),
+            let found = refusal(of: subscription, rule: bus.ruleARN(name), target: destination?.arn ?? target.arn, work: work)
+        {
+            return found
+        }
+        // A target with a role of the rule's own account is not sent by its root.
+        guard let destination, target.subscription != nil || target.definition["RoleArn"] == nil else { return nil }
+        return guardrailRefusal(ofRule: name, on: bus, to: destination, work: work)
     }
 
     /// Checks all that this cell knows, except the permissions of the role.

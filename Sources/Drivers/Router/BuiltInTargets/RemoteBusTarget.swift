@@ -162,7 +162,7 @@ final class RemoteBusTarget: TargetKind {
             id: id,
             sourceAccount: target.account,
             principal: target.principal,
-            session: target.roleARN == nil ? "" : target.revision.rule,
+            session: target.roleARN == nil ? target.sender.author?.session ?? "" : target.revision.rule,
             rule: target.rule,
             bus: arn,
             hops: hops + [target.revision.bus.arn],

@@ -24,6 +24,8 @@ package final class RuleTarget {
     /// The ARN of the dead-letter queue, if there is one.
     package let deadLetterQueue: String?
     package let roleARN: String?
+    /// The other account that has put the target without a role.
+    let author: Subscription?
     /// The ARN of the rule, or of the group of schedules.
     let rule: String
     /// Whether the target belongs to schedules and not to a rule.
@@ -74,7 +76,8 @@ package final class RuleTarget {
     /// Whether a bus gets new events, as from a caller, and not those of the rule's bus.
     var putsEvents: Bool { isScheduled || isPiped }
 
-    init(_ revision: TargetRevision, events: ParsedEvents) {
+    init(_ revision: TargetRevision, events: ParsedEvents, author: Subscription? = nil) {
+        self.author = author
         self.events = events
         self.revision = revision
         let definition = revision.target.definition
@@ -83,7 +86,9 @@ package final class RuleTarget {
             || definition["InputTransformer"]?.object != nil
         order = revision.target.orderBy.flatMap(OrderField.init)
         retryPolicy = RetryPolicy(ofTarget: definition) ?? RetryPolicy()
-        deadLetterQueue = definition["DeadLetterConfig"]?.object?["Arn"]?.string
+        let letters: String? = definition["DeadLetterConfig"]?.object?["Arn"]?.string
+        // What a withdrawal stops must not reach the author as a dead letter. PutTargets refuses such a queue.
+        deadLetterQueue = author == nil || letters.flatMap { AccountID(owning: $0) } == revision.bus.account ? letters : nil
         let partition = ARN.partition(of: revision.bus.region)
         roleARN = definition["RoleArn"]?.string.map { ARN($0)?.canonicalRole(in: partition).description ?? $0 }
         rule = revision.ruleARN
@@ -106,7 +111,7 @@ package final class RuleTarget {
         role?.boundUse = subscription.map {
             EventSender.BoundUse(by: account, subscription: $0, organization: .unstated)
         }
-        return EventSender(
+        var sender: EventSender = EventSender(
             subject: role.map { .role(arn: $0.arn, session: session, account: $0.account) }
                 ?? .principal(arn: principal, account: account),
             name: rule,
@@ -115,6 +120,8 @@ package final class RuleTarget {
             isRoot: role == nil,
             origin: origin
         )
+        sender.author = author.map { EventSender.Author($0) }
+        return sender
     }()
 
     var origin: RequestOrigin { .service(sourceARN: rule, account: account) }

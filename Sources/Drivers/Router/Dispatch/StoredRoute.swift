@@ -63,13 +63,7 @@ extension TargetDispatcher {
             rule: TargetRevision.rule(ofGroup: address.group),
             target: Target(key: 0, id: "schedule", arn: arn, definition: definition)
         )
-        let parameters: JSONObject? = definition["EventBridgeParameters"]?.object
-        let events: CausedEvents = CausedEvents(
-            sources: [parameters?["Source"]?.string].compactMap(\.self),
-            detailTypes: [parameters?["DetailType"]?.string].compactMap(\.self),
-            isFromRule: false
-        )
-        return routes(of: kinds.prepare(revision), named: address.arn, events: [events])
+        return routes(of: kinds.prepare(revision), named: address.arn, events: [CausedEvents(ofScheduled: definition)])
     }
 
     private func resource(_ arn: String, of target: RuleTarget, isExternal: Bool) -> PolicyResource {
@@ -91,9 +85,12 @@ extension TargetDispatcher {
         if let role = target.sender.role, let failure = context.authorizer.refusalToAssume(role, work: work) {
             return failure.message.withoutQuotes
         }
-        let sender: Initiator = Initiator(subject: target.sender.subject, origin: target.origin)
-        for kind in events {
-            if let text = sender.denial(of: kind, on: bus, by: context.decider, work: work) { return text }
+        let author: AccessRequest.Subject? = target.author.map { .root(of: $0.account) }
+        for case let subject? in [target.sender.subject, author] {
+            let sender: Initiator = Initiator(subject: subject, origin: target.origin)
+            for kind in events {
+                if let text = sender.denial(of: kind, on: bus, by: context.decider, work: work) { return text }
+            }
         }
         return nil
     }

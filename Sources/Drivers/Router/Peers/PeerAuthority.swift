@@ -83,7 +83,8 @@ struct PeerAuthority {
         _ destination: BusAddress
     ) -> EventSender {
         let account = entry.sourceAccount
-        return EventSender(
+        let author: EventSender.Author? = entry.isDirect ? nil : EventSender.Author(session: entry.session)
+        var sender: EventSender = EventSender(
             subject: .remote(
                 arn: entry.principal,
                 session: entry.session,
@@ -97,6 +98,8 @@ struct PeerAuthority {
                 ? RequestOrigin(entry.arrival, in: destination.region)
                 : .service(sourceARN: entry.rule, account: account)
         )
+        sender.author = author
+        return sender
     }
 
     /// A rule that claims a role of the receiving account.

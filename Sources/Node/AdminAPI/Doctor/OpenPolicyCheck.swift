@@ -58,7 +58,6 @@ package final class OpenPolicyCheck {
         guard statement.effect == .allow, let principals = statement.principals else { return false }
         let keys = statement.conditions.map { $0.key.lowercased() }
         if keys.contains(where: { key in senderKeys.contains { key.hasPrefix($0) } }) { return false }
-        let anyone = ["*", ServicePrincipal.events]
-        return principals.isNegated || principals.names.contains { anyone.contains($0.text) }
+        return principals.isNegated || principals.names.contains(.everyone)
     }
 }

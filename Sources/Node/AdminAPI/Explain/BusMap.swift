@@ -75,12 +75,14 @@ struct BusMap {
         known = AccountList(links)
     }
 
-    /// Adds a bus with its routes. `explain` evaluates the policies in force.
+    /// Adds a bus with its routes. `explain` evaluates the policies in force. `isStopped` tells whether a withdrawal or a
+    /// guardrail lets nothing go to a target of a rule.
     mutating func add(
         _ bus: Bus,
         at address: BusAddress,
         _ state: CatalogState,
         _ links: any AccountLinks,
+        isStopped: (Target, _ rule: String) -> Bool,
         explain: (AccessQuestion) -> AccessExplanation?
     ) {
         guard !isCutOff else { return }
@@ -96,7 +98,7 @@ struct BusMap {
             }
             place.from.append(route)
         }
-        place.to = routes(state, from: address, links, explain)
+        place.to = routes(state, from: address, links, isStopped, explain)
         place.targets = targetRoutes(state, from: address, links, explain)
         let isClosed = bus.policy != nil && filter.matches(address)
         if !place.from.isEmpty || !place.to.isEmpty || !place.targets.isEmpty || isClosed { places.append(place) }
@@ -219,6 +221,7 @@ struct BusMap {
         _ state: CatalogState,
         from bus: BusAddress,
         _ links: any AccountLinks,
+        _ isStopped: (Target, _ rule: String) -> Bool,
         _ explain: (AccessQuestion) -> AccessExplanation?
     ) -> [Route] {
         var found: [Route] = []
@@ -244,6 +247,17 @@ struct BusMap {
                         case .unknown: .unreachable
                         }
                     route = Route(account: bus.account, bus: end, verdict: verdict, link: link)
+                }
+                if let author = state.author(of: target, rule: name, on: bus), link == .local, author.account != end.account,
+                    let own = decidedRoute(author.account, to: end, over: link, explain), own.verdict != .allowed,
+                    route?.verdict != .denied
+                {
+                    route?.verdict = own.verdict
+                    route?.statement = own.statement
+                }
+                if isStopped(target, name) {
+                    route?.verdict = .denied
+                    route?.statement = nil
                 }
                 route?.rule = name
                 if let route { found.append(route) }

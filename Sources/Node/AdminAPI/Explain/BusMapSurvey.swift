@@ -1,3 +1,4 @@
+import AccessPolicy
 import Authorization
 import EventModel
 import Explain
@@ -41,7 +42,7 @@ final class BusMapSurvey {
         var questions: [AccessQuestion] = []
         var answers: [AccessExplanation?] = []
         var draft: BusMap = blank
-        draft.add(bus, at: address, state, links) { question in
+        draft.add(bus, at: address, state, links, isStopped: { _, _ in false }) { question in
             questions.append(question)
             return nil
         }
@@ -49,7 +50,11 @@ final class BusMapSurvey {
             answers.append(answer(question))
         } then: { [self] in
             var next: Int = 0
-            map.add(bus, at: address, state, links) { question in
+            let isStopped: (Target, String) -> Bool = { [context = router.context] target, rule in
+                context.subscriptions.refusal(of: target, rule: rule, on: address, work: context.work(of: address.account))
+                    .map { !GuardrailRefusal.isUndecided($0.text) } ?? false
+            }
+            map.add(bus, at: address, state, links, isStopped: isStopped) { question in
                 // The questions differ only if an account has moved meanwhile.
                 guard let index = questions[next...].firstIndex(of: question) else { return answer(question) }
                 next = index + 1
@@ -61,10 +66,27 @@ final class BusMapSurvey {
 
     /// Nil for a malformed principal or resource, which has no route.
     private func answer(_ question: AccessQuestion) -> AccessExplanation? {
+        if let text = denialInSendingCell(of: question) { return AccessExplanation(verdict: .denied(text), lines: []) }
         var explanation: AccessExplanation? = try? explainer.explain(question)
         // The map quotes conditions only for buses.
         if BusAddress(arn: question.resource) == nil { explanation?.lines = [] }
         return explanation
+    }
+
+    /// The guardrails of an account bind it in its own cell, so a decision of this cell leaves them out.
+    private func denialInSendingCell(of question: AccessQuestion) -> String? {
+        guard let bus = BusAddress(arn: question.resource), let account = AccountID(owning: question.principal),
+            router.context.isRemote(account), router.decider.isGuarded(account)
+        else { return nil }
+        let request: AccessRequest = AccessRequest(
+            subject: .root(of: account),
+            action: question.action,
+            resource: router.resources.bus(bus).resource,
+            origin: .ownWork(in: bus.region)
+        )
+        let work: WorkBudget = router.context.work(of: bus.account)
+        let text: String? = router.decider.guardrailRefusal(of: request, only: .serviceControl, work: work)
+        return text.flatMap { GuardrailRefusal.isUndecided($0) ? nil : $0 }
     }
 
     private func addSources(completion: @escaping (BusMap) -> Void) {

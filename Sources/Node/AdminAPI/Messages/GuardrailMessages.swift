@@ -1,4 +1,5 @@
 import AccessPolicy
+import Authorization
 import EventModel
 import NodeSupport
 
@@ -31,6 +32,17 @@ package struct GuardrailInput: AdminBody {
         let guardrail: Guardrail = Guardrail(name: name, attachments: targets, document: policy)
         if let fault = guardrail.fault { throw AdminRefusal(fault) }
         return guardrail
+    }
+}
+
+extension GuardrailInput {
+    /// The same, and it also refuses a Deny that can never match, unless the guardrail is stored like this already.
+    func guardrail(checkedBy decider: PolicyDecider) throws -> Guardrail {
+        let given: Guardrail = try guardrail()
+        guard !decider.guardrails.guardrails.contains(given), let fault = given.deadDeny(with: decider.vocabulary) else {
+            return given
+        }
+        throw AdminRefusal("\(fault). Correct or remove that part. Nothing is changed")
     }
 }
 

@@ -65,7 +65,10 @@ extension NodeCore {
         diagnosis.add(admin.kits?.diagnosis ?? Diagnosis())
         AdviceCheck(parts, cell: configuration.cell).run { [self] findings in
             diagnosis.findings += findings
-            diagnosePolicies(adding: diagnosis, completion: completion)
+            AccessCheck(router, cell: configuration.cell).run { [self] findings in
+                diagnosis.findings += findings
+                diagnosePolicies(adding: diagnosis, completion: completion)
+            }
         }
     }
 

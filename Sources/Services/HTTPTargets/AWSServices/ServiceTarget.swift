@@ -78,6 +78,7 @@ final class ServiceTarget: HTTPTarget {
                 .misconfigured("This node lacks the access key for \(arn.service) of account \(arn.account).")
             )
         }
+        if let failure = host.authorizer.withdrawal(of: target) { return .failure(failure) }
         // Without a role, only guardrails and the service's own policies decide.
         for action in actions ?? [service.action] {
             let failure: DeliveryFailure? =
