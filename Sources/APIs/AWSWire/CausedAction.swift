@@ -84,12 +84,20 @@ extension CallAuthorizer {
         if let text = denial(of: caused) { return text }
         // The policy of another account's resource decides about each delivery.
         let isOwn: Bool = caused.resource.account == subject.account
-        let resource: PolicyResource = isOwn ? caused.resource : caused.resource.forIdentityPolicies(of: subject.account)
+        let resource: PolicyResource =
+            isOwn ? caused.resource : caused.resource.forIdentityPolicies(of: subject.account)
         guard !caused.events.isEmpty else {
             return refusal(of: caused.action, on: resource, conditions: caused.conditions)
         }
         return caused.events.lazy.compactMap {
-            initiator.denial(of: $0, on: resource, conditions: caused.conditions, needsAllow: true, by: decider, work: work)
+            initiator.denial(
+                of: $0,
+                on: resource,
+                conditions: caused.conditions,
+                needsAllow: true,
+                by: decider,
+                work: work
+            )
         }.first
     }
 

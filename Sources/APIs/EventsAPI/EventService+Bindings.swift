@@ -14,10 +14,12 @@ extension EventService {
     }
 
     /// Whether the cell of a rule must check that the caller may pass a role. A placeholder that stays is not passed anew.
-    func isPassed<Fields>(_ role: String?, replacing former: String?, by request: Request<RuleAddress, Fields>) -> Bool {
+    func isPassed<Fields>(_ role: String?, replacing former: String?, by request: Request<RuleAddress, Fields>) -> Bool
+    {
         guard let role, !isLent(role, by: request) else { return false }
         let account: AccountID = request.address.bus.account
-        return role != former || request.call.caller.account != account || !router.decider.isPlaceholder(role, in: account)
+        return role != former || request.call.caller.account != account
+            || !router.decider.isPlaceholder(role, in: account)
     }
 
     func checkLending<Fields>(_ text: String, by request: Request<RuleAddress, Fields>) throws(AWSError) {

@@ -66,7 +66,8 @@ struct TargetAuthority {
         guard target.account == bus.account, let arn = ARN(target.arn), let delivery = delivery(to: text),
             let reason = refusal(delivery), !isAuthorizedByPolicy(arn, target)
         else { return }
-        let actions: [String] = LocalBusTarget.isBus(arn) ? ["events:PutPermission"] : Self.policyActions[arn.service] ?? []
+        let actions: [String] =
+            LocalBusTarget.isBus(arn) ? ["events:PutPermission"] : Self.policyActions[arn.service] ?? []
         guard actions.allSatisfy({ access.refusal(of: $0, on: target) != nil }) else { return }
         let alternative: String = actions.first.map { " or \($0)" } ?? ""
         let remedy: String = actions.isEmpty || LocalBusTarget.isBus(arn) ? "" : "allow the rule in its policy, or "

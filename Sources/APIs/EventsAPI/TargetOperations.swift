@@ -35,15 +35,21 @@ extension EventService {
             .conditions([key], aliases: { [(key, names($0).aliases)] }, { [(key, names($0).arns)] })
             .checking(step: checkDefinitions)
             .passing(roleUser) { [self] request in
-                let stored: [Target] = router.catalog.state.rule(request.address.name, on: request.address.bus)?.targets ?? []
+                let stored: [Target] =
+                    router.catalog.state.rule(request.address.name, on: request.address.bus)?.targets ?? []
                 return request.fields.map { definition -> String? in
                     let role: String? = definition["RoleArn"]?.string
-                    let former: String? = stored.first { $0.id == definition["Id"]?.string }?.definition["RoleArn"]?.string
+                    let former: String? = stored.first { $0.id == definition["Id"]?.string }?.definition["RoleArn"]?
+                        .string
                     return isPassed(role, replacing: former, by: request) ? role : nil
                 }
             }
             .checking(CausedAction.ofTargets) { [self] request throws(AWSError) in
-                let authority: TargetAuthority? = TargetAuthority(request, for: try existingRule(request.address), in: router)
+                let authority: TargetAuthority? = TargetAuthority(
+                    request,
+                    for: try existingRule(request.address),
+                    in: router
+                )
                 for definition in request.fields { try authority?.check(definition) }
             }
             .checking(DeclaredAction("events:PutEvents", on: ["event-bus"]), step: checkForeignCaller)

@@ -37,7 +37,8 @@ final class FunctionAuthority {
         guard let function = Self.function(of: mapping) else { return }
         try requireUse(ofRoleOf: function, access) { () throws(AWSError) in
             try requireReading(mapping.queue, access)
-            let isNew: Bool = hasPlaceholder(function) && !feeds(of: function.function).contains { $0.queue == mapping.queue }
+            let isNew: Bool =
+                hasPlaceholder(function) && !feeds(of: function.function).contains { $0.queue == mapping.queue }
             for action in isNew ? [Self.receive, Self.delete] : [Self.delete] {
                 let caused: CausedAction = CausedAction(action.name, on: resource(mapping.queue), for: nil)
                 try access.requireCausing(caused, isNewForPlaceholder: isNew)

@@ -181,7 +181,9 @@ extension FunctionService {
             audit: .change(Self.deploymentFields, name: "UpdateFunctionConfiguration20150331v2"),
             rest: RESTBinding("PUT", Self.functionPath + "/configuration")
         ) { (settings: FunctionSettings(&$0, isNew: false), revision: $0.string("RevisionId")) }
-        .passing(roleUser) { [authority] in [authority.passedRole($0.fields.settings.fields["Role"]?.string, to: $0.address)] }
+        .passing(roleUser) { [authority] in
+            [authority.passedRole($0.fields.settings.fields["Role"]?.string, to: $0.address)]
+        }
         .checking(FunctionAuthority.receive)
         .checkingDestinations { [authority] request throws(AWSError) in
             let added: [String] = request.fields.settings.addedDestinations

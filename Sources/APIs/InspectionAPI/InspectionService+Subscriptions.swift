@@ -121,7 +121,9 @@ extension InspectionService {
         output["role"] = target.definition["RoleArn"]
         output["deadLetterQueue"] = target.definition["DeadLetterConfig"]?.object?["Arn"]
         addBacklog(of: target, to: &output)
-        if let subscription = router.catalog.state.subscription(of: target, rule: rule.name, on: bus), !subscription.isPresumed {
+        if let subscription = router.catalog.state.subscription(of: target, rule: rule.name, on: bus),
+            !subscription.isPresumed
+        {
             output["principal"] = .string(subscription.principal)
         }
         if let refusal = router.context.subscriptions.refusal(of: target, rule: rule.name, on: bus, work: work) {

@@ -61,7 +61,11 @@ extension PipeService {
             .logging(in: router)
             .run { [self] request, respond throws(AWSError) in
                 let wanted = try PipeRequest(request.call.input, isCreation: false)
-                let isPassed: Bool = !keepsPlaceholder(wanted.role, in: pipes.table[request.address], at: request.address)
+                let isPassed: Bool = !keepsPlaceholder(
+                    wanted.role,
+                    in: pipes.table[request.address],
+                    at: request.address
+                )
                 modify(request.address, respond) { [self] pipe throws(AWSError) in
                     let former: Pipe = pipe
                     pipe.change(

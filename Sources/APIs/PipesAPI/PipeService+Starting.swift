@@ -55,7 +55,8 @@ extension PipeService {
     }
 
     /// Checks a caller who does not pass the role. `hasNewEnds` tells that it gives a placeholder another enrichment or target.
-    func checkUse(ofRoleOf pipe: Pipe, at key: ResourceKey, hasNewEnds: Bool, _ access: CallAuthorizer) throws(AWSError) {
+    func checkUse(ofRoleOf pipe: Pipe, at key: ResourceKey, hasNewEnds: Bool, _ access: CallAuthorizer) throws(AWSError)
+    {
         let role = router.resources.resource(named: pipe.role, caller: key.account, region: key.region)
         var effects = Self.reading.map { ($0, pipe.source) }
         for case let arn? in [pipe.enrichment, pipe.target] {

@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
+import KeyManagement
 import Router
 import Scheduler
 
@@ -22,7 +23,8 @@ extension ScheduleService {
         let writes: Int = 512
         return [
             definition("CreateSchedule", "POST").limited(calls: writes, bytes: 16 << 10).run(createSchedule),
-            definition("UpdateSchedule", "PUT").checking(CausedAction.ofTargets).limited(calls: writes, bytes: 16 << 10).run(updateSchedule),
+            definition("UpdateSchedule", "PUT").checking(CausedAction.ofTargets).limited(calls: writes, bytes: 16 << 10)
+                .run(updateSchedule),
             AWSOperation("GetSchedule", on: schedule, audit: .read, rest: reading).run { [self] request, answer in
                 driver.read(request.address) { [self] result in
                     answer(result.mapError { AWSError($0) }.flatMap { describe($0, at: request.address, request.call) })
@@ -85,7 +87,9 @@ extension ScheduleService {
     private func checkPlaceholder(of request: Definition, replacing former: JSONObject) throws(AWSError) {
         let target: JSONObject = request.fields.body.target
         let address: ScheduleAddress = request.address
-        guard let role = target["RoleArn"]?.string, router.decider.isPlaceholder(role, in: address.account) else { return }
+        guard let role = target["RoleArn"]?.string, router.decider.isPlaceholder(role, in: address.account) else {
+            return
+        }
         let arn: String = target["Arn"]?.string ?? ""
         // The input of a universal target can name any resource.
         let isUniversal: Bool = ARN(arn).flatMap(OperationName.init) != nil
@@ -97,7 +101,11 @@ extension ScheduleService {
         }
         for end in ends(target) {
             guard let action = router.targets.kinds.deliveryAction(to: end) else { continue }
-            let found: PolicyResource = router.resources.resource(named: end, caller: address.account, region: address.region)
+            let found: PolicyResource = router.resources.resource(
+                named: end,
+                caller: address.account,
+                region: address.region
+            )
             let resource: PolicyResource = router.isInAnotherCell(end) ? found.inRemoteCell : found
             var caused: CausedAction = CausedAction(action, on: resource, for: address.groupARN)
             if action == Initiator.action { caused.events = [CausedEvents(ofScheduled: target)] }

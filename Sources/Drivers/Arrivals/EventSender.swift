@@ -80,7 +80,8 @@ package struct EventSender {
 
         /// Reads ``session``.
         package init?(session: String) {
-            guard session.hasBytePrefix(Self.prefix), let named = AccountID(String(session.dropFirst(Self.prefix.count)))
+            guard session.hasBytePrefix(Self.prefix),
+                let named = AccountID(String(session.dropFirst(Self.prefix.count)))
             else { return nil }
             account = named
             subscription = nil

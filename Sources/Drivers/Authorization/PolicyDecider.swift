@@ -133,7 +133,9 @@ public final class PolicyDecider: AccessDecider {
             }
             if let text = undecidedText(of: request, question, decision, under: policies) { return .denied(text) }
             var remarks = [question.unknownKeysRemark(under: policies)]
-            if case .deny(.implicit) = decision { remarks.append(policies.resource?.remedy(forForeignSource: question)) }
+            if case .deny(.implicit) = decision {
+                remarks.append(policies.resource?.remedy(forForeignSource: question))
+            }
             // The cell that sends the event must learn why its organization did not help.
             if case .remote = request.subject { remarks.append(remark(request, policies)) }
             return .denied(remarks.compactMap { $0 }.reduce(text) { "\($0) (\($1))" })

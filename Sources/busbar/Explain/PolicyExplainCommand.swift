@@ -133,7 +133,7 @@ extension PolicyCommand {
             )
             let sources: [AccountID?] =
                 request.values(of: ConditionKey("aws:SourceAccount")).map { AccountID($0) }
-                + request.values(of: ConditionKey("aws:SourceArn")).map { AccountID(owning: $0) }
+                + request.values(of: ConditionKey("aws:SourceArn")).map { ARN($0).flatMap { AccountID($0.account) } }
             if caller.account == nil, let source = sources.compactMap(\.self).first {
                 request.noteService(for: source, on: policies.resourceAccount)
             }

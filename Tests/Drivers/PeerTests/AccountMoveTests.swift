@@ -163,7 +163,8 @@ import Testing
             return id
         }
         let functions = scene.peers.cell(0).parts.functions
-        let permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        var permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        permission.sourceAccount = "\(scene.b)"
         functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
         scene.peers.run(.seconds(1))
         for _ in 0..<2 { functions.accept(Array("{}".utf8), for: FunctionReference(function)) { _ in } }
@@ -185,7 +186,8 @@ import Testing
     @Test func aTargetThatHasArrivedShowsNoTroubleOfTheLink() throws {
         let scene = AccountMoveScene()
         let function = FunctionAddress(region: "us-east-1", account: scene.a, name: "f")
-        let permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        var permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        permission.sourceAccount = "\(scene.b)"
         let functions = scene.peers.cell(0).parts.functions
         functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
         scene.peers.putRule("f", on: scene.peers.bus(scene.b), of: 1, to: function.arn)

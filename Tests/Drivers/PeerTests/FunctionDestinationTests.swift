@@ -35,7 +35,8 @@ import Testing
             change: { [config] edit throws(DeploymentFault) in try edit.put(config, for: "$LATEST") },
             completion: { if case .failure(let fault) = $0 { Issue.record("\(fault)") } }
         )
-        let permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        var permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        permission.sourceAccount = "\(scene.c)"
         functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
         peers.run(.seconds(1))
     }

@@ -187,11 +187,12 @@ import Testing
     @Test func aLongInvocationRunsOnceWhileItsSenderRestarts() throws {
         let scene = twoCells()
         let function = FunctionAddress(region: "us-east-1", account: b, name: "f")
-        let permission = FunctionPermission(
+        var permission = FunctionPermission(
             sid: "s",
             action: "lambda:InvokeFunction",
             principal: "events.amazonaws.com"
         )
+        permission.sourceAccount = "\(a)"
         scene.cell(1).parts.functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
         scene.putRule("out", on: scene.bus(a), of: 0, to: function.arn)
         var runs: [Invocation] = []

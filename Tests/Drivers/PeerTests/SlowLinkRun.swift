@@ -151,9 +151,7 @@ final class SlowLinkRun {
     private func configure(_ cell: Int) {
         guard let router = router(cell) else { return }
         let (bus, queue) = (CellPlan.bus(cell), Self.queue(cell))
-        let policy =
-            #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"#
-            + #""Action":"sqs:SendMessage","Resource":"*"}}"#
+        let policy = DeliveryAuthorizer.openPolicy
         router.queues.create(queue, attributes: [QueueAttribute("Policy", policy)], tags: []) { _ in }
         for (index, way) in Self.ways.enumerated() where way.from == cell || way.to == cell {
             let isLast = way.to == cell || way.isDirect

@@ -33,7 +33,8 @@ import Testing
         scene.addCell([a])
         scene.addCell([b])
         let functions = scene.cell(1).parts.functions
-        let permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        var permission = FunctionPermission(sid: "s", action: "lambda:*", principal: "events.amazonaws.com")
+        permission.sourceAccount = "\(a)"
         functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
         scene.putRule("out", on: scene.bus(a), of: 0, to: function.arn)
         var runs: [String] = []

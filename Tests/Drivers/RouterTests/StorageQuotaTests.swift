@@ -123,7 +123,7 @@ import Testing
         let scene = RouterScene()
         let policy =
             #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"#
-            + #""Action":"sqs:SendMessage","Resource":"*"}}"#
+            + #""Action":"sqs:SendMessage","Resource":"*","Condition":{"StringEquals":{"aws:SourceAccount":"\#(Self.b)"}}}}"#
         let queue = scene.createQueue("q", policy: policy)
         let letters = scene.createQueue("letters", of: Self.b)
         let definition: JSONObject = [

@@ -34,6 +34,7 @@ from harness import (
 
 ROLE = f"arn:aws:iam::{A}:role/sender"
 EVENTS = {"Service": "events.amazonaws.com"}
+OF_A = {"StringEquals": {"aws:SourceAccount": A}}
 SECRET = "a-secret-of-forty-characters-for-alice-1"
 FUNCTION = f"arn:aws:lambda:{REGION}:{B}:function:f"
 RUNTIME = """
@@ -138,6 +139,7 @@ def the_policy_of_a_queue_decides_about_rules():
     cases = [
         ("orders", [allow(EVENTS, "sqs:SendMessage", Condition=source)], {}, None),
         ("other-rule", [allow(EVENTS, Condition=source)], {}, refused),
+        ("no-condition", [allow(EVENTS)], {}, refused),
         ("organization", [allow(EVENTS, Condition={"StringEquals": {"aws:SourceOrgID": "o-a1b2c3d4e5"}})], {}, None),
         ("no-policy", [], {}, refused),
         ("deny", [allow("*"), allow("*", Effect="Deny", Condition={"StringEquals": {"aws:SourceAccount": A}})], {}, refused),
@@ -172,7 +174,7 @@ def a_queue_limits_the_size():
 
 
 def a_fifo_queue_keeps_the_order():
-    url = queue("q.fifo", allow(EVENTS), FifoQueue="true")
+    url = queue("q.fifo", allow(EVENTS, Condition=OF_A), FifoQueue="true")
     rule("fifo", queue_arn(B, "q.fifo"), SqsParameters={"MessageGroupId": "$.source"})
     ids = [put(events, *(entry(n, source="fifo", text="x" * 3000 * n) for n in range(10))) for _ in range(4)]
     found = [receive(their_sqs, url)["Attributes"] for _ in range(40)]
@@ -192,14 +194,14 @@ def dead_letters_go_to_the_other_account_and_back():
     arn, url = queue_arn(B, "dlq"), queue("dlq")
     rule("late", queue_arn(B, "late"), DeadLetterConfig={"Arn": arn}, InputPath="$.detail")
     equal(simulated("late"), ["failed", "failed", "kept"])
-    queue("dlq", allow(EVENTS), allow({"AWS": A}, ["sqs:ReceiveMessage", "sqs:DeleteMessage"]))
+    queue("dlq", allow(EVENTS, Condition=OF_A), allow({"AWS": A}, ["sqs:ReceiveMessage", "sqs:DeleteMessage"]))
     equal(simulated("late"), ["failed", "kept"])
     put(events, entry(1, source="late", text="x" * 900_000))
     until("the letter", lambda: "NO_RESOURCE" in west.run("dlq", "peek", "dlq"))
     event = json.loads(west.run("dlq", "peek", "dlq", "--json"))["eventId"]
     check("dlq" in west.run("dlq", "list") and "NO_RESOURCE" in east.run("dlq", "list"))
     their_sqs.send_message(QueueUrl=url, MessageBody="no letter")
-    late = queue("late", allow(EVENTS))
+    late = queue("late", allow(EVENTS, Condition=OF_A))
     west.run("dlq", "redrive", arn, "--event", event)
     equal(len(json.loads(receive(their_sqs, late)["Body"])["text"]), 900_000)
     equal(harness.drain(their_sqs, url, wait=0), ["no letter"])
@@ -256,8 +258,8 @@ def rules_and_callers_use_a_function():
     put(events, entry(1, source="function"))
     equal(attributes(receive(sqs, letters))["ERROR_CODE"], "NO_PERMISSIONS")
     fails("AccessDeniedException", "", functions.invoke, FunctionName=FUNCTION)
-    for name, principal in (("rules", EVENTS["Service"]), ("callers", A)):
-        their_functions.add_permission(FunctionName="f", StatementId=name, Action="lambda:InvokeFunction", Principal=principal)
+    for name, grant in (("rules", {"Principal": EVENTS["Service"], "SourceAccount": A}), ("callers", {"Principal": A})):
+        their_functions.add_permission(FunctionName="f", StatementId=name, Action="lambda:InvokeFunction", **grant)
     equal(simulated("function"), ["waiting"])
     (waited,) = put(events, entry(2, source="function"))
     seen = write("seen", "")

@@ -37,7 +37,7 @@ east = start("east", "555566667777", B, [])
 west = start("west", "777788889999", A, [east.peer_address])
 until("the cells know each other", lambda: east.states().get("west-1") == west.states().get("east-1") == "alive")
 url = harness.make_queue(client("sqs", B), B, "q")
-client("lambda", B).add_permission(FunctionName="f", StatementId="s", Action="lambda:InvokeFunction", Principal="events.amazonaws.com")
+client("lambda", B).add_permission(FunctionName="f", StatementId="s", Action="lambda:InvokeFunction", Principal="events.amazonaws.com", SourceAccount=A)
 # The function has no worker, so its backlog goes through every move.
 arns = [queue_arn(B, "q"), f"arn:aws:lambda:{harness.REGION}:{B}:function:f"]
 client("events", A).put_rule(Name="r", EventPattern='{"source": ["shop"]}')

@@ -19,6 +19,7 @@ from botocore.exceptions import ClientError
 
 A = "111122223333"
 B = "444455556666"
+FURTHER_SENDERS = ("777788889999", "222233334444", "333344445555", "555566667777", "123412341234", "100000000001", "100000000002")
 REGION = "us-east-1"
 ENDPOINT = os.environ.get("BUSBAR_ENDPOINT", "")
 WORK = os.environ["BUSBAR_WORK"]
@@ -68,7 +69,7 @@ def queue_arn(account, name):
 
 
 def events_may_send(queue, *rules):
-    """A queue policy that lets rules send; any rule when none is given."""
+    """A queue policy that lets rules send; without any, those of its own account and of the usual accounts of scenarios."""
     statement = {
         "Effect": "Allow",
         "Principal": {"Service": "events.amazonaws.com"},
@@ -77,6 +78,9 @@ def events_may_send(queue, *rules):
     }
     if rules:
         statement["Condition"] = {"ArnEquals": {"aws:SourceArn": list(rules)}}
+    else:
+        accounts = {queue.split(":")[4], A, B, *FURTHER_SENDERS}
+        statement["Condition"] = {"StringEquals": {"aws:SourceAccount": sorted(accounts)}}
     return json.dumps({"Version": "2012-10-17", "Statement": [statement]})
 
 

@@ -183,11 +183,12 @@ import Testing
         let scene = scene(target: foreign.arn)
         scene.put("shop")
         #expect(scene.book(scene.bus()).dropped == 1)
-        let permission = FunctionPermission(
+        var permission = FunctionPermission(
             sid: "s",
             action: "lambda:InvokeFunction",
             principal: "events.amazonaws.com"
         )
+        permission.sourceAccount = "\(RouterScene.a)"
         scene.parts.functions.addPermission(permission, to: FunctionReference(foreign), revision: nil) { _ in }
         scene.shard.run()
         _ = next(scene, of: foreign)

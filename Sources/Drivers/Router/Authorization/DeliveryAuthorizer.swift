@@ -51,8 +51,13 @@ package struct DeliveryAuthorizer {
     package func withdrawal(of target: RuleTarget) -> DeliveryFailure? {
         guard let author = target.author else { return nil }
         let work: WorkBudget = context.work(of: target.account)
-        return context.subscriptions.refusal(of: author, rule: target.rule, target: target.revision.target.arn, work: work)
-            .map { .refusal($0.text) }
+        return context.subscriptions.refusal(
+            of: author,
+            rule: target.rule,
+            target: target.revision.target.arn,
+            work: work
+        )
+        .map { .refusal($0.text) }
     }
 
     /// Why the guardrails refuse a delivery about which no other policy of this cell is asked; nil if they do not.

@@ -145,7 +145,8 @@ package struct SubscriptionAuthorizer {
             let stated: RemoteOrganization = organization(of: account, recorded: author.subscription?.organization)
             request.subject = .remote(arn: request.subject.name, session: "", account: account, organization: stated)
         }
-        if text == nil, !request.isInRemoteCell, case .denied(let denial) = context.decider.decide(request, work: work) {
+        if text == nil, !request.isInRemoteCell, case .denied(let denial) = context.decider.decide(request, work: work)
+        {
             text = denial
         }
         return text.map { "\($0) (account \(account) has put the target without a role, so it must be allowed too)" }
@@ -176,7 +177,12 @@ package struct SubscriptionAuthorizer {
     package func refusal(of target: Target, rule name: String, on bus: BusAddress, work: WorkBudget) -> Refusal? {
         let destination: BusAddress? = BusAddress(arn: target.arn)
         if let subscription = context.catalog.state.subscription(of: target, rule: name, on: bus),
-            let found = refusal(of: subscription, rule: bus.ruleARN(name), target: destination?.arn ?? target.arn, work: work)
+            let found = refusal(
+                of: subscription,
+                rule: bus.ruleARN(name),
+                target: destination?.arn ?? target.arn,
+                work: work
+            )
         {
             return found
         }

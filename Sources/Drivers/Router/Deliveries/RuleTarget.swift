@@ -88,7 +88,8 @@ package final class RuleTarget {
         retryPolicy = RetryPolicy(ofTarget: definition) ?? RetryPolicy()
         let letters: String? = definition["DeadLetterConfig"]?.object?["Arn"]?.string
         // What a withdrawal stops must not reach the author as a dead letter. PutTargets refuses such a queue.
-        deadLetterQueue = author == nil || letters.flatMap { AccountID(owning: $0) } == revision.bus.account ? letters : nil
+        deadLetterQueue =
+            author == nil || letters.flatMap { AccountID(owning: $0) } == revision.bus.account ? letters : nil
         let partition = ARN.partition(of: revision.bus.region)
         roleARN = definition["RoleArn"]?.string.map { ARN($0)?.canonicalRole(in: partition).description ?? $0 }
         rule = revision.ruleARN

@@ -55,7 +55,11 @@ package final class TargetRegistry {
     }
 
     package func prepare(_ revision: TargetRevision) -> any TargetKind {
-        let author: Subscription? = host.resources.catalog.author(of: revision.target, rule: revision.rule, on: revision.bus)
+        let author: Subscription? = host.resources.catalog.author(
+            of: revision.target,
+            rule: revision.rule,
+            on: revision.bus
+        )
         let target = RuleTarget(revision, events: events(of: revision.bus.account), author: author)
         return ARN(revision.target.arn).flatMap(entry)?.prepare(target)
             ?? UnknownTarget(target, host: host, backend: ())

@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import Router
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// Finds what is stored although it would now be refused, and the targets that an earlier release would have delivered to.
@@ -64,8 +65,15 @@ package final class AccessCheck {
         let context: RouterContext = router.context
         let work: WorkBudget = context.work(of: bus.account)
         let rule: String = bus.ruleARN(name)
-        guard let text = context.subscriptions.denial(of: author, rule: rule, target: destination.arn, work: work)
-            ?? context.subscriptions.denial(ofRule: rule, of: bus.account, to: destination, asAuthor: author, work: work)
+        guard
+            let text = context.subscriptions.denial(of: author, rule: rule, target: destination.arn, work: work)
+                ?? context.subscriptions.denial(
+                    ofRule: rule,
+                    of: bus.account,
+                    to: destination,
+                    asAuthor: author,
+                    work: work
+                )
         else { return }
         warn(
             rule,
@@ -79,7 +87,8 @@ package final class AccessCheck {
         let queue: String? = target.definition["DeadLetterConfig"]?.object?["Arn"]?.string
         let rule: String = bus.ruleARN(name)
         for case let arn? in [target.definition["RoleArn"] == nil ? target.arn : nil, queue] {
-            guard let owner = RuleTarget.owner(ofQueueOrFunction: arn), owner != bus.account, state.accounts.contains(owner),
+            guard let owner = RuleTarget.owner(ofQueueOrFunction: arn), owner != bus.account,
+                state.accounts.contains(owner),
                 let action = router.targets.kinds.deliveryAction(to: arn)
             else { continue }
             let request: AccessRequest = AccessRequest(
@@ -88,7 +97,9 @@ package final class AccessCheck {
                 resource: router.resources.resource(named: arn, caller: bus.account, region: bus.region),
                 origin: .service(sourceARN: rule, account: bus.account)
             )
-            guard router.decider.lacksSourceCondition(request, work: router.context.work(of: bus.account)) else { continue }
+            guard router.decider.lacksSourceCondition(request, work: router.context.work(of: bus.account)) else {
+                continue
+            }
             warn(
                 arn,
                 "it refuses the rule \(rule), because its statement for \(ServicePrincipal.events) names no other account",
@@ -123,7 +134,13 @@ package final class AccessCheck {
         let sorted: [Finding] = found.sorted { ($0.subject, $0.problem) < ($1.subject, $1.problem) }
         guard sorted.count > Self.maximumFindings else { return sorted }
         let problem: String = "further such resources: \(sorted.count - Self.maximumFindings)"
-        let rest: Finding = Finding(.warning, Self.check, cell, problem, remedy: "Correct those above, and check again.")
+        let rest: Finding = Finding(
+            .warning,
+            Self.check,
+            cell,
+            problem,
+            remedy: "Correct those above, and check again."
+        )
         return sorted.prefix(Self.maximumFindings) + [rest]
     }
 }

@@ -248,7 +248,8 @@ struct BusMap {
                         }
                     route = Route(account: bus.account, bus: end, verdict: verdict, link: link)
                 }
-                if let author = state.author(of: target, rule: name, on: bus), link == .local, author.account != end.account,
+                if let author = state.author(of: target, rule: name, on: bus), link == .local,
+                    author.account != end.account,
                     let own = decidedRoute(author.account, to: end, over: link, explain), own.verdict != .allowed,
                     route?.verdict != .denied
                 {

@@ -51,8 +51,13 @@ final class BusMapSurvey {
         } then: { [self] in
             var next: Int = 0
             let isStopped: (Target, String) -> Bool = { [context = router.context] target, rule in
-                context.subscriptions.refusal(of: target, rule: rule, on: address, work: context.work(of: address.account))
-                    .map { !GuardrailRefusal.isUndecided($0.text) } ?? false
+                context.subscriptions.refusal(
+                    of: target,
+                    rule: rule,
+                    on: address,
+                    work: context.work(of: address.account)
+                )
+                .map { !GuardrailRefusal.isUndecided($0.text) } ?? false
             }
             map.add(bus, at: address, state, links, isStopped: isStopped) { question in
                 // The questions differ only if an account has moved meanwhile.

@@ -39,7 +39,8 @@ extension GuardrailInput {
     /// The same, and it also refuses a Deny that can never match, unless the guardrail is stored like this already.
     func guardrail(checkedBy decider: PolicyDecider) throws -> Guardrail {
         let given: Guardrail = try guardrail()
-        guard !decider.guardrails.guardrails.contains(given), let fault = given.deadDeny(with: decider.vocabulary) else {
+        guard !decider.guardrails.guardrails.contains(given), let fault = given.deadDeny(with: decider.vocabulary)
+        else {
             return given
         }
         throw AdminRefusal("\(fault). Correct or remove that part. Nothing is changed")

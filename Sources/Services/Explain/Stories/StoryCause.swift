@@ -425,7 +425,8 @@ extension StoryCause {
     private func remedy(forRefusal message: String) -> Prose? {
         let role: Prose = "the role that the target has in the rule"
         if message.contains("has put the target without a role") {
-            return "the bus must allow these events from the account that has put the target too, and no guardrail may deny them."
+            return
+                "the bus must allow these events from the account that has put the target too, and no guardrail may deny them."
         }
         if message.contains("no identity-based policy allows") {
             return "allow this action in a policy of \(prose: role)."

@@ -20,7 +20,8 @@ final class OrderedTraffic {
     func check() throws {
         let nodes: [RouterNode] = RouterNode.cells.compactMap { installation.site($0)?.serving?.traffic }
         precondition(nodes.count == 2, "the world has settled")
-        for node in nodes { try createQueue(at: node) }
+        try createQueue(at: nodes[0], for: nodes[1].account)
+        try createQueue(at: nodes[1], for: nodes[0].account)
         try send(from: nodes[0], to: nodes[1])
         try send(from: nodes[1], to: nodes[0])
     }
@@ -40,10 +41,10 @@ final class OrderedTraffic {
     }
 
     /// It is repeatable, and a restore may have removed the queue.
-    private func createQueue(at node: RouterNode) throws {
+    private func createQueue(at node: RouterNode, for sender: AccountID) throws {
         let policy: String =
             #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"#
-            + #""Action":"sqs:SendMessage","Resource":"*","Condition":{"ArnLike":{"aws:SourceArn":"arn:aws:events:*:*:*"}}}}"#
+            + #""Action":"sqs:SendMessage","Resource":"*","Condition":{"StringEquals":{"aws:SourceAccount":"\#(sender)"}}}}"#
         let attributes: [QueueAttribute] = [QueueAttribute("Policy", policy), QueueAttribute("FifoQueue", "true")]
         _ = try perform {
             node.parts.router.queues.create(queue(of: node), attributes: attributes, tags: [], completion: $0)

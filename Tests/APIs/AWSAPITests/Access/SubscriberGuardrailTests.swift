@@ -80,13 +80,14 @@ import Testing
         #expect(subscribed.places == ["work"])
     }
 
-    @Test(arguments: [false, true]) func aGuardrailOfTheLastReleaseSeesOnlyTheRole(hasTwoCells: Bool) throws {
+    @Test(arguments: [false, true]) func aGuardrailOfVersion040StopsTheOwnerToo(hasTwoCells: Bool) throws {
         let subscribed = try Subscribed(hasTwoCells: hasTwoCells)
         var stored = AccessScene.guardrail("g", Self.ofOwner, on: [.other])
         stored.bindsOwnWorkAsRoot = true
         subscribed.scene.enforce([stored])
         try subscribed.publish()
-        #expect(subscribed.places == ["work"])
+        #expect(subscribed.places == [])
+        #expect(subscribed.scene.keptQueues(of: .owner).count == 1)
     }
 
     @Test(arguments: [false, true]) func aGuardrailAgainstOtherOrganizationsAdmitsTheOwner(hasTwoCells: Bool) throws {
