@@ -14,18 +14,25 @@ extension LogService {
         let end: Timestamp?
         let limit: Int
         let token: String?
+        let startsFromHead: Bool?
 
         init(_ input: inout ConstraintChecker) {
             start = LogService.time(&input, "startTime") ?? .zero
             end = LogService.time(&input, "endTime")
             limit = input.integer("limit", range: 1...10_000) ?? 10_000
-            token = input.string("nextToken", length: 1...256)
+            token = input.string("nextToken", length: 1...512)
+            startsFromHead = input.bool("startFromHead")
             // No data protection policy masks anything.
             _ = input.bool("unmask")
         }
+
+        func cursor() throws(AWSError) -> LogCursor? {
+            guard let token else { return nil }
+            guard let cursor = LogCursor(token: token) else { throw .foreignToken }
+            return cursor
+        }
     }
 
-    private typealias Reading = (query: Query, startsFromHead: Bool)
     private typealias Filtering = (query: Query, pattern: String?, names: [String]?, prefix: String?)
 
     private static let maximumBatchBytes: Int = 1 << 20
@@ -38,7 +45,7 @@ extension LogService {
                 .ignoring([IgnoredField("entity", "log events belong to no entity")])
                 .limited(calls: 256, bytes: 64 << 10).run(put),
             AWSOperation("GetLogEvents", on: resolver(hasStream: true, takesIdentifier: true), audit: .read) {
-                (Query(&$0), $0.bool("startFromHead") == true) as Reading
+                Query(&$0)
             }.limited(calls: 8, bytes: LogSearch.reservedBytes).run(get),
             AWSOperation("FilterLogEvents", on: resolver(takesIdentifier: true), audit: .read) { input -> Filtering in
                 (
@@ -101,13 +108,14 @@ extension LogService {
     private func completion(
         of call: APICall,
         _ respond: @escaping Respond,
+        isReversed: Bool = false,
         rest: @escaping (LogSearch) -> JSONObject
     ) -> LogSearch.Completion {
         { [clock = router.clock] result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(fault: fault)))
             case .success(let search):
-                let order: [Int] = search.hits.indices.sorted { search.hits[$0].time < search.hits[$1].time }
+                let order: [Int] = isReversed ? search.hits.indices.reversed() : Array(search.hits.indices)
                 var events: [JSONValue] = []
                 clock.inPieces(order[...], for: .account(call.caller.account), of: 1_000) { index in
                     events.append(Self.json(of: search.hits[index], showsStream: search.showsStreams))
@@ -132,11 +140,9 @@ extension LogService {
         return .object(event)
     }
 
-    private func get(_ request: Request<StreamAddress, Reading>, respond: @escaping Respond) throws(AWSError) {
-        let (address, query) = (request.address, request.fields.query)
-        let token: EventToken? = try query.token.map(EventToken.init(parsing:))
-        let given: LogPosition? = token?.position
-        let isForward: Bool = token?.isForward ?? request.fields.startsFromHead
+    private func get(_ request: Request<StreamAddress, Query>, respond: @escaping Respond) throws(AWSError) {
+        let (address, query) = (request.address, request.fields)
+        let given: LogCursor? = try query.cursor()
         let search = try translating { () throws(LogFault) in
             try groups.requireKey(toRead: address.group, by: request.call.keyUser)
             return try groups.search(
@@ -147,23 +153,19 @@ extension LogService {
             )
         }
         search.limit = query.limit
-        let from = given ?? (isForward ? search.start : search.end)
-        let finish: LogSearch.Completion = completion(of: request.call, respond) { search in
+        let from: LogCursor = given ?? search.beginning(isForward: query.startsFromHead ?? false)
+        let finish: LogSearch.Completion = completion(of: request.call, respond, isReversed: !from.isForward) {
+            search in
             // At either end of the stream, the token stays the same.
-            let (first, last) = (search.hits.first?.position, search.afterHits)
-            let next =
-                isForward ? search.continuation ?? last ?? from : last ?? given ?? search.continuation ?? search.start
-            let previous = isForward ? first ?? from : search.continuation ?? first ?? from
-            return [
-                "nextForwardToken": .string(EventToken(after: next).text),
-                "nextBackwardToken": .string(EventToken(before: previous, resumption: search.resumption).text),
-            ]
+            let next: LogCursor =
+                from.isForward
+                ? search.continuation ?? search.later ?? from
+                : search.later ?? search.continuation?.reversed ?? given?.reversed ?? search.beginning(isForward: true)
+            let previous: LogCursor =
+                from.isForward ? search.earlier ?? from.reversed : search.continuation ?? search.earlier ?? from
+            return ["nextForwardToken": .string(next.token), "nextBackwardToken": .string(previous.token)]
         }
-        if isForward {
-            search.forward(from: from, completion: finish)
-        } else {
-            search.backward(from: from, resuming: token?.resumption, completion: finish)
-        }
+        search.read(from: from, completion: finish)
     }
 
     private func filter(_ request: Request<StreamAddress, Filtering>, respond: @escaping Respond) throws(AWSError) {
@@ -171,7 +173,7 @@ extension LogService {
         guard names == nil || prefix == nil else {
             throw .invalid("Give either logStreamNames or logStreamNamePrefix.")
         }
-        let given: SortedPosition? = try query.token.map(FilterToken.position(in:))
+        let given: LogCursor? = try query.cursor()
         let end = query.end.map { $0 + .milliseconds(1) } ?? Self.endOfTime
         let isDenied = { [logs, access = request.access] (name: String) in
             let stream = logs.access.resource(StreamAddress(group, name))
@@ -190,9 +192,9 @@ extension LogService {
         search.showsStreams = true
         let finish: LogSearch.Completion = completion(of: request.call, respond) { search in
             var output: JSONObject = ["searchedLogStreams": .array([])]
-            output["nextToken"] = search.sortedContinuation.map { .string(FilterToken.text(of: $0)) }
+            output["nextToken"] = search.continuation.map { .string($0.token) }
             return output
         }
-        search.sorted(from: given ?? SortedPosition(search.start), completion: finish)
+        search.read(from: given ?? search.beginning(isForward: query.startsFromHead ?? true), completion: finish)
     }
 }

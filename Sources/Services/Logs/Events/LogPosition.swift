@@ -1,7 +1,7 @@
 import StorePorts
 
 /// A place among the events of a group, which are kept by minute and then in the order of their arrival.
-package struct LogPosition: Sendable {
+struct LogPosition: Sendable {
     /// Saves reading a busy minute from its beginning: `index` of its events are up to `cursor`.
     typealias Shortcut = (archive: UInt64, cursor: ArchiveCursor, index: Int)
 
@@ -14,13 +14,13 @@ package struct LogPosition: Sendable {
 
     var next: LogPosition { LogPosition(minute: minute, index: index + 1, shortcut: shortcut) }
 
-    package var token: String {
+    var token: String {
         "\(minute)/\(index)" + (shortcut.map { "/\($0.index)/\($0.archive)/\($0.cursor)" } ?? "")
     }
 }
 
 extension LogPosition {
-    package init?(token: Substring) {
+    init?(token: Substring) {
         let parts = token.split(separator: "/", maxSplits: 4, omittingEmptySubsequences: false)
         guard parts.count > 1, let minute = UInt32(parts[0]), let index = UInt32(parts[1]) else { return nil }
         self.init(minute: Int64(minute), index: Int(index))

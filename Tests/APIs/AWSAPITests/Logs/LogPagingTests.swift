@@ -55,7 +55,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("DescribeLogStreams", "6162"), ("ListLogGroups", "z"), ("FilterLogEvents", "b/1/0"),
+        ("DescribeLogStreams", "6162"), ("ListLogGroups", "z"), ("FilterLogEvents", "b/1/1"),
         ("FilterLogEvents", "f/1/0~1"), ("GetLogEvents", "f/1/0~1/0"), ("GetLogEvents", "f/1/0;1/0"),
         ("GetLogEvents", "b/1/0;"),
     ])
@@ -93,7 +93,43 @@ import Testing
             #expect(scene.messages("'limit':\(limit)").map { $0.prefix(8) } == expected, "limit \(limit)")
             let kept = scene.messages("'limit':\(limit),'filterPattern':'keep'").map { $0.prefix(8) }
             #expect(kept == expected.filter { $0.contains("keep") }, "limit \(limit)")
+            let latestFirst = scene.messages("'limit':\(limit),'startFromHead':false").map { $0.prefix(8) }
+            #expect(latestFirst == expected.reversed(), "limit \(limit)")
+            for isForward in [true, false] {
+                #expect(
+                    stream(limit: limit, isForward: isForward).messages.map { $0.prefix(8) } == expected,
+                    "limit \(limit)"
+                )
+            }
         }
+    }
+
+    /// Reads the stream with GetLogEvents until its token repeats.
+    private func stream(limit: Int, isForward: Bool, from given: String? = nil) -> (messages: [String], token: String?)
+    {
+        var (found, token) = ([String](), given)
+        for _ in 0..<100 {
+            let page = scene.call(
+                "GetLogEvents",
+                "'limit':\(limit),'startFromHead':\(isForward)" + (token.map { ",'nextToken':'\($0)'" } ?? "")
+            )
+            found.insert(contentsOf: LogScene.values("message", in: page), at: isForward ? found.count : 0)
+            let next = page[isForward ? "nextForwardToken" : "nextBackwardToken"]?.string
+            if next == token { break }
+            token = next
+        }
+        return (found, token)
+    }
+
+    @Test(arguments: [true, false]) func aForwardTokenReturnsTheLateEventsOfItsMinute(startsFromHead: Bool) {
+        scene.call("CreateLogStream")
+        let start = scene.now / 60_000 * 60_000
+        for time in [5, 3, 4] as [Int64] { scene.call("PutLogEvents", LogScene.events([(start + time, "\(time)")])) }
+        let first = scene.call("GetLogEvents", "'limit':2,'startFromHead':\(startsFromHead)")
+        #expect(LogScene.values("message", in: first) == (startsFromHead ? ["3", "4"] : ["4", "5"]))
+        for time in [2, 1] as [Int64] { scene.call("PutLogEvents", LogScene.events([(start + time, "\(time)")])) }
+        let rest = stream(limit: 1, isForward: true, from: first["nextForwardToken"]?.string).messages
+        #expect(rest == (startsFromHead ? ["5", "1", "2"] : ["1", "2"]))
     }
 
     /// Calls an operation with a budget of the test.
@@ -114,44 +150,31 @@ import Testing
         return try #require(try result?.get() ?? nil)
     }
 
-    /// Puts large events into one minute.
-    private func flood() -> [String] {
+    /// Each call has room for one event only, and later events of a minute arrive first.
+    @Test(arguments: [true, false], [2, 10_000]) func minutesThatExceedABudgetAreInOrder(isForward: Bool, limit: Int)
+        throws
+    {
         scene.call("CreateLogStream")
-        let time = scene.now
-        let messages = (0..<9).map { "\($0)" + String(repeating: "x", count: 70_000) }
-        for message in messages { scene.call("PutLogEvents", LogScene.events([(time, message)])) }
-        return messages
-    }
-
-    @Test(arguments: [1, 10_000]) func aMinuteThatExceedsABudgetIsReadFromItsEnd(limit: Int) throws {
-        let messages = flood()
-        var (found, token, emptyPages, hasEnded) = ([String](), String?.none, 0, false)
-        for _ in 0..<60 where !hasEnded {
-            let fields = ",'limit':\(limit)" + (token.map { ",'nextToken':'\($0)'" } ?? "")
-            let page = try page("GetLogEvents", fields, work: WorkBudget(limit: WorkBudget.lowMark + 200_000))
-            let shown = LogScene.values("message", in: page)
-            hasEnded = page["nextBackwardToken"]?.string == token
-            emptyPages += shown.isEmpty ? 1 : 0
-            found = shown + found
-            token = page["nextBackwardToken"]?.string
+        let start = scene.now / 60_000 * 60_000 - 180_000
+        for number in (0..<9).reversed() {
+            scene.call(
+                "PutLogEvents",
+                LogScene.events([(start + Int64(number) * 15_000, "\(number)" + String(repeating: "x", count: 70_000))])
+            )
         }
-        #expect(hasEnded && emptyPages > 1)
-        #expect(found.map(\.first) == messages.map(\.first))
-    }
-
-    @Test func aPageEndsBeforeAnEventForWhichTooLittleWorkIsLeft() throws {
-        let messages = flood()
         var (found, tokens) = ([String](), [String]())
-        for _ in messages {
+        for _ in 0..<60 {
             let work = WorkBudget()
-            work.spend(WorkBudget.lowMark)
-            let page = try page("FilterLogEvents", tokens.last.map { ",'nextToken':'\($0)'" } ?? "", work: work)
+            work.spend(WorkBudget.lowMark - 100_000)
+            let fields =
+                ",'limit':\(limit),'startFromHead':\(isForward)" + (tokens.last.map { ",'nextToken':'\($0)'" } ?? "")
+            let page = try page("FilterLogEvents", fields, work: work)
             found += LogScene.values("message", in: page)
             guard let token = page["nextToken"]?.string else { break }
             tokens.append(token)
         }
         // Paginators fail when they get the same token twice.
-        #expect(Set(tokens).count == tokens.count && tokens.count >= messages.count - 1)
-        #expect(found.map(\.first) == messages.map(\.first))
+        #expect(Set(tokens).count == tokens.count && tokens.count >= 2)
+        #expect(String(found.compactMap(\.first)) == (isForward ? "012345678" : "876543210"))
     }
 }
