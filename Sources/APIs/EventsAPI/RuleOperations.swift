@@ -174,7 +174,9 @@ extension EventService {
         if rule.pattern == nil, rule.schedule == nil {
             throw .validation("Parameter(s) EventPattern or ScheduleExpression must be specified.")
         }
-        if let pattern = rule.pattern { try Self.checkPattern(pattern, work: request.call.work) }
+        if let pattern = rule.pattern, !rule.pattern.hasSameTexts(as: catalog.state.rule(name, on: address)?.pattern) {
+            try Self.checkPattern(pattern, work: request.call.work)
+        }
         (rule.state, rule.description, rule.roleARN) = (fields.state, fields.description, fields.role)
         rule.tags = fields.tags.tags
         catalog.putRule(rule, on: address, onlyIfNew: fields.onlyIfNew) { [router] result in

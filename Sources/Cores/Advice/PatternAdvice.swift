@@ -34,13 +34,16 @@ package struct PatternAdvice {
     private var found: [Advice] = []
     /// Counts repeated warnings too, so that a pattern full of one mistake is not examined to its end.
     private var remaining: Int = 4 * Advice.maximumCount
+    /// The hashes of the paths that the present branch may have, as a set and in their order.
+    private var seen: Set<Int> = []
+    private var seenInOrder: [Int] = []
 
     /// `isKnown` is false for a string that stands for a value which is not known yet, or is secret.
     package static func all(on pattern: TemplateNode, for subject: Subject, isKnown: @escaping (String) -> Bool)
         -> [Advice]
     {
         var advisor: PatternAdvice = PatternAdvice(subject: subject, isKnown: isKnown)
-        advisor.visit(pattern, at: [])
+        advisor.visit(pattern, at: [], hash: Hasher())
         return advisor.found
     }
 
@@ -60,21 +63,38 @@ package struct PatternAdvice {
         self.isKnown = isKnown
     }
 
-    private mutating func visit(_ node: TemplateNode, at keys: [String]) {
-        var seen: Set<TextKey> = []
+    /// Alternatives may name the same field, but what follows them may name none of theirs.
+    private mutating func visit(alternatives: [TemplateNode], at keys: [String], hash: Hasher) {
+        let before: Int = seenInOrder.count
+        var named: [Int] = []
+        for alternative in alternatives {
+            visit(alternative, at: keys, hash: hash)
+            named += seenInOrder[before...]
+            seen.subtract(seenInOrder[before...])
+            seenInOrder.removeSubrange(before...)
+        }
+        for path in named where seen.insert(path).inserted { seenInOrder.append(path) }
+    }
+
+    private mutating func visit(_ node: TemplateNode, at keys: [String], hash outer: Hasher) {
         for member in node.members ?? [] where isKnown(member.key) && remaining > 0 {
             let value: TemplateNode = member.value
             if member.key == "$or" {
-                for branch in value.list ?? [] { visit(branch, at: keys) }
+                visit(alternatives: value.list ?? [], at: keys, hash: outer)
                 continue
             }
             let inner: [String] = keys + [Advice.shown(member.key)]
+            var hash: Hasher = outer
+            Array("\(member.key).".utf8).withUnsafeBytes { hash.combine(bytes: $0) }
             guard let alternatives = value.list else {
-                visit(value, at: inner)
+                visit(value, at: inner, hash: hash)
                 continue
             }
             let path: String = Advice.shown(inner.joined(separator: "."))
-            if !seen.insert(TextKey(member.key)).inserted {
+            let identity: Int = hash.finalize()
+            if seen.insert(identity).inserted {
+                seenInOrder.append(identity)
+            } else {
                 add("\(path) stands twice, and only the last condition counts", at: value)
             }
             if subject.stringFields.contains(path) {

@@ -15,6 +15,8 @@ struct BranchGraph {
     private var nodes: [Node] = [Node(sources: [], branches: 1)]
     /// The nodes and conditions that the expansion has visited: each at most once for each branch.
     private(set) var steps: Int = 0
+    /// The lowest path that a branch names twice. Complete after the expansion.
+    private(set) var repeatedPath: Int32?
 
     /// The node that receives conditions.
     var current: Int { nodes.count - 1 }
@@ -30,7 +32,7 @@ struct BranchGraph {
     /// Gives every current branch a condition, which replaces an earlier one at that path.
     mutating func set(_ condition: Int32, at path: Int32, maximumFields: Int) throws(PatternError) {
         let index = current
-        nodes[index].conditions[path] = condition
+        if nodes[index].conditions.updateValue(condition, forKey: path) != nil { noteRepeated(path) }
         try Self.check(fields: nodes[index].conditions.count, maximumFields)
     }
 
@@ -48,7 +50,11 @@ struct BranchGraph {
             let sorted = node.sources.isEmpty ? chosen.count + node.conditions.count : 0
             try work.require(PatternCost.lookup * (2 + node.conditions.count + 3 * sorted))
             // The walk goes backward through the text, so the first condition at a path is the one that counts.
-            for (path, condition) in node.conditions where !isTaken[Int(path)] {
+            for (path, condition) in node.conditions {
+                guard !isTaken[Int(path)] else {
+                    noteRepeated(path)
+                    continue
+                }
                 isTaken[Int(path)] = true
                 chosen.append((path, condition))
             }
@@ -58,6 +64,8 @@ struct BranchGraph {
         }
         return branches
     }
+
+    private mutating func noteRepeated(_ path: Int32) { repeatedPath = min(path, repeatedPath ?? path) }
 
     private static func check(fields: Int, _ maximum: Int) throws(PatternError) {
         guard fields <= maximum else { throw PatternError("A branch of the pattern has more than \(maximum) fields") }

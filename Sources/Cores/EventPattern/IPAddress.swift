@@ -72,22 +72,6 @@ public enum IPAddress: Hashable, Sendable {
         }
         return address << 8 | part
     }
-
-    /// The first 32 bits.
-    var leading: UInt32 {
-        switch self {
-        case .v4(let address): address
-        case .v6(let address): UInt32(truncatingIfNeeded: address >> 96)
-        }
-    }
-
-    /// Whether this address matches the address of an event: the leading bits of both must be equal.
-    func accepts(_ other: IPAddress) -> Bool {
-        switch self {
-        case .v4(let address): other.leading == address
-        case .v6: other == self
-        }
-    }
 }
 
 /// The addresses of a CIDR block (spec: patterns §2.12).
@@ -128,12 +112,12 @@ public struct AddressBlock: Hashable, Sendable {
         }
     }
 
-    /// Compares the leading bits that both addresses have, also for different families.
+    /// False for an address of the other family.
     func contains(_ address: IPAddress) -> Bool {
         switch (first, last, address) {
-        case (.v4(let low), .v4(let high), _): address.leading >= low && address.leading <= high
+        case (.v4(let low), .v4(let high), .v4(let value)): value >= low && value <= high
         case (.v6(let low), .v6(let high), .v6(let value)): value >= low && value <= high
-        default: address.leading > first.leading && address.leading < last.leading
+        default: false
         }
     }
 }

@@ -2,7 +2,7 @@
 public enum NumberValue: Hashable, Sendable {
     /// A number whose exact decimal value is the shortest one that is read as the same double. Compared by value.
     case comparable(Double)
-    /// Any other number. It is only equal to the same text.
+    /// Any other number, in the one spelling that all numbers of its value have.
     case opaque([UInt8])
 
     /// Reads a lexeme of JSON's number grammar.
@@ -10,7 +10,7 @@ public enum NumberValue: Hashable, Sendable {
         if let value = Self.comparable(lexeme, 0, lexeme.count) {
             self = .comparable(value)
         } else {
-            self = .opaque(lexeme)
+            self = .opaque(ExactDecimal(lexeme, 0, lexeme.count)?.spelling ?? lexeme)
         }
     }
 
@@ -42,12 +42,55 @@ public enum NumberValue: Hashable, Sendable {
     }
 }
 
+/// A number that is not comparable, as the nearest double and the side of that double's shortest decimal on which it lies.
+///
+/// The bounds of ranges are such decimals, so this decides every comparison with them exactly.
+struct LongNumber {
+    private let nearest: Double
+    private let isAbove: Bool
+    let spelling: [UInt8]
+
+    /// Nil for a text that is no number.
+    init?(_ lexeme: [UInt8]) {
+        guard let exact = ExactDecimal(lexeme, 0, lexeme.count),
+            let value = Double(String(decoding: lexeme, as: UTF8.self))
+        else { return nil }
+        let printed: [UInt8] = Array(value.description.utf8)
+        nearest = value
+        isAbove = ExactDecimal(printed, 0, printed.count).map { exact.isNegative != exact.isLarger(than: $0) } ?? false
+        spelling = exact.spelling
+    }
+
+    /// Whether it is between two bounds. It equals neither.
+    func isBetween(_ lower: Double, _ upper: Double) -> Bool {
+        let isAboveLower: Bool = lower == -.infinity || nearest > lower || (nearest == lower && isAbove)
+        return isAboveLower && (upper == .infinity || nearest < upper || (nearest == upper && !isAbove))
+    }
+}
+
 /// A decimal number by its significant digits and the power of ten of the last one.
 private struct ExactDecimal: Equatable {
     var isNegative = false
     /// Without leading and trailing zeros; empty for zero.
     var digits: [UInt8] = []
     var exponent = 0
+
+    /// A plain decimal, unless that would need more than 20 further zeros.
+    var spelling: [UInt8] {
+        let sign: [UInt8] = isNegative ? [UInt8(ascii: "-")] : []
+        let whole: Int = digits.count + exponent
+        if (0...20).contains(exponent) { return sign + digits + repeatElement(0x30, count: exponent) }
+        guard exponent < 0, whole >= -20 else { return sign + digits + "e\(exponent)".utf8 }
+        let padded: [UInt8] = Array(repeating: 0x30, count: max(0, 1 - whole)) + digits
+        return sign + padded.dropLast(-exponent) + [UInt8(ascii: ".")] + padded.suffix(-exponent)
+    }
+
+    /// Compares magnitudes.
+    func isLarger(than other: ExactDecimal) -> Bool {
+        guard !digits.isEmpty, !other.digits.isEmpty else { return !digits.isEmpty }
+        let (whole, otherWhole): (Int, Int) = (digits.count + exponent, other.digits.count + other.exponent)
+        return whole == otherWhole ? other.digits.lexicographicallyPrecedes(digits) : whole > otherWhole
+    }
 
     /// Reads a decimal with an optional fraction and exponent. Nil for any other text, e.g. `inf`.
     init?(_ bytes: [UInt8], _ start: Int, _ end: Int) {

@@ -63,7 +63,8 @@ public struct Pattern: Hashable, Sendable {
     /// Where the text of a pattern comes from.
     package enum Mode {
         case new
-        /// It was accepted before, so the limit on wildcards, which takes most of the work, is not checked again.
+        /// It was accepted before, so the limit on wildcards, which takes most of the work, is not checked again. If it names a field twice,
+        /// the last condition counts.
         case stored
     }
 
@@ -81,7 +82,15 @@ public struct Pattern: Hashable, Sendable {
         }
         var parser = PatternParser(text, limits: limits, work: work)
         let pattern = try parser.parse()
-        if mode == .new { try WildcardComplexity.check(pattern, limit: limits.wildcardComplexity, work: work) }
+        guard mode == .new else { return pattern }
+        if let path: Int32 = parser.graph.repeatedPath {
+            let name: String = String(decoding: parser.paths.text(of: path).prefix(200), as: UTF8.self)
+            throw PatternError(
+                "The field \(name) is named twice, so one of its conditions would be ignored. Put alternatives into one list, "
+                    + "and combine conditions with a numeric range or a wildcard"
+            )
+        }
+        try WildcardComplexity.check(pattern, limit: limits.wildcardComplexity, work: work)
         return pattern
     }
 

@@ -87,19 +87,28 @@ extension ValueMatcher {
         case .null: return token.kind == .null
         case .exists(let value): return value
         case .number(.comparable(let value)): return token.kind == .number && token.number == value
-        case .number(.opaque(let lexeme)):
-            return token.kind == .number && Bytes.equal(text, start, end, lexeme)
+        case .number(.opaque(let spelling)): return Self.longNumber(token, text)?.spelling == spelling
         case .numeric(let range):
-            return token.kind == .number && !token.number.isNaN && range.contains(token.number)
+            guard token.kind == .number else { return false }
+            guard token.number.isNaN else { return range.contains(token.number) }
+            return Self.longNumber(token, text)?.isBetween(
+                range.lower?.value ?? -.infinity,
+                range.upper?.value ?? .infinity
+            ) == true
         case .anythingBut(let exclusion): return !exclusion.names(token, text)
         default: return token.kind == .string && acceptsString(text, start, end)
         }
     }
 
+    private static func longNumber(_ token: FlatEvent.Entry, _ text: Span<UInt8>) -> LongNumber? {
+        guard token.kind == .number, token.number.isNaN else { return nil }
+        return LongNumber((Int(token.start)..<Int(token.end)).map { text[$0] })
+    }
+
     private func acceptsString(_ text: Span<UInt8>, _ start: Int, _ end: Int) -> Bool {
         switch self {
         case .string(let value): Bytes.equal(text, start, end, value)
-        case .address(let address, _): IPAddress(text, start, end).map { address.accepts($0) } ?? false
+        case .address(let address, _): IPAddress(text, start, end) == address
         case .prefix(let prefix): Bytes.hasPrefix(text, start, end, prefix)
         case .suffix(let suffix): Bytes.hasSuffix(text, start, end, suffix)
         case .equalsIgnoreCase(let operand): operand.equals(text, start, end)

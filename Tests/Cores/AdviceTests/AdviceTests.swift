@@ -24,6 +24,8 @@ import Testing
         (#""account": [{"prefix": "4444-"}]"#, "only digits"), (#""account": [1]"#, "twelve digits in quotes"),
         (#""source": [{"equals-ignore-case": "shop "}]"#, "white space"), (#""region": ["${AWS::Region}"]"#, "!Sub"),
         (#""detail": {"a": [1], "a": [2]}"#, "detail.a stands twice"),
+        (#""detail": {"a": [1]}, "detail.a": [2]"#, "detail.a stands twice"),
+        (#""detail": {"$or": [{"a": [1]}, {"b": [1]}], "a": [2]}"#, "detail.a stands twice"),
     ])
     func aPatternThatMissesIsWarnedOfWithItsLine(fields: String, words: String) {
         let found = PatternAdvice.all(on: "{\n\(fields)\n} ignored", for: .events)

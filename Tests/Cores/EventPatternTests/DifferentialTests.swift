@@ -68,7 +68,7 @@ import Testing
             let patternText = source.pattern(0)
             let eventText = source.object(0)
             // A few expand to more branches than are allowed.
-            guard let pattern = try? Pattern.parse(patternText) else { continue }
+            guard let pattern = try? Pattern.parse(patternText, mode: .stored, work: .unlimited) else { continue }
             decided += 1
             let event = Array(eventText.utf8)
             let expected = ReferenceMatcher.matches(

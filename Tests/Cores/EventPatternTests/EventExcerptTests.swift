@@ -1,4 +1,5 @@
 import EventPattern
+import SansIO
 import TestSupport
 import Testing
 
@@ -13,7 +14,9 @@ import Testing
             var matcher = RuleMatcher()
             var patterns: [Pattern] = []
             for number in 0...UInt32(source.below(4)) {
-                guard let pattern = try? Pattern.parse(source.pattern()) else { continue }
+                guard let pattern = try? Pattern.parse(source.pattern(), mode: .stored, work: .unlimited) else {
+                    continue
+                }
                 matcher.add(number, pattern)
                 patterns.append(pattern)
             }

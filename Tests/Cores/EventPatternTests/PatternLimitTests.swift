@@ -74,7 +74,7 @@ import Testing
         #expect(try pattern.matches(Array("{\"a\":\"\(text)\",\"b\":\"\(text)y\"}".utf8)))
         let digits = String(repeating: "7", count: 50_000)
         #expect(try Pattern.parse("{\"a\":[\(digits)]}").matches(Array("{\"a\":\(digits)}".utf8)))
-        #expect(try !Pattern.parse("{\"a\":[\(digits)]}").matches(Array("{\"a\":\(digits).0}".utf8)))
+        #expect(try !Pattern.parse("{\"a\":[\(digits)]}").matches(Array("{\"a\":\(digits).01}".utf8)))
         let zeros = "1e" + String(repeating: "0", count: 50_000) + "2"
         #expect(try Pattern.parse("{\"a\":[100]}").matches(Array("{\"a\":\(zeros)}".utf8)))
         let list = (0..<5_000).map { "\($0)" }.joined(separator: ",")

@@ -40,7 +40,7 @@ import Testing
                 if source.below(3) == 0 {
                     let removed = twin.matcher.remove(rule)
                     #expect(removed == (twin.patterns.removeValue(forKey: rule) != nil))
-                } else if let pattern = try? Pattern.parse(source.pattern()) {
+                } else if let pattern = try? Pattern.parse(source.pattern(), mode: .stored, work: .unlimited) {
                     twin.matcher.add(rule, pattern)
                     twin.patterns[rule] = pattern
                 }
@@ -69,9 +69,10 @@ import Testing
     @Test(arguments: [UInt64](1...4)) func numbersAgree(_ seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         var matcher = RuleMatcher()
-        matcher.add(1, try Pattern.parse(#"{"a":[{"numeric":["<=",0]}]}"#))
-        matcher.add(2, try Pattern.parse(#"{"a":[{"numeric":[">",0]}]}"#))
-        matcher.add(3, try Pattern.parse(#"{"a":[{"numeric":[">",37.7,"<",38.2]}]}"#))
+        let patterns = try [#""<=",0"#, #"">",0"#, #"">",37.7,"<",38.2"#].map {
+            try Pattern.parse(#"{"a":[{"numeric":[\#($0)]}]}"#)
+        }
+        for (index, pattern) in patterns.enumerated() { matcher.add(UInt32(index + 1), pattern) }
         var scratch = MatchScratch()
         for round in 0..<(Self.rounds * 50) {
             var lexeme = Self.number(&generator)
@@ -83,6 +84,9 @@ import Testing
                 let equal = RuleMatcher().adding(9, try Pattern.parse("{\"a\":[\(value.description)]}"))
                 let found = equal.matching(event, scratch: &scratch)
                 #expect(found == [9], "seed \(seed): \(lexeme)")
+            } else {
+                expected = try patterns.indices.filter { try patterns[$0].matches(event) }.map { UInt32($0 + 1) }
+                #expect(expected.contains(1) != expected.contains(2), "seed \(seed): \(lexeme)")
             }
             let found = matcher.matching(event, scratch: &scratch)
             #expect(found == expected, "seed \(seed): \(lexeme)")

@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import SansIO
 import TestSupport
 import Testing
 
@@ -11,7 +12,9 @@ import Testing
 
     private func matcher(_ patterns: [String]) throws -> RuleMatcher {
         var matcher = RuleMatcher()
-        for (index, text) in patterns.enumerated() { matcher.add(UInt32(index), try Pattern.parse(text)) }
+        for (index, text) in patterns.enumerated() {
+            matcher.add(UInt32(index), try Pattern.parse(text, mode: .stored, work: .unlimited))
+        }
         return matcher
     }
 
@@ -22,7 +25,7 @@ import Testing
 
     /// spec: patterns §2.20, all rows in one matcher
     @Test func allRowsTogether() throws {
-        let patterns = try MatchRow.all.map { try Pattern.parse($0.pattern) }
+        let patterns = try MatchRow.all.map { try $0.parsed() }
         let set = PatternSet(patterns)
         var matcher = RuleMatcher()
         for (index, pattern) in patterns.enumerated() { matcher.add(UInt32(index), pattern) }
@@ -123,7 +126,7 @@ import Testing
     /// Mutated events are safe to match, and those that are still JSON match as the evaluator says.
     @Test(arguments: TestScale.seeds(1, long: 4)) func mutatedEvents(_ seed: UInt64) throws {
         var source = RuleSource(seed: seed)
-        let patterns = try MatchRow.all.map { try Pattern.parse($0.pattern) }
+        let patterns = try MatchRow.all.map { try $0.parsed() }
         let set = PatternSet(patterns)
         var matcher = RuleMatcher()
         for (index, pattern) in patterns.enumerated() { matcher.add(UInt32(index), pattern) }

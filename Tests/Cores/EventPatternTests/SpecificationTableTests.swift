@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct SpecificationTableTests {
     @Test(arguments: MatchRow.all) func matchResult(_ row: MatchRow) throws {
-        let pattern = try Pattern.parse(row.pattern)
+        let pattern = try row.parsed()
         #expect(try pattern.matches(Array(row.event.utf8)) == row.matches)
         #expect(try pattern.explain(Array(row.event.utf8)).matches == row.matches)
     }
@@ -20,7 +20,7 @@ import Testing
 
     /// All patterns of the table in one set: sharing a filter changes no result.
     @Test func oneSetOfAllRows() throws {
-        let set = PatternSet(try MatchRow.all.map { try Pattern.parse($0.pattern) })
+        let set = PatternSet(try MatchRow.all.map { try $0.parsed() })
         for (index, row) in MatchRow.all.enumerated() {
             let bytes = Array(row.event.utf8)
             let event = try set.flatten(bytes)

@@ -1,4 +1,5 @@
 import EventPattern
+import SansIO
 import Testing
 
 @Suite struct ValueRuleTests {
@@ -23,14 +24,36 @@ import Testing
         }
     }
 
-    @Test func numbersCompareByValueOrBySpelling() throws {
+    @Test func numbersCompareByValue() throws {
         #expect(try matches("100", "1e2"))
         #expect(try matches("100", "1000e-1"))
         #expect(try matches("-5", "-5.0"))
         #expect(try !matches("5", "-5"))
         #expect(try matches("1e400", "1e400"))
-        #expect(try !matches("1e400", "1E400"))
+        #expect(try matches("1e400", "10E399"))
         #expect(try !matches("0", "1e-400"))
+    }
+
+    @Test(arguments: [
+        (">=", "100", "120.09999999999999", true), (">=", "100", "133.3333333333333333", true),
+        (">=", "100", "99.99999999999999999", false), ("<", "100", "99.99999999999999999", true),
+        ("<=", "-100", "-100.00000000000000001", true), (">=", "-100", "-100.00000000000000001", false),
+        ("=", "9007199254740992", "9007199254740993", false), (">", "9007199254740992", "9007199254740993", true),
+        (">", "0", "1e-400", true), ("<", "0", "-1e-400", true), ("<", "0", "-1e400", true),
+        ("<", "1e308", "1e400", false),
+    ])
+    func longNumbersAreComparedExactly(_ name: String, _ bound: String, _ value: String, _ expected: Bool) throws {
+        #expect(try matches(#"{"numeric":["\#(name)",\#(bound)]}"#, value) == expected)
+    }
+
+    @Test(arguments: [
+        #"{"d":{"a":[1],"a":[2]}}"#, #"{"d":{"a":[1]},"d.a":[2]}"#, #"{"d":{"a":[1]},"d":{"a":[2]}}"#,
+        #"{"d":{"a":[1],"$or":[{"a":[2]},{"b":[2]}]}}"#, #"{"$or":[{"d.a":[2]},{"b":[2]}],"d":{"a":[1]}}"#,
+    ])
+    func onlyAStoredPatternMayNameAFieldTwice(_ text: String) throws {
+        let error = try #require(throws: PatternError.self) { try Pattern.parse(text) }
+        #expect(error.message.contains("The field d.a is named twice"))
+        #expect(try Pattern.parse(text, mode: .stored, work: .unlimited).paths.contains(Array("d.a".utf8)))
     }
 
     /// spec: patterns §2.9
@@ -88,12 +111,9 @@ import Testing
     }
 
     @Test func blocksAndAddressesOfDifferentFamilies() throws {
-        // A v6 block takes a v4 address strictly between the leading digits of its ends (spec: patterns §2.12).
-        #expect(try matches("{\"cidr\":\"2000::/8\"}", "\"32.1.2.3\""))
-        #expect(try !matches("{\"cidr\":\"2000::/8\"}", "\"32.0.0.0\""))
-        #expect(try !matches("{\"cidr\":\"2000::/8\"}", "\"32.255.255.255\""))
+        #expect(try !matches("{\"cidr\":\"2000::/8\"}", "\"32.1.2.3\""))
         #expect(try !matches("{\"cidr\":\"2001:db8::/32\"}", "\"32.1.13.184\""))
-        #expect(try matches("\"32.1.13.184\"", "\"2001:db8::\""))
+        #expect(try !matches("\"32.1.13.184\"", "\"2001:db8::\""))
         #expect(try !matches("\"2001:db8::\"", "\"32.1.13.184\""))
         #expect(try matches("{\"exactly\":\"10.0.0.1\"}", "\"10.0.0.1\""))
         #expect(try !matches("{\"exactly\":\"10.0.0.1\"}", "\"010.0.0.1\""))

@@ -94,17 +94,15 @@ enum TextProgram {
     static func block(_ program: BytePointer, _ programLength: Int, _ address: IPAddress) -> Bool {
         let bounds = UnsafeRawPointer(program)
         if programLength == 8 {
+            guard case .v4(let value) = address else { return false }
             let first = UInt32(littleEndian: bounds.loadUnaligned(as: UInt32.self))
             let last = UInt32(littleEndian: bounds.loadUnaligned(fromByteOffset: 4, as: UInt32.self))
-            return address.leading >= first && address.leading <= last
+            return value >= first && value <= last
         }
         let first = UInt128(littleEndian: bounds.loadUnaligned(as: UInt128.self))
         let last = UInt128(littleEndian: bounds.loadUnaligned(fromByteOffset: 16, as: UInt128.self))
-        if case .v6(let value) = address { return value >= first && value <= last }
-        // An IPv4 address is compared with the leading bits of an IPv6 block, and the ends do not match (spec: patterns
-        // §2.12).
-        return address.leading > UInt32(truncatingIfNeeded: first >> 96)
-            && address.leading < UInt32(truncatingIfNeeded: last >> 96)
+        guard case .v6(let value) = address else { return false }
+        return value >= first && value <= last
     }
 }
 

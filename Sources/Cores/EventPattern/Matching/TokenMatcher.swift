@@ -83,10 +83,7 @@ enum TokenMatcher {
         if scratch.isExhausted { return }
         anyToken(node, &scratch)
         let path = PathNode.at(node)
-        if value.isNaN {
-            if path.pointee.holds(.lexeme) { fire(.lexeme, start, count, path, &scratch) }
-            return
-        }
+        if value.isNaN { return longNumber(start, count, path, &scratch) }
         if path.pointee.holds(.number) {
             withUnsafeBytes(of: value.bitPattern.littleEndian) { bits in
                 if let base = bits.assumingMemoryBound(to: UInt8.self).baseAddress {
@@ -98,16 +95,43 @@ enum TokenMatcher {
             scratch.spend(PatternCost.comparison)
             guard let program = item.block else { return }
             let bytes = Program.bytes(program)
-            let bounds = UnsafeRawPointer(bytes)
-            let lower = Double(bitPattern: UInt64(littleEndian: bounds.loadUnaligned(as: UInt64.self)))
-            let upper = Double(
-                bitPattern: UInt64(littleEndian: bounds.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
-            )
+            let (lower, upper): (Double, Double) = bounds(bytes)
             guard value >= lower, value <= upper else { return }
             if value == lower, bytes[16] & 1 == 0 { return }
             if value == upper, bytes[16] & 2 == 0 { return }
             scratch.spend(3 * PatternCost.lookup)
             fire(.range, bytes, 17, path, &scratch)
+        }
+    }
+
+    @inline(__always) private static func bounds(_ range: BytePointer) -> (Double, Double) {
+        let words: UnsafeRawPointer = UnsafeRawPointer(range)
+        return (
+            Double(bitPattern: UInt64(littleEndian: words.loadUnaligned(as: UInt64.self))),
+            Double(bitPattern: UInt64(littleEndian: words.loadUnaligned(fromByteOffset: 8, as: UInt64.self)))
+        )
+    }
+
+    @inline(never) private static func longNumber(
+        _ start: BytePointer,
+        _ count: Int,
+        _ path: UnsafeMutablePointer<PathNode>,
+        _ scratch: inout MatchScratch
+    ) {
+        scratch.spend(4 * PatternCost.lookup + count)
+        guard let number = LongNumber(Array(UnsafeBufferPointer(start: start, count: count))) else { return }
+        if path.pointee.holds(.lexeme) {
+            number.spelling.withUnsafeBufferPointer { spelling in
+                if let base = spelling.baseAddress { fire(.lexeme, base, spelling.count, path, &scratch) }
+            }
+        }
+        path.pointee.ranges.visit { item in
+            scratch.spend(PatternCost.comparison)
+            guard let program = item.block else { return }
+            let (lower, upper): (Double, Double) = bounds(Program.bytes(program))
+            guard number.isBetween(lower, upper) else { return }
+            scratch.spend(3 * PatternCost.lookup)
+            fire(.range, Program.bytes(program), 17, path, &scratch)
         }
     }
 
@@ -243,12 +267,14 @@ enum TokenMatcher {
     ) {
         let text = UnsafeBufferPointer(start: bytes, count: count)
         guard let address = IPAddress(text.span, 0, count) else { return }
-        withUnsafeBytes(of: address.leading.littleEndian) { word in
-            if let base = word.assumingMemoryBound(to: UInt8.self).baseAddress {
-                fire(.address4, base, 4, path, &scratch)
+        switch address {
+        case .v4(let value):
+            withUnsafeBytes(of: value.littleEndian) { word in
+                if let base = word.assumingMemoryBound(to: UInt8.self).baseAddress {
+                    fire(.address4, base, 4, path, &scratch)
+                }
             }
-        }
-        if case .v6(let value) = address {
+        case .v6(let value):
             withUnsafeBytes(of: value.littleEndian) { word in
                 if let base = word.assumingMemoryBound(to: UInt8.self).baseAddress {
                     fire(.address6, base, 16, path, &scratch)

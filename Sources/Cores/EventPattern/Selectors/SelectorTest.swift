@@ -45,17 +45,11 @@ struct SelectorTest {
         }
         let content: [UInt8] = kind == .string ? JSONStrings.utf8(bytes, token) : Array(bytes[token.range])
         var entry: FlatEvent.Entry = FlatEvent.Entry(kind: kind, start: 0, end: Int32(content.count), scope: 0)
-        if kind == .number, let value { entry.number = Self.number(content, for: value) ?? .nan }
+        if kind == .number { entry.number = NumberValue.comparable(content, 0, content.count) ?? .nan }
         var isAccepted: Bool = false
         if let value { isAccepted = value.accepts(entry, content.span) }
         if !isAccepted, let text { isAccepted = text.matches(content.span, 0, content.count) }
         return isAccepted == (demand == .oneOf)
-    }
-
-    /// A number with too many digits is rounded for a range, but equals only the same digits.
-    private static func number(_ lexeme: [UInt8], for matcher: ValueMatcher) -> Double? {
-        if case .numeric = matcher { return Double(String(decoding: lexeme, as: UTF8.self)) }
-        return NumberValue.comparable(lexeme, 0, lexeme.count)
     }
 
     /// Nil for an object or an array.

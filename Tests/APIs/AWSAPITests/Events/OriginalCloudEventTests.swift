@@ -95,6 +95,15 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        "'data':[1],'data_base64':null", "'data_base64':null,'data':[1]", "'data_base64':'aGk=','data':null",
+    ])
+    func aNullBesideTheDataIsIgnored(members: String) throws {
+        target(Self.binary)
+        let request = try relay("{\(Self.required),\(members)}")
+        #expect(request.body == Array((members.contains("[1]") ? "[1]" : "hi").utf8))
+    }
+
     @Test func aBinaryEventLeavesAsItCame() throws {
         target(Self.binary)
         for (type, body) in [
