@@ -39,9 +39,8 @@ CORES: int = len(os.sched_getaffinity(0))
 # Scenarios wait much of their time, and each has several nodes in memory.
 SCENARIO_WORKERS: int = min(2 * CORES, 12)
 PROGRAM: list[str] = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
-# Upgrades start from these commits. The older releases lack much, so they show what happens when a peer lacks a feature.
+# Upgrades start from this commit.
 LAST_RELEASE: str = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
-OLDER_RELEASES: list[str] = (ROOT / "Tests/Runner/older-releases.txt").read_text().split()
 
 
 def backtrace_options() -> str:
@@ -351,7 +350,7 @@ class Run:
                 return
         assert options.soak is not None
         if options.actions != "recovery":
-            self.build_former_releases()
+            self.build_last_release()
             self.soak("soak test", f"--minutes={options.soak}", *([f"--actions={options.actions}"] if options.actions else []))
         if options.actions in (None, "recovery") and self.step("install_minio"):
             minutes: int = options.soak if options.actions else max(options.soak // 3, 1)
@@ -407,28 +406,19 @@ class Run:
     def build_for_long_scenarios(self, scenarios: list[str]) -> None:
         pytest: Pytest = self.pytest(self.environment)
         with self.attempt("programs of the long scenarios"):
-            # Some scenarios without the marker do more if they get these programs, and a recorded pass must include that.
+            # Some scenarios without the marker do more if they get this program, and a recorded pass must include that.
             if (self.passes and self.options.exclusive != "only") or set(scenarios) & set(pytest.collect("former_release")):
-                self.build_former_releases()
+                self.build_last_release()
             if set(scenarios) & set(pytest.collect("release_build")):
                 self.build_for_budgets()
 
-    def build_former_releases(self) -> None:
+    def build_last_release(self) -> None:
         if self.environment.get("BUSBAR_FORMER_BINARY"):
             return
-        if last := self.build_release(LAST_RELEASE):
-            self.environment["BUSBAR_FORMER_BINARY"] = last
-        if not self.options.soak:
-            programs: list[str | None] = [self.build_release(commit) for commit in OLDER_RELEASES]
-            self.environment["BUSBAR_OLDER_BINARIES"] = os.pathsep.join(filter(None, programs))
-
-    def build_release(self, commit: str) -> str | None:
-        """The program of a release, or nothing after a failure, which is reported."""
-        program: str = f"{TOOLS}/releases/{commit}/busbar"
-        with self.phase(f"build of the release {commit}"):
-            if self.step("build_release", commit, program):
-                return program
-        return None
+        program: str = f"{TOOLS}/releases/{LAST_RELEASE}/busbar"
+        with self.phase(f"build of the release {LAST_RELEASE}"):
+            if self.step("build_release", LAST_RELEASE, program):
+                self.environment["BUSBAR_FORMER_BINARY"] = program
 
     def build_for_budgets(self) -> None:
         if not self.environment.get("BUSBAR_RELEASE_BINARY"):
@@ -479,9 +469,6 @@ def resolve_programs() -> None:
     for name in ("BUSBAR_BINARY", "BUSBAR_RELEASE_BINARY", "BUSBAR_FORMER_BINARY"):
         if path := os.environ.get(name):
             os.environ[name] = resolve_program(name, path)
-    if paths := os.environ.get("BUSBAR_OLDER_BINARIES"):
-        programs: list[str] = [resolve_program("BUSBAR_OLDER_BINARIES", path) for path in paths.split(os.pathsep)]
-        os.environ["BUSBAR_OLDER_BINARIES"] = os.pathsep.join(programs)
 
 
 def main() -> int:

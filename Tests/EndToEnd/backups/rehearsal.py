@@ -1,11 +1,10 @@
 """The cell of `busbar init` is lost. Its first kit rehearses without any effect, and then recovers it.
 
-With the argument `former`, version 0.3.0 has written the kit, the bucket and a directory. Otherwise its secrets have changed since the kit.
+With the argument `copies`, a standby follows the bucket, and a directory is recovered too. Otherwise its secrets have changed since the kit.
 """
 
 import atexit
 import json
-import os
 import pathlib
 import re
 import secrets
@@ -22,8 +21,7 @@ import free_ports
 import harness
 from harness import REGION, A, B, check, equal, part, until
 
-IS_FORMER = sys.argv[1:] == ["former"]
-FIRST = os.environ["BUSBAR_FORMER_BINARY"] if IS_FORMER else cluster.BUSBAR
+HAS_COPIES = sys.argv[1:] == ["copies"]
 WORK = pathlib.Path(harness.WORK)
 CONFIG, DATA, KIT, SCRATCH = WORK / "site/etc/hub.yaml", WORK / "site/data", WORK / "hub.kit", WORK / "scratch"
 ports, bucket = free_ports.reserve_all(["api", "admin", "peer", "gossip", "enrollment"]), buckets.Directory()
@@ -31,15 +29,15 @@ ports, bucket = free_ports.reserve_all(["api", "admin", "peer", "gossip", "enrol
 peer = socket.create_server(("127.0.0.1", 0))
 
 
-def busbar(*words, status=0, program=cluster.BUSBAR):
-    result = subprocess.run([program, *map(str, words)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False)
+def busbar(*words, status=0):
+    result = subprocess.run([cluster.BUSBAR, *map(str, words)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False)
     check(result.returncode == status, words, result.stdout, result.stderr)
     return result.stdout + result.stderr
 
 
-def serve(program=cluster.BUSBAR):
+def serve():
     with (WORK / "log-hub").open("a") as log:
-        node = subprocess.Popen([program, "serve", "--config", CONFIG], stdin=subprocess.PIPE, stdout=log, stderr=log)
+        node = subprocess.Popen([cluster.BUSBAR, "serve", "--config", CONFIG], stdin=subprocess.PIPE, stdout=log, stderr=log)
     atexit.register(node.kill)
 
     def is_ready():
@@ -75,21 +73,21 @@ part("a cell with a bucket")
 busbar(
     "init", "--address", "127.0.0.1", "--config", CONFIG, "--data", DATA, "--kit", KIT, "--listen", f"127.0.0.1:{ports['api']}",
     "--admin-listen", f"127.0.0.1:{ports['admin']}", "--peer-port", ports["peer"], "--gossip-port", ports["gossip"],
-    "--enrollment-port", ports["enrollment"], program=FIRST,
+    "--enrollment-port", ports["enrollment"],
 )
 east = {"uri": "spiffe://busbar.internal/cell/east/node/east-1", "address": f"127.0.0.1:{peer.getsockname()[1]}"}
 sections = {"offsite": bucket.section(intervalSeconds=1), "cells": [{"name": "east", "accounts": [B], "nodes": [east]}]}
 CONFIG.write_text(CONFIG.read_text() + "".join(f"{name}: {json.dumps(value)}\n" for name, value in sections.items()))
-node = serve(FIRST)
-added = busbar("tenant", "add", A, "--config", CONFIG, program=FIRST)
+node = serve()
+added = busbar("tenant", "add", A, "--config", CONFIG)
 key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", added))
-if not IS_FORMER:
+if not HAS_COPIES:
     if harness.LONG:
         busbar("rotate", "root-key", "--config", CONFIG, "--yes")
     with CONFIG.with_name("hub.admin.token").open("a") as file:
         file.write(secrets.token_hex(32) + "\n")
 tokens = CONFIG.with_name("hub.admin.token").read_text()
-if not IS_FORMER:
+if not HAS_COPIES:
     # This command returns when the bucket has the present escrow.
     busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
 sqs = queues()
@@ -100,10 +98,10 @@ until("a checkpoint", lambda: any("checkpoints/" in name for name in bucket.obje
 for _ in range(3):
     count = len(bucket.objects())
     until("a further upload", lambda count=count: sqs.tag_queue(QueueUrl=queue, Tags={"n": secrets.token_hex(4)}) and len(bucket.objects()) > count)
-if IS_FORMER:
-    busbar("backup", WORK / "backup", "--config", CONFIG, program=FIRST)
+if HAS_COPIES:
+    busbar("backup", WORK / "backup", "--config", CONFIG)
     # Unlike the first kit, this one has the section `offsite`.
-    busbar("kit", "write", WORK / "later.kit", "--config", CONFIG, program=FIRST)
+    busbar("kit", "write", WORK / "later.kit", "--config", CONFIG)
 node.kill()
 node.wait()
 shutil.rmtree(WORK / "site")
@@ -114,21 +112,21 @@ part("the rehearsal leaves nothing, and removes what a killed one has left")
 (SCRATCH / "busbar-rehearsal-killed/rehearsal.lock").touch()
 before = contents()
 printed = busbar("recover", bucket.url, "--kit", KIT, "--rehearse", "--scratch", SCRATCH)
-check(all(text in printed for text in ("in isolation. Accounts: 1", "has passed", "no escrow" if IS_FORMER else "backup's escrow")), printed)
+check(all(text in printed for text in ("in isolation. Accounts: 1", "has passed", "backup's escrow")), printed)
 check(contents() == before and not was_dialled() and not [*SCRATCH.iterdir()] and not (WORK / "site").exists())
 
 part("the recovery asks, and can be repeated")
 recover = ("recover", bucket.url, "--kit", KIT, "--address", "127.0.0.1")
 check("--address" in busbar(*recover[:-2], "--yes", status=64))
 check("stops for good" in busbar(*recover, status=64) and contents() == before and not DATA.exists())
-if IS_FORMER:
+if HAS_COPIES:
     busbar("kit", "restore", KIT, "--alone")
     with (WORK / "log-follower").open("w") as log:
         follower = subprocess.Popen([cluster.BUSBAR, "restore", bucket.url, "--config", CONFIG, "--follow"], stdout=log, stderr=log)
     atexit.register(follower.kill)
     until("a standby follows", lambda: "Following" in (WORK / "log-follower").read_text(), 60)
 name = re.search(r"incarnation 1-\w+, with the node (hub-\w{6})\.", busbar(*recover, "--yes"))[1]
-if IS_FORMER:
+if HAS_COPIES:
     check(follower.wait(60) == 0 and not (DATA / "former").exists(), "the standby's copy is continued")
 check("is recovered already" in busbar(*recover))
 check("--set-aside" in busbar(*recover[:-1], "127.0.0.2", "--yes", status=1))
@@ -153,11 +151,7 @@ until("its certificate covers the tenant", lambda: (DATA / "node.pem").read_text
 check("last passed: never" in (printed := busbar("doctor", "--config", CONFIG, status=1)) and was_dialled(), printed)
 until("hub-1 is revoked", lambda: re.search(r"hub-1 .*revoked", busbar("cell", "registry", "--config", CONFIG)))
 check(name in printed, printed)
-if IS_FORMER:
-    part("version 0.3.0 reads a new kit")
-    busbar("kit", "write", WORK / "second.kit", "--config", CONFIG)
-    check(name in busbar("kit", "show", WORK / "second.kit", program=FIRST))
-
+if HAS_COPIES:
     part("a directory is rehearsed, and recovered at other paths without the bucket")
     check("--set-aside" in busbar("recover", WORK / "backup", *recover[2:], "--yes", status=1))
     check("stop it first" in busbar("recover", WORK / "backup", *recover[2:], "--yes", "--set-aside", status=1))

@@ -2,7 +2,7 @@
 
 
 import pytest
-from prerequisites import need, release
+from prerequisites import need
 from workspace import members
 
 
@@ -21,9 +21,8 @@ def test_a_replaced_kit_and_a_forgotten_node_are_shut_out(workspace):
 
 
 @pytest.mark.long
-@pytest.mark.former_release
-def test_a_kit_and_a_bucket_of_version_0_3_are_recovered(workspace):
-    workspace.script("rehearsal.py", "former", BUSBAR_FORMER_BINARY=release("0.3.0"))
+def test_a_standby_and_a_directory_are_recovered(workspace):
+    workspace.script("rehearsal.py", "copies")
 
 
 @pytest.mark.long

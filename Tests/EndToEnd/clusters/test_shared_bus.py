@@ -5,12 +5,9 @@ import time
 
 import harness
 import pytest
-from cell_members import Cell
-from cluster import issue
 from console_scene import Tenant, policy, start_node
 from harness import A, B, receive, until
 from operator_commands import busbar, run
-from prerequisites import release
 from subscription_scene import (
     CENTRAL,
     RULE,
@@ -20,7 +17,6 @@ from subscription_scene import (
     open_bus,
     subscribe,
 )
-from upgrade_scene import store_format, upgrade
 
 WITH_QUEUE = {**TARGET, "DeadLetterConfig": {"Arn": harness.queue_arn(A, "dead")}}
 
@@ -123,40 +119,3 @@ def test_a_suspended_subscriber_gives_way_once_the_owner_allows_it():
     period = team("DescribeSubscription", rule=RULE)["targets"][0]["missing"][0]
     assert began * 1000 <= period["from"] < period["until"]
     assert "missing  " in command(team, "subscription", "show", RULE)
-
-
-@pytest.mark.long
-@pytest.mark.former_release
-def test_letters_are_kept_while_a_member_runs_the_last_release():
-    cell = Cell()
-    for member in cell.members:
-        member.accounts, member.program = [A, B], release("last")
-    issue(cell.members)
-    last = cell.start().await_active()
-    team, owner = Tenant(last, A), Tenant(last, B)
-    prepare(team, owner)
-    subscribe(team.client("events"))
-    set_permitted(team, False)
-    events = {owner.put("shop", bus="central")}
-    first, second = cell.others(last)
-    upgrade(first)
-    upgrade(second)
-    # The leader hands over by itself once a majority has a later version.
-    leader = cell.await_active([first, second])
-    team, owner = Tenant(leader, A), Tenant(leader, B)
-    events.add(owner.put("shop", bus="central"))
-    until("both letters are kept", lambda: kept(owner) == 2)
-    team("events:PutTargets", error="upgrade all members of the cell", Rule="orders", EventBusName=CENTRAL, Targets=[WITH_QUEUE])
-    assert max(map(store_format, cell.members)) == 5
-
-    upgrade(last)
-    leader = cell.await_whole()
-    owner = Tenant(leader, B)
-    events.add(owner.put("shop", bus="central"))
-    until("the third letter is kept apart", lambda: kept(owner) == 3 and store_format(leader) == 6)
-    leader.kill()
-    team = Tenant(cell.await_active(), A)
-    assert team("DescribeSubscription", rule=RULE)["targets"][0]["whenFull"] == "refuseNew"
-    set_permitted(team, True)
-    assert team("RedriveSubscriptionLetters", rule=RULE)["done"] == 3
-    assert {json.loads(receive(team.client("sqs"), "orders")["Body"])["id"] for _ in events} == events

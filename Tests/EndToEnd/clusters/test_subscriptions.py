@@ -5,12 +5,9 @@ import json
 import harness
 import pytest
 from browser import Browser
-from cell_members import Cell
-from cluster import issue
 from console_scene import Tenant, start_node
 from harness import A, B, receive, until
 from operator_commands import busbar
-from prerequisites import release
 from subscription_scene import (
     CENTRAL,
     RULE,
@@ -20,7 +17,6 @@ from subscription_scene import (
     open_bus,
     subscribe,
 )
-from upgrade_scene import store_format, upgrade
 
 
 def test_a_subscriber_in_another_cell_finds_and_repairs_its_failures(cluster):
@@ -90,34 +86,3 @@ def test_chromium_shows_the_subscribers_of_a_bus():
     browser.see("Withdrawn")
     browser.see(TARGET["Arn"])
     browser.close()
-
-
-@pytest.mark.long
-@pytest.mark.former_release
-def test_a_subscription_needs_every_member_upgraded():
-    cell = Cell()
-    for member in cell.members:
-        member.accounts, member.program = [A, B], release("0.3.0")
-    issue(cell.members)
-    last = cell.start().await_active()
-    first, second = cell.others(last)
-    upgrade(first)
-    upgrade(second)
-    busbar(first, "cell", "hand-over", first.name)
-    cell.await_active([first])
-    team, owner = Tenant(first, A), Tenant(first, B)
-    open_bus(owner.client("events"))
-    make_rule(team.client("events"), team.client("iam"))
-    team("events:PutTargets", error="upgrade all members of the cell", Rule="orders", EventBusName=CENTRAL, Targets=[TARGET])
-    assert owner("events:ListTargetsByRule", Rule="orders", EventBusName="central")["Targets"] == []
-    assert max(map(store_format, cell.members)) < 5
-
-    upgrade(last)
-    leader = cell.await_whole()
-    team = Tenant(leader, A)
-    subscribe(team.client("events"))
-    team.rule("all", {"source": ["shop"]}, team.queue("orders"))
-    leader.kill()
-    leader = cell.await_active()
-    event = Tenant(leader, B).put("shop", bus="central")
-    assert json.loads(receive(Tenant(leader, A).client("sqs"), "orders")["Body"])["id"] == event

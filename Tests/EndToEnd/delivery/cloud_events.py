@@ -60,7 +60,6 @@ def settle():
 hook = webhook.Webhook()
 second = cluster.Node("central", "central-1", [B], extra={"endpoints": webhook.ENDPOINTS, "archives": {"gatherSeconds": 0}})
 FORMER = os.environ.get("BUSBAR_FORMER_BINARY") or cluster.BUSBAR
-second.has_root_key = not cluster.is_first_release(FORMER)
 second.start()
 first = cluster.Node("edge", "edge-1", [A], cells=[second.as_cell]).start()
 token = subprocess.check_output([cluster.BUSBAR, "key", "token"], env=webhook.credentials(A), text=True).strip()

@@ -6,7 +6,7 @@ import time
 
 import pytest
 from harness import LONG, timing
-from prerequisites import earlier_releases, need
+from prerequisites import last_release, need
 from workspace import members
 
 WORKER_SECONDS = int(os.environ.get("BUSBAR_WORKER_SECONDS", "6"))
@@ -14,8 +14,7 @@ WORKER_SECONDS = int(os.environ.get("BUSBAR_WORKER_SECONDS", "6"))
 
 @pytest.mark.former_release
 def test_the_last_release_loses_no_resident_message(workspace):
-    for former in earlier_releases():
-        workspace.script("resident_messages.py", former)
+    workspace.script("resident_messages.py", last_release())
 
 
 def test_a_single_node_reports_corruption_and_is_repaired(workspace):

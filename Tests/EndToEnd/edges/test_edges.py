@@ -4,7 +4,7 @@ import os
 
 import pytest
 from harness import LONG
-from prerequisites import earlier_releases, release
+from prerequisites import last_release
 from workspace import members
 
 CHAIN = ["edge/edge-1=111122223333", "central/central-1=444455556666", "partner/partner-1=777788889999"]
@@ -60,7 +60,7 @@ def test_a_template_loses_no_waiting_event(workspace, scenario):
 
 @pytest.mark.former_release
 def test_templates_pass_between_releases(workspace):
-    workspace.script("fleet_losses.py", "releases", release("0.3.0"), nodes=members())
+    workspace.script("fleet_losses.py", "releases", last_release(), nodes=members())
 
 
 @pytest.mark.long
@@ -105,6 +105,5 @@ def test_an_installation_changes_to_a_range_of_edge_accounts(workspace):
 @pytest.mark.long
 def test_edges_are_reached_through_relays(workspace):
     """With `BUSBAR_FORMER_BINARY`, a relay and an edge run that release."""
-    runs = [[former] for former in earlier_releases()] if "BUSBAR_FORMER_BINARY" in os.environ else [[]]
-    for arguments in runs:
-        workspace.script("tunnels.py", *arguments, nodes=["east/east-1=*"])
+    former = [last_release()] if "BUSBAR_FORMER_BINARY" in os.environ else []
+    workspace.script("tunnels.py", *former, nodes=["east/east-1=*"])

@@ -1,6 +1,6 @@
 """Follows docs/operations/edges.md: the edge `shop` dials a cell of three, and the edge `mill` dials the cell `east`.
 
-With an argument, `east` and `mill` first run that program, a release without tunnels.
+With an argument, `east` and `mill` run that program.
 """
 
 import json
@@ -56,17 +56,6 @@ def configure(node, **relay):
     return node.ask_to_reload()
 
 
-def upgrade(node):
-    """Only the first release lacks tunnels. A later one remains a relay or an edge to the end."""
-    if not cluster.is_first_release(node.program):
-        return
-    until("the old node is named", lambda: f"cell {node.cell} runs a release without tunnels" in attempt(shop, mill))
-    equal([attempt(east, mill), attempt(mill, east)], ["", ""])
-    node.stop()
-    node.program = cluster.BUSBAR
-    node.start()
-
-
 for node in ends:
     account, events = node.accounts[0], client(node)
     events.create_event_bus(Name="in")
@@ -85,10 +74,8 @@ check("relay.enabled" in undecided, undecided)
 status, report = configure(leader, enabled=True, tunnelsPerCell=0)
 check(status and "relay.tunnelsPerCell" in report, report)
 equal(configure(leader, enabled=True)[0], 0)
-upgrade(east)
 until("the error names the second relay", lambda: "Cell east does not relay" in attempt(shop, mill))
 equal(configure(east, enabled=True)[0], 0)
-upgrade(mill)
 
 part("edge to edge, an edge to a cell that it does not dial, and back")
 for source, target in [(shop, mill), (mill, shop), (shop, east), (east, shop)]:

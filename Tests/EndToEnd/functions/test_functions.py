@@ -4,7 +4,7 @@ import os
 
 import pytest
 from cluster import BUSBAR
-from prerequisites import earlier_releases, need
+from prerequisites import last_release, need
 
 WEST = ["west/west-1=111122223333"]
 ANY_ACCOUNT = ["west/west-1=*"]
@@ -12,7 +12,7 @@ EDGE_AND_CENTRE = ["edge/edge-1=111122223333", "central/central-1=444455556666"]
 
 
 def test_ordinary_lambda_code_runs(workspace):
-    former = earlier_releases()[:1] if "BUSBAR_FORMER_BINARY" in os.environ else []
+    former = [last_release()] if "BUSBAR_FORMER_BINARY" in os.environ else []
     workspace.script("function_runtimes.py", need("lambda"), *former)
 
 

@@ -2,7 +2,6 @@
 
 
 import pytest
-from prerequisites import release
 
 WEST = ["west/west-1=111122223333"]
 
@@ -22,13 +21,6 @@ def test_standbys_are_gateways_and_hosting_cells_fail_over(workspace):
 @pytest.mark.deadline(960)
 def test_a_call_at_a_standby_takes_one_hop(workspace):
     workspace.script("standby_gateway.py", nodes=WEST)
-
-
-@pytest.mark.long
-@pytest.mark.former_release
-@pytest.mark.deadline(960)
-def test_a_gateway_has_members_of_version_0_3(workspace):
-    workspace.script("standby_gateway_releases.py", release("0.3.0"), nodes=WEST)
 
 
 def test_a_call_whose_response_is_lost_takes_effect_once(workspace):

@@ -19,7 +19,7 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from harness import A, until
-from prerequisites import RECENT, need, release
+from prerequisites import last_release, need
 
 pytestmark = pytest.mark.long
 
@@ -171,13 +171,12 @@ def prepare(node):
 
 
 @pytest.mark.former_release
-@pytest.mark.parametrize("version", RECENT)
-def test_a_standby_relays_the_client_to_an_earlier_release_and_then_leads(workspace, version):
+def test_a_standby_relays_the_client_to_the_last_release_and_then_leads(workspace):
     scene = Scene(workspace)
     cell = cell_members.Cell()
     cluster.issue(cell.members)
     for member in cell.members:
-        member.program = release(version)
+        member.program = last_release()
     leader = cell.start().await_active()
     guard_queue(leader)
     standby = cell.others(leader)[0]
@@ -200,12 +199,12 @@ def test_a_standby_relays_the_client_to_an_earlier_release_and_then_leads(worksp
     cell.kill()
 
 
-@pytest.mark.parametrize("version", [None, *(pytest.param(version, marks=pytest.mark.former_release) for version in RECENT)])
-def test_a_gateway_relays_the_client(workspace, version):
+@pytest.mark.parametrize("is_former", [False, pytest.param(True, marks=pytest.mark.former_release)])
+def test_a_gateway_relays_the_client(workspace, is_former):
     scene = Scene(workspace)
     west = cluster.Node("west", "west-1", [A], gossip={})
-    if version:
-        west.program = release(version)
+    if is_former:
+        west.program = last_release()
     else:
         # The hosting cell trusts the gateway's address, and the client's. It must still not read a relayed request's headers.
         trusted = HEADERS | {"addresses": ["127.0.0.0/8"]}

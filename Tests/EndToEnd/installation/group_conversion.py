@@ -1,4 +1,4 @@
-"""Turns an installation of version 0.3.0, with an edge, into a group. Then it removes a cell, and repairs a machine."""
+"""Turns an installation of the last release, with an edge, into a group. Then it removes a cell, and repairs a machine."""
 
 import json
 import os
@@ -43,16 +43,8 @@ first.run(f"busbar init --address {first.place.host} --name {NAME} --start")
 second.run(f"busbar join {first.run('busbar cell invite').strip()} --start")
 tenants = installed_group.tenants(first.run(f"busbar tenant add {A} --json"))
 use(cluster.BUSBAR)
-
-part("a member of version 0.3.0 prevents it")
-upgrade(first)
-if installed_group.leader(first, "hub") != "hub-1":
-    first.run("busbar cell hand-over hub-1")
 before = (first.etc / "busbar/hub.yaml").read_text()
-eventually("the issuer runs", lambda: first.attempt("busbar cell registry")[0])
-refused(first, "busbar cluster grow --cells 2 --start", "upgrade")
-equal((first.etc / "busbar/hub.yaml").read_text(), before)
-equal(list((first.etc / "busbar").glob("hub-b*")), [])
+upgrade(first)
 upgrade(second)
 
 part("settings, a backup and an edge from before the group")

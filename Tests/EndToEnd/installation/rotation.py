@@ -1,6 +1,6 @@
 """Every command of docs/operations/encryption.md on an installation of `init` and `join`, while events flow and members are down.
 
-The argument is the program of version 0.3.0, for one of the edges that are offline meanwhile.
+The argument is the program of the last release, for one of the edges that are offline meanwhile.
 """
 
 import itertools
@@ -218,8 +218,6 @@ eventually(first, "busbar cell hand-over hub-3", lambda _: leader() is third)
 start(away)
 start(old)
 eventually(first, "busbar edge list", lambda text: re.search(r"^away +connected", text, re.MULTILINE))
-# An edge of 0.3.0 follows no referral of a standby, so it needs a leader that it knows.
-eventually(first, "busbar cell hand-over hub-1", lambda _: leader() is first)
 # Every 10 s, the old edge gets the roots with the signature of one of three CAs.
 eventually(first, "busbar edge list", lambda text: text.count(" connected ") == 3, 400)
 expect({send(host) for host in senders})

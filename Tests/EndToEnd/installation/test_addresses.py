@@ -1,7 +1,7 @@
 """Cells that lose their seeds, change their addresses, or are retired."""
 
 import pytest
-from prerequisites import RECENT, release
+from prerequisites import last_release
 
 
 @pytest.mark.long
@@ -13,6 +13,5 @@ def test_cells_find_each_other_at_new_addresses(workspace):
 
 @pytest.mark.former_release
 @pytest.mark.needs("mounts", "networks")
-@pytest.mark.parametrize("version", RECENT)
-def test_an_edge_of_an_earlier_release_tries_the_names_of_its_cell(workspace, version):
-    workspace.script("announced_names.py", release(version))
+def test_an_edge_of_the_last_release_tries_the_names_of_its_cell(workspace):
+    workspace.script("announced_names.py", last_release())

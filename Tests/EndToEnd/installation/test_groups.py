@@ -1,7 +1,6 @@
 """Several cells on the same machines, set up by `init --cells`, `join` and `cluster grow`."""
 
 import pytest
-from prerequisites import release
 
 
 @pytest.mark.needs("mounts", "networks")
@@ -22,5 +21,5 @@ def test_a_group_loses_a_host_and_gains_a_cell_under_load(workspace):
 @pytest.mark.former_release
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_800)
-def test_an_installation_of_version_0_3_becomes_a_group(workspace):
-    workspace.script("group_conversion.py", BUSBAR_FORMER_BINARY=release("0.3.0"))
+def test_an_installation_of_the_last_release_becomes_a_group(workspace):
+    workspace.script("group_conversion.py")

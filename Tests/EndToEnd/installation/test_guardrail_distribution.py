@@ -12,7 +12,6 @@ import harness
 import pytest
 from guardrail_scene import NO_QUEUES, ORGANIZATION, is_bound, policy
 from harness import A, B
-from prerequisites import release
 from upgrade_scene import add_tenant
 
 
@@ -109,10 +108,3 @@ def test_a_cell_with_an_outside_ca_waits_until_the_receiver_is_declared(cluster)
 @pytest.mark.deadline(1_200)
 def test_they_bind_a_second_cell_and_an_edge(workspace):
     workspace.script("guardrail_distribution.py")
-
-
-@pytest.mark.former_release
-@pytest.mark.needs("mounts", "networks")
-@pytest.mark.deadline(1_200)
-def test_version_0_3_is_named_and_gets_no_bound_account(workspace):
-    workspace.script("guardrails_and_former_release.py", BUSBAR_FORMER_BINARY=release("0.3.0"))

@@ -2,7 +2,7 @@
 
 
 import pytest
-from prerequisites import release
+from prerequisites import last_release
 
 
 @pytest.mark.long
@@ -66,7 +66,7 @@ def test_tokens_alone_grow_a_cell_and_add_another(workspace):
 @pytest.mark.former_release
 @pytest.mark.deadline(1_800)
 def test_every_secret_is_rotated_while_events_flow(workspace):
-    workspace.script("rotation.py", release("0.3.0"))
+    workspace.script("rotation.py", last_release())
 
 
 @pytest.mark.long

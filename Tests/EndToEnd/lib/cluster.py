@@ -13,7 +13,6 @@ import subprocess
 import urllib.request
 
 import boto3
-
 import defaults
 import free_ports
 import harness
@@ -34,16 +33,6 @@ def _end_with_parent():
 @functools.cache
 def version_of(program: str) -> str:
     return subprocess.check_output([program, "--version"], text=True, timeout=60).strip()
-
-
-def is_before(version: str, program: str) -> bool:
-    """Whether a program is of an earlier release than this one."""
-    return program != BUSBAR and list(map(int, version_of(program).split("."))) < list(map(int, version.split(".")))
-
-
-def is_first_release(program):
-    """Whether a program is of version 0.1.0, which has no encryption, admin tokens, gateways, tunnels or remote targets."""
-    return is_before("0.2.0", program)
 
 
 def has_handler(process: subprocess.Popen, number: int) -> bool:
@@ -112,9 +101,9 @@ class Node:
             "log": {"format": "json", "level": "info"},
             "stopTimeoutSeconds": 2,
         }
-        if self.has_root_key and not is_first_release(self.program):
+        if self.has_root_key:
             value["encryption"] = defaults.encryption(self.cell)
-        if self.has_admin_token and not is_first_release(self.program):
+        if self.has_admin_token:
             value["admin"]["users"] = defaults.admin_users()
         if self.gossip is not None:
             value["gossip"] = {

@@ -1,4 +1,4 @@
-"""The stored settings that version 0.3.0 lacks. Each is given to a resource of the account A, read back and removed again.
+"""Stored settings that few accounts have. Each is given to a resource of the account A, read back and removed again.
 
 To add one, list it in `SETTINGS`. In the fields of a resource, None stands for a field that is not set.
 """
@@ -263,7 +263,7 @@ class Setting(NamedTuple):
     service: str
     field: str
     value: object
-    # A value that version 0.3.0 knows.
+    # The value without the setting.
     plain: object = None
 
     def create(self, tenant, value):

@@ -15,8 +15,6 @@ TOOLS = ROOT / ".build-tools"
 PYTHON = os.environ.get("BUSBAR_PYTHON") or sys.executable
 AWS = os.environ.get("BUSBAR_AWS") or str(Path(sys.executable).with_name("aws"))
 SYSTEM_PYTHON = "/usr/bin/python3"
-# The arguments of `release` for a test that the first two releases are too old for.
-RECENT = ("last", "0.3.0")
 
 
 def _program(installed, variable="", name=""):
@@ -104,17 +102,7 @@ def need(name):
     return probe() or pytest.skip(reason)
 
 
-def earlier_releases():
-    """The programs of the last release and, if they were built, of the older ones."""
+def last_release():
+    """The program of the last release."""
     assert os.environ.get("BUSBAR_FORMER_BINARY"), "BUSBAR_FORMER_BINARY is not set"
-    return [os.environ["BUSBAR_FORMER_BINARY"], *filter(None, os.environ.get("BUSBAR_OLDER_BINARIES", "").split(os.pathsep))]
-
-
-def release(version):
-    """The program of the release `last`, or of a version such as 0.3.0, for a test of what exactly that one lacks."""
-    if version == "last":
-        return earlier_releases()[0]
-    for program in earlier_releases():
-        if subprocess.check_output([program, "--version"], text=True, timeout=60).strip() == version:
-            return program
-    return pytest.skip(f"needs the program of version {version} in BUSBAR_OLDER_BINARIES")
+    return os.environ["BUSBAR_FORMER_BINARY"]

@@ -1,4 +1,4 @@
-"""What the tests share that set the current program beside version 0.3.0."""
+"""What the tests share that set the current program beside the last release."""
 
 import json
 from pathlib import Path
@@ -8,7 +8,7 @@ import cluster
 from cell_members import Cell
 from harness import REGION, A, B, until
 from operator_commands import busbar, run
-from prerequisites import release
+from prerequisites import last_release
 
 
 def store_format(node):
@@ -23,11 +23,11 @@ def upgrade(member):
 
 
 def mixed_cell(**settings):
-    """Returns a cell, its upgraded leader, and the two members that run version 0.3.0."""
+    """Returns a cell, its upgraded leader, and the two members that run the last release."""
     cell = Cell()
     cluster.issue(cell.members)
     for member in cell.members:
-        member.program = release("0.3.0")
+        member.program = last_release()
         member.extra |= settings
     last = cell.start().await_active()
     first, second = cell.others(last)

@@ -8,13 +8,12 @@ import sys
 
 import cluster
 import harness
-from harness import A, B, bus_arn, check, entry, fails, part, put, queue_arn, until
+from harness import A, B, bus_arn, check, entry, part, put, queue_arn, until
 
 SHOP, DEPOT = "100000000001", "100000000002"
 
 east = cluster.Node("east", "east-1", [B], gossip={})
 east.program = sys.argv[1] if sys.argv[1:] else cluster.BUSBAR
-is_first_release = cluster.is_first_release(east.program)
 east.start()
 settings = {"relay": {"enabled": True}, "partners": [{"domain": "p", "account": A}]}
 west = cluster.Node("west", "west-1", [A], gossip={"seeds": [east.peer_address]}, extra=settings).start()
@@ -44,7 +43,7 @@ def explains(node, event, words):
 
 part("the first edge learns where the event has ended")
 [event] = put(shop.client("events", SHOP), entry(1))
-explains(shop, event, "runs an earlier release" if is_first_release else "The event is in queue last")
+explains(shop, event, "The event is in queue last")
 hops = json.loads(shop.run("explain", event, "--json"))["hops"]
 check([hop["arn"] for hop in hops] == targets[:3], hops)
 explains(west, event, "The event is in queue last")
@@ -52,10 +51,6 @@ explains(west, event, "The event is in queue last")
 part("the last cell asks too")
 [event] = put(east.client("events", B), entry(2, bus=bus_arn(A, "default"), source="other"))
 explains(east, event, "The pattern of rule next does not match")
-
-if is_first_release:
-    create = west.client("events", A).create_partner_event_source
-    fails("OperationDisabledException", "without partner event sources", create, Name="aws.partner/p/s", Account=B)
 
 part("a queue of another cell shows its consumers if its policy allows every asker")
 sqs, events, arn = west.client("sqs", A), depot.client("events", DEPOT), queue_arn(A, "shared")

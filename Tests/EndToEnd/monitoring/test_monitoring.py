@@ -2,7 +2,7 @@
 
 
 import pytest
-from prerequisites import AWS, ROOT, earlier_releases, need
+from prerequisites import AWS, ROOT, last_release, need
 
 HOPS = ["west/west-1=111122223333", "east/east-1=444455556666", "shop/shop-1=100000000001", "depot/depot-1=100000000002"]
 
@@ -35,9 +35,8 @@ def test_an_event_is_explained_through_edges_and_cells(workspace):
 
 
 @pytest.mark.former_release
-def test_a_hop_of_the_last_release_is_explained_or_named(workspace):
-    for former in earlier_releases():
-        workspace.script("explain_hops.py", former, nodes=HOPS)
+def test_a_hop_of_the_last_release_is_explained(workspace):
+    workspace.script("explain_hops.py", last_release(), nodes=HOPS)
 
 
 def test_the_doctor_checks_other_cells_and_edges(workspace):

@@ -1,14 +1,12 @@
-"""A grant with its CA and a limit hold after a failover and a restore. With an earlier program as argument, the cell is upgraded first."""
+"""A grant with its CA and a limit hold after a failover and a restore."""
 
 import os
-import sys
 
 from by_hand import ACCOUNT
 
 # isort: split
 
 import cell_members
-import cluster
 import harness
 import settings_tools as tools
 import webhook
@@ -22,29 +20,7 @@ GRANT = ["network", "put", "erp", "--to", ACCOUNT, "--network", "127.0.0.1", "--
 cell = cell_members.Cell()
 for member in cell.members:
     member.extra["endpoints"] = tools.sealing()
-if len(sys.argv) > 1:
-    cell.members[2].program = sys.argv[1]
 cell.start().await_active()
-
-if len(sys.argv) > 1:
-    part("neither a command nor a file is taken while a member cannot enforce it")
-    first, _, earlier = cell.members
-    if not first.is_active:
-        first.run("cell", "hand-over", first.name)
-    until(f"{first.name} leads", lambda: first.is_active)
-    cell.await_whole()
-    ask(first, *GRANT, status=1, says=f"upgrade {earlier.name} first")
-    first.extra["networks"] = {"file": {"accounts": ["*"], "publicHosts": []}}
-    status, printed = first.ask_to_reload()
-    check(status == 1 and "upgrade all members first" in printed, printed)
-    equal(ask(first, "config", "get", "networks"), "")
-    del first.extra["networks"]
-    equal(first.ask_to_reload()[0], 0)
-    earlier.stop()
-    earlier.program = cluster.BUSBAR
-    earlier.start()
-    until("the leader knows of the upgrade", lambda: all(view.get("format", 0) >= 9 for view in first.view()["members"] if view["name"] == earlier.name), 60)
-    cell.await_whole()
 
 
 def expect_both(member):

@@ -1,7 +1,6 @@
 """Private networks, CAs and limits of public hosts for single accounts."""
 
 import pytest
-from prerequisites import release
 from workspace import members
 
 WEST = ["west/west-1=111122223333,444455556666"]
@@ -22,9 +21,3 @@ def test_brokers_and_a_proxy_follow_the_same_entries(workspace):
 @pytest.mark.deadline(720)
 def test_entries_survive_a_failover_and_a_restore(workspace):
     workspace.script("cell_networks.py", nodes=members())
-
-
-@pytest.mark.former_release
-@pytest.mark.deadline(720)
-def test_entries_wait_for_the_upgrade_of_all_members(workspace):
-    workspace.script("cell_networks.py", release("0.3.0"), nodes=members())

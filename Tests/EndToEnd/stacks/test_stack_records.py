@@ -13,10 +13,9 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from harness import REGION, A, until
-from operator_commands import busbar, run
-from prerequisites import release
+from operator_commands import busbar
 from stack_commands import Stacks
-from upgrade_scene import mixed_cell, store_format, two_cells, upgrade
+from upgrade_scene import two_cells
 
 pytestmark = pytest.mark.long
 
@@ -133,32 +132,3 @@ def test_records_move_with_their_account_behind_a_gateway():
     until("the gateway follows", lambda: "Stacks" in tenant.call("ListStacks"))
     tenant.expect_intact(version)
     Tenant(east, session).delete(version)
-
-
-@pytest.mark.former_release
-def test_stacks_are_refused_until_the_last_member_is_upgraded():
-    cell, first, second, last = mixed_cell()
-    tenant = Tenant(first)
-    upgrade(second)
-    refusal = tenant.stacks.run("deploy", tenant.template, "--name", "shop", status=1)
-    assert "upgrade all members of the cell" in refusal.stderr
-    assert "QueueUrls" not in tenant.stacks.client("sqs").list_queues()
-    assert max(map(store_format, cell.members)) < 5
-
-    upgrade(last)
-    tenant = Tenant(cell.await_whole())
-    tenant.expect_intact(tenant.furnish())
-    until("the standbys have format 6, and the leader 5 or 6", lambda: sorted(map(store_format, cell.members)) in ([5, 6, 6], [6, 6, 6]))
-
-
-@pytest.mark.former_release
-def test_version_0_3_refuses_an_account_with_a_stack():
-    west, _, session = two_cells(release("0.3.0"), {}, {})
-    tenant = Tenant(west, session)
-    version = tenant.furnish()
-    move = ("account", "move", A, "--to", "east")
-    result = run(west, *move, "--force")
-    assert result.returncode == 1 and "lacks the service stack, which the account uses" in result.stdout + result.stderr
-    tenant.expect_intact(version)
-    tenant.delete(version)
-    assert "has moved to cell east" in west.run(*move)

@@ -72,18 +72,15 @@ def compare():
     noted = kept_store.noted(NAME)
     clock.set_to(noted["time"] + 600)
 
-    part("the first row of IAM raises the format")
+    part("a new store has format 6")
     node = store_script.make_node().start()
-    node.client("sqs", A).create_queue(QueueName="plain")
-    equal(format_of(node), "1")
-    node.client("iam", A).create_user(UserName="first")
-    equal(format_of(node), "2")
+    equal(format_of(node), "6")
     node.stop()
     shutil.rmtree(node.directory)
 
-    part("the kept store")
+    part("the kept store gets it too")
     node = store_script.open_node(NAME, **SETTINGS)
-    equal(format_of(node), "2")
+    equal(format_of(node), "6")
     for key in noted["keys"]:
         put(boto3.Session(*key, REGION).client("events", endpoint_url=endpoint(node)), entry(1))
     equal(deliver(node, noted["secret"]), "duplicate")

@@ -4,6 +4,8 @@
 import pytest
 from workspace import members
 
+RELEASES = ["0.5.0"]
+
 
 @pytest.mark.parametrize("name", ["format-1"])
 def test_a_store_of_an_earlier_release_opens_whole(workspace, name):
@@ -73,6 +75,19 @@ def test_an_installation_of_format5_opens_whole(workspace):
 @pytest.mark.needs("networks")
 def test_an_installation_of_format5_is_recovered(workspace):
     workspace.script("control_store.py", BUSBAR_RECOVER=1)
+
+
+@pytest.mark.parametrize("version", RELEASES)
+def test_the_installation_of_a_release_opens_whole(workspace, version):
+    workspace.script("release_store.py", BUSBAR_RELEASE=version)
+
+
+@pytest.mark.long
+@pytest.mark.needs("networks")
+@pytest.mark.parametrize("source", ["bucket", "directory"])
+@pytest.mark.parametrize("version", RELEASES)
+def test_the_kits_and_backups_of_a_release_are_recovered(workspace, version, source):
+    workspace.script("release_store.py", BUSBAR_RELEASE=version, BUSBAR_RECOVER=source)
 
 
 def test_a_store_of_format2_opens_whole(workspace):

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import cluster
 import harness
-import pytest
 from harness import (
     A,
     B,
@@ -20,8 +19,6 @@ from harness import (
     until,
 )
 from operator_commands import busbar, diagnose, run
-from prerequisites import release
-from upgrade_scene import mixed_cell, store_format, two_cells, upgrade
 
 REASON = "Invoice 4711 is overdue"
 SUSPEND = ("tenant", "suspend", A, "--reason", REASON)
@@ -77,27 +74,3 @@ def test_a_tenant_is_suspended_and_a_guardrail_is_tried(node):
     forward(node, B, A)
     suspend_and_resume(node)
     try_a_guardrail(node)
-
-
-@pytest.mark.long
-@pytest.mark.former_release
-def test_a_cell_suspends_once_its_last_member_is_upgraded():
-    cell, first, second, last = mixed_cell()
-    upgrade(second)
-    busbar(first, *SUSPEND, status=1, says="upgrade all members of the cell")
-    first.service("events").list_rules()
-    assert max(map(store_format, cell.members)) < 5
-    upgrade(last)
-    leader = cell.await_whole()
-    busbar(cell.others(leader)[0], *SUSPEND)
-    leader.kill()
-    expect_refusal(cell.await_active())
-
-
-@pytest.mark.long
-@pytest.mark.former_release
-def test_version_0_3_refuses_a_suspended_account():
-    west, _, _ = two_cells(release("0.3.0"), {}, {})
-    busbar(west, *SUSPEND)
-    result = run(west, "account", "move", A, "--to", "east", "--force")
-    assert result.returncode == 1 and "lacks the service suspension" in result.stdout + result.stderr, result

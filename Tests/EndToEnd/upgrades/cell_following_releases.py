@@ -21,11 +21,6 @@ if side == "cell":
     seed.program = BUSBAR
     seed.start()
     scene.lead(third)
-    # Such a leader does not announce itself, so gossip needs its address.
-    north = scene.peers["gossip cell"]
-    north.stop()
-    north.gossip["seeds"].append(third.peer_address)
-    north.start()
     scene.measure(second, lambda: None)
     for node in scene.peers.values():
         until(f"{node.name} knows the members", lambda n=node: n.get("/cluster")["remoteCells"])

@@ -5,9 +5,8 @@ import sys
 import gateway_scene as scene  # First, because it prepares what the others read.
 
 # isort: split
-from cluster import is_first_release
 from gateway_scene import TENANT, client, legacy_key
-from harness import A, B, fails
+from harness import A, B
 
 scene.issue("east/east=*", f"shop/shop={B}")
 door = scene.start_gateway()
@@ -19,17 +18,10 @@ for node in keys:
     node.start()
 
 
-def call(key, refusal):
-    if is_first_release(sys.argv[1]):
-        fails(refusal, "a release that does not support gateways", client(door, "events", key).list_rules)
-    else:
-        client(door, "events", key).list_rules()
-
-
-call(legacy_key(A), "UnrecognizedClientException")
+client(door, "events", legacy_key(A)).list_rules()
 for node, key in keys.items():
     client(node, "events", key).list_rules()
-    call(key, "NotImplemented")
+    client(door, "events", key).list_rules()
     node.stop()
     node.program = door.program
     node.start()

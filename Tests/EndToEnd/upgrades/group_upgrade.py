@@ -93,13 +93,7 @@ def record():
         return json.load(response).get("record")
 
 
-def lead(host, name):
-    """Only an upgraded leader has the route, and could adopt the record."""
-    hand_over = f"busbar cell hand-over {name} --config /etc/busbar/hub.yaml"
-    eventually(f"{name} leads hub", lambda: installed_group.leader(host, "hub") != name and host.attempt(hand_over))
-
-
-part("the earlier release makes a group and an edge")
+part("the last release makes a group and an edge")
 first, second, third = hosts = installed_group.prepare(3)
 install(sys.argv[1])
 first.run(f"busbar init --address {first.place.host} --name {installed_group.NAME} --cells 2 --start", 180)
@@ -123,9 +117,6 @@ for number, host in enumerate(hosts, 1):
     equal(host.run(command("busbar cell restart"), 300).splitlines(), ["Restarted busbar@hub.", "Restarted busbar@hub-b."])
     equal(host.run(command("busbar cell restart")).count("already runs"), 2)
     await_traffic()
-    if host is not third:
-        lead(first, "hub-1")
-        equal(record(), None)
 
 part("the edge is upgraded")
 check("Restarted" in edge.run(command("busbar cell restart"), 300))
@@ -144,7 +135,7 @@ for sender, receiver in ((tenant, shop), (shop, tenant)):
     sender.sender.join()
     eventually(f"all events of {sender.account} arrive", lambda s=sender, r=receiver: sorted(s.acknowledged - r.received.copy()), 180)
     print(f"{sender.account}: {len(sender.acknowledged)} events")
-found = until("the group adopts its record", record, 120)
+found = until("the group has its record", record, 120)
 equal([(cell["name"], cell["state"]) for cell in found["cells"]], [("hub", "active"), ("hub-b", "active")])
 equal([(machine["name"], machine["cells"]) for machine in found["machines"]], [(f"hub-{number}", ["hub", "hub-b"]) for number in (1, 2, 3)])
 for host in (*hosts, edge):

@@ -1,13 +1,11 @@
 """An installation that `init` and `join` of the earlier release have made is upgraded under load, apart from its edge, and is then recovered."""
 
-import os
 import re
 import shutil
 import time
 from datetime import datetime
 
 import buckets
-import cluster
 import namespaces
 from harness import check, equal, part
 from installed_hosts import USER, WORK
@@ -19,7 +17,7 @@ SECONDS = 120
 
 
 def back_up(machine):
-    """In the file, because version 0.3.0 has no command for it."""
+    """In the file of each member."""
     secret = machine.etc / "busbar/bucket.secret"
     shutil.copy(bucket.folder / "bucket.secret", secret)
     shutil.chown(secret, USER)
@@ -114,9 +112,8 @@ invitation = operate(third, invitation)
 refused(world.new_machine("north"), f"busbar join {cell_token}", "token")
 
 upgrade(second)
-if cluster.is_before("0.4.0", os.environ["BUSBAR_FORMER_BINARY"]):
-    part("the last member, which lacks the newest format, hands over by itself")
-    world.wait(f"{third.name} has handed over", lambda: world.leader() is not third)
+part("the last member, which lacks the newest format, hands over by itself")
+world.wait(f"{third.name} has handed over", lambda: world.leader() is not third)
 world.await_health()
 for machine in (third, world.at("east")):
     upgrade(machine)

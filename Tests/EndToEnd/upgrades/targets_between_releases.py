@@ -1,4 +1,4 @@
-"""A cell of the program in the argument beside one of `BUSBAR_BINARY`. The first release takes only events for buses."""
+"""A cell of the program in the argument beside one of `BUSBAR_BINARY`."""
 
 import json
 import os
@@ -13,10 +13,8 @@ from harness import (
     A,
     B,
     bus_arn,
-    check,
     entry,
     equal,
-    fails,
     part,
     put,
     queue_arn,
@@ -25,12 +23,11 @@ from harness import (
 )
 
 TENANT = "222233334444"
-IS_FIRST_RELEASE = cluster.is_first_release(sys.argv[1])
 
 
 def start(cell, account, program, seeds):
     node = cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds})
-    node.program, node.has_root_key = program, not IS_FIRST_RELEASE
+    node.program = program
     os.makedirs(os.path.join(node.directory, "data"))
     files = {"file": "data/identities.json", "sealingKeyFile": "sealing"}
     node.extra = {"identities": {key: os.path.join(node.directory, name) for key, name in files.items()}}
@@ -40,7 +37,7 @@ def start(cell, account, program, seeds):
 
 
 former, _ = start("east", B, sys.argv[1], [])
-current, tenant = start("west", A, cluster.BUSBAR, [former.peer_address])
+current, _ = start("west", A, cluster.BUSBAR, [former.peer_address])
 until("the cells know each other", lambda: former.states().get("west-1") == current.states().get("east-1") == "alive")
 events, their_sqs = current.client("events", A), former.client("sqs", B)
 direct = harness.make_queue(their_sqs, B, "direct")
@@ -57,7 +54,7 @@ for sender, source, receiver, owner in ((current, A, former, B), (former, B, cur
     (sent[source],) = put(sender.client("events", source), entry(1, source=source))
     equal(json.loads(receive(sqs, url)["Body"])["id"], sent[source])
 
-part("several copies of an event pass in both directions, in plain frames")
+part("several copies of an event pass in both directions")
 for sender, source, receiver, owner in ((current, A, former, B), (former, B, current, A)):
     pattern, sqs, theirs = '{"source": ["copies"]}', receiver.client("sqs", owner), receiver.client("events", owner)
     url = harness.make_queue(sqs, owner, "copies")
@@ -70,65 +67,23 @@ for sender, source, receiver, owner in ((current, A, former, B), (former, B, cur
     equal(sorted(json.loads(body)["id"] for body in harness.drain(sqs, url, wait=0, at_least=10)), sorted(2 * ids))
     equal(receiver.metrics()["busbar_peer_frames_refused_total"], 0)
 
-if not IS_FIRST_RELEASE:
-    part("a delivery and a call reach its queue")
-    equal(json.loads(receive(their_sqs, direct)["Body"])["id"], sent[A])
-    statement = {"Effect": "Allow", "Principal": {"AWS": A}, "Action": "sqs:SendMessage", "Resource": queue_arn(B, "direct")}
-    their_sqs.set_queue_attributes(QueueUrl=direct, Attributes={"Policy": json.dumps({"Statement": [statement]})})
-    current.client("sqs", A).send_message(QueueUrl=direct, MessageBody="m")
-    equal(receive(their_sqs, direct)["Body"], "m")
+part("a delivery and a call reach its queue")
+equal(json.loads(receive(their_sqs, direct)["Body"])["id"], sent[A])
+statement = {"Effect": "Allow", "Principal": {"AWS": A}, "Action": "sqs:SendMessage", "Resource": queue_arn(B, "direct")}
+their_sqs.set_queue_attributes(QueueUrl=direct, Attributes={"Policy": json.dumps({"Statement": [statement]})})
+current.client("sqs", A).send_message(QueueUrl=direct, MessageBody="m")
+equal(receive(their_sqs, direct)["Body"], "m")
 
-    part("calls on a bus work in both directions; before version 0.4.0, only after the upgrade")
-    shared = {}
-    for node, owner, guest in ((former, B, A), (current, A, B)):
-        shared[guest] = {"Name": "guest", "EventBusName": bus_arn(owner, "shared"), "EventPattern": '{"source": ["shop"]}'}
-        rules = bus_arn(owner, "shared").replace(":event-bus/", ":rule/") + "/*"
-        statement = {"Sid": "s", "Effect": "Allow", "Principal": {"AWS": guest}, "Action": "events:*", "Resource": rules}
-        node.client("events", owner).create_event_bus(Name="shared")
-        node.client("events", owner).put_permission(EventBusName="shared", Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
-    role = session_tools.make_role(current.client("iam", A), "receive", {"Principal": {"Service": "events.amazonaws.com"}})
-    targets = {"Rule": "guest", "EventBusName": bus_arn(B, "shared"), "Targets": [{"Id": "t", "Arn": bus_arn(A, "default"), "RoleArn": role}]}
-    if cluster.is_before("0.4.0", sys.argv[1]):
-        fails("UnsupportedOperationException", "without events:PutRule", events.put_rule, **shared[A])
-        fails("UnsupportedOperationException", "without events:PutTargets", events.put_targets, **targets)
-        fails("AccessDeniedException", "no resource-based policy allows", former.client("events", B).put_rule, **shared[B])
-        for node, owner in ((former, B), (current, A)):
-            equal(node.client("events", owner).list_rules(EventBusName="shared")["Rules"], [])
-        former.stop()
-        former.program = cluster.BUSBAR
-        former.start()
-        until("the upgraded cell has a route", lambda: A in json.dumps(former.get("/cluster")))
-        until("the other has one too", lambda: current.states().get("east-1") == "alive")
-    former.client("events", B).put_rule(**shared[B])
-    events.put_rule(**shared[A])
-    equal(events.put_targets(**targets)["FailedEntries"], [])
-    sys.exit()
-
-part("a delivery and a call name the release as the reason")
-until("the explanation", lambda: "Upgrade that cell" in current.run("explain", sent[A]), 5)
-fails("UnsupportedOperationException", "Upgrade that cell", current.client("sqs", A).send_message, QueueUrl=direct, MessageBody="m")
-
-part("an account with such a target does not move there")
-scheduler, rules = (tenant.client(name, endpoint_url=events.meta.endpoint_url) for name in ("scheduler", "events"))
-
-
-def move_is_refused():
-    command = [cluster.BUSBAR, "account", "move", TENANT, "--to", "east", "--admin", current.admin_url]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-    check(result.returncode != 0 and "remote-targets" in result.stdout + result.stderr, result)
-
-
-scheduler.create_schedule(
-    Name="s", ScheduleExpression="rate(1 day)", State="DISABLED", FlexibleTimeWindow={"Mode": "OFF"},
-    Target={"Arn": queue_arn(A, "in"), "RoleArn": f"arn:aws:iam::{TENANT}:role/r"},
-)
-move_is_refused()
-scheduler.delete_schedule(Name="s")
-cluster.route(rules, TENANT, "default", "r", queue_arn(A, "in"))
-move_is_refused()
-
-part("the delivery arrives after the upgrade")
-former.stop()
-former.program = cluster.BUSBAR
-former.start()
-equal(json.loads(receive(former.client("sqs", B), direct, wait=20)["Body"])["id"], sent[A])
+part("calls on a bus work in both directions")
+shared = {}
+for node, owner, guest in ((former, B, A), (current, A, B)):
+    shared[guest] = {"Name": "guest", "EventBusName": bus_arn(owner, "shared"), "EventPattern": '{"source": ["shop"]}'}
+    rules = bus_arn(owner, "shared").replace(":event-bus/", ":rule/") + "/*"
+    statement = {"Sid": "s", "Effect": "Allow", "Principal": {"AWS": guest}, "Action": "events:*", "Resource": rules}
+    node.client("events", owner).create_event_bus(Name="shared")
+    node.client("events", owner).put_permission(EventBusName="shared", Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+role = session_tools.make_role(current.client("iam", A), "receive", {"Principal": {"Service": "events.amazonaws.com"}})
+targets = {"Rule": "guest", "EventBusName": bus_arn(B, "shared"), "Targets": [{"Id": "t", "Arn": bus_arn(A, "default"), "RoleArn": role}]}
+former.client("events", B).put_rule(**shared[B])
+events.put_rule(**shared[A])
+equal(events.put_targets(**targets)["FailedEntries"], [])
