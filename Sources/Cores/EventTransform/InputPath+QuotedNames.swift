@@ -32,7 +32,7 @@ extension InputPath {
         return name
     }
 
-    /// Whether a name is in quotes. Version 0.3.0 cannot read such a path.
+    /// Whether a name is in quotes.
     package var hasQuotedName: Bool { text.utf8.contains(where: Self.isQuote) }
 
     /// Whether a string in a value is a path with a quoted name, or has one in angle brackets.

@@ -16,7 +16,7 @@ package enum MemberInquiry {
     package enum Answer: Sendable {
         /// Nothing responds as that member, or it has lost its log.
         case gone
-        /// It has a log. The view is nil for version 0.4.0, and while it starts.
+        /// It has a log. The view is nil while it starts.
         case present(CellView?)
         /// It does not take the asking node for a member, for this reason.
         case refusing(String)

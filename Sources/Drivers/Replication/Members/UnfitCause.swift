@@ -4,9 +4,8 @@ package enum UnfitCause: String, CaseIterable, Sendable {
 
     /// A member's penalty is the sum of the weights of its causes, so one cause outweighs all lesser ones together.
     ///
-    /// Members of different versions compare penalties, so a weight must never change. `store` and `disk` must stay the highest:
-    /// members that send no reports hand over for these two, and must not get the leadership back for a lesser cause.
-    /// Only `rootKey` is higher, because such a member cannot serve at all. Members without reports are in no encrypted cell.
+    /// Members of different versions compare penalties, so a weight must never change. `rootKey` is the highest, because such a
+    /// member cannot serve at all.
     var weight: UInt32 {
         switch self {
         case .rootKey: 1 << 31
