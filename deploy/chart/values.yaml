@@ -1,4 +1,4 @@
-# docs/operations/helm.md describes these values. The chart generates no key: create the secrets first.
+# docs/operations/kubernetes.md#install-with-helm describes these values. The chart generates no key: create the secrets first.
 
 # node, cell, cluster (several cells that share the pods) or edge.
 mode: cell

@@ -1,4 +1,4 @@
-# An edge of the cell in the namespace `events`. docs/operations/helm.md says how to make the certificate and secrets first.
+# An edge of the cell in the namespace `events`. docs/operations/kubernetes.md#install-with-helm says how to make the certificate and secrets first.
 # Generated from the Helm chart by deploy/manifests.
 # Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
 apiVersion: networking.k8s.io/v1

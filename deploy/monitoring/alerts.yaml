@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: 'The node is near its memory limit, and refuses new work.'
           description: 'Give it more memory, or move accounts. Consumers still work.'
-          page: docs/operations/sizing.md#memory
+          page: docs/reference/sizing.md#memory
       - alert: BusbarStoreCorrupt
         expr: 'busbar_store_corrupt_files > 0'
         for: 1m
@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: 'A store file is corrupt or missing.'
           description: 'Check the disk. A replicated cell heals itself. Stop a single node, and run `busbar store repair`.'
-          page: docs/operations/corruption.md
+          page: docs/operations/troubleshooting.md#repair-a-corrupt-store
       - alert: BusbarScrubFailing
         expr: 'busbar_store_scrub_failing == 1'
         for: 15m
@@ -41,7 +41,7 @@ groups:
         annotations:
           summary: 'The scrub cannot read the store, so corruption may go unnoticed.'
           description: 'Check the disk, and the permissions of the file named in the log.'
-          page: docs/operations/corruption.md#the-scrub
+          page: docs/reference/corruption.md#the-scrub
       - alert: BusbarDraining
         expr: 'busbar_draining == 1'
         for: 2h
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: 'Audit records were lost.'
           description: 'Check the log and the free disk space.'
-          page: docs/operations/audit.md#files
+          page: docs/reference/audit-log.md#files
       - alert: BusbarLimitReached
         expr: 'increase(busbar_http_limit_hits_total[10m]) > 0 or increase(busbar_peer_listener_http_limit_hits_total[10m]) > 0'
         for: 10m
@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: 'An account is unavailable while it moves to another cell.'
           description: '`busbar account move` shows the progress, and `--undo` cancels the move.'
-          page: docs/operations/account-moves.md
+          page: docs/operations/load-balancing.md#move-an-account
       - alert: BusbarQueueNotRead
         expr: 'busbar_queue_oldest_age_seconds > 14400'
         for: 1h
@@ -185,7 +185,7 @@ groups:
         annotations:
           summary: 'A certificate is past 70% of its lifetime.'
           description: 'Renew it. No restart is needed.'
-          page: docs/operations/certificates.md#renew-a-certificate
+          page: docs/operations/encryption.md#renew-a-certificate
       - alert: BusbarCertificateExpires
         expr: 'busbar_certificate_expires_in_seconds < 0.1 * busbar_certificate_lifetime_seconds'
         for: 10m
@@ -193,7 +193,7 @@ groups:
         annotations:
           summary: 'A certificate or CRL expires soon or has expired.'
           description: 'Replace the file that the labels identify.'
-          page: docs/operations/certificates.md#alarms
+          page: docs/reference/certificates.md#alarms
       - alert: BusbarCertificateUnusable
         expr: 'busbar_certificate_uses_former_files == 1'
         for: 10m
@@ -201,7 +201,7 @@ groups:
         annotations:
           summary: 'New certificate files are invalid, so the previous ones remain in use.'
           description: 'Correct the error shown in the log.'
-          page: docs/operations/certificates.md#changed-files
+          page: docs/reference/certificates.md#changed-files
       - alert: BusbarCertificateRenewalFails
         expr: 'busbar_certificate_renewal_fails == 1'
         for: 1h
@@ -209,7 +209,7 @@ groups:
         annotations:
           summary: 'A node cannot renew its certificates.'
           description: '`busbar doctor` there has the reason.'
-          page: docs/operations/certificates.md#automatic-renewal
+          page: docs/reference/certificates.md#automatic-renewal
       - alert: BusbarNodeNotRenewed
         expr: 'busbar_nodes_enrolled{state="late"} > 0'
         for: 1h
@@ -217,7 +217,7 @@ groups:
         annotations:
           summary: 'An enrolled node has not renewed its certificates.'
           description: '`busbar doctor` names it. Start it, or revoke it.'
-          page: docs/operations/certificates.md#automatic-renewal
+          page: docs/reference/certificates.md#automatic-renewal
       - alert: BusbarEdgeAbsent
         expr: 'busbar_edge_problem{problem="absent"}'
         for: 15m
@@ -225,7 +225,7 @@ groups:
         annotations:
           summary: 'An edge is not connected.'
           description: 'Check its power and its network. Revoke an edge that is gone for good.'
-          page: docs/operations/edge-health.md
+          page: docs/operations/edges.md#find-unhealthy-edges
       - alert: BusbarEdgeFull
         expr: 'busbar_edge_problem{problem="full"}'
         for: 2m
@@ -233,7 +233,7 @@ groups:
         annotations:
           summary: 'An edge refuses events, because it is full.'
           description: '`busbar doctor --edge NAME` says what is full.'
-          page: docs/operations/edge-health.md
+          page: docs/operations/edges.md#find-unhealthy-edges
       - alert: BusbarEdgeSkewed
         expr: 'busbar_edge_problem{problem="skewed"}'
         for: 10m
@@ -241,7 +241,7 @@ groups:
         annotations:
           summary: 'The clock of an edge differs from that of its cell.'
           description: 'Set the clock, for example with NTP.'
-          page: docs/operations/edge-health.md
+          page: docs/operations/edges.md#find-unhealthy-edges
       - alert: BusbarEdgeExpiring
         expr: 'busbar_edge_problem{problem="expiring"}'
         for: 10m
@@ -249,7 +249,7 @@ groups:
         annotations:
           summary: 'The certificate of an edge expires soon, or has expired.'
           description: 'Bring it online. If it is connected, `busbar doctor --edge NAME` says why it does not renew.'
-          page: docs/operations/edge-health.md
+          page: docs/operations/edges.md#find-unhealthy-edges
       - alert: BusbarEdgeBehind
         expr: 'busbar_edge_problem{problem="behind"} unless ignoring(problem) busbar_edge_problem{problem="absent"}'
         for: 30m
@@ -257,7 +257,7 @@ groups:
         annotations:
           summary: 'A connected edge has not applied its template.'
           description: '`busbar doctor` has the reason.'
-          page: docs/operations/edge-health.md
+          page: docs/operations/edges.md#find-unhealthy-edges
       - alert: BusbarEdgeUnrouted
         expr: 'busbar_edge_problem{problem="unrouted"}'
         for: 10m
@@ -265,7 +265,7 @@ groups:
         annotations:
           summary: 'A target of an edge leads to an account that no cell is known to host.'
           description: '`busbar doctor` names the account. Correct the target.'
-          page: docs/operations/edge-health.md
+          page: docs/operations/edges.md#find-unhealthy-edges
       - alert: BusbarEdgeKeepsLetters
         expr: 'busbar_edge_kept_letters > 0'
         for: 10m
@@ -273,7 +273,7 @@ groups:
         annotations:
           summary: 'An edge keeps events that it could not deliver.'
           description: 'Run `busbar dlq` on the edge, correct the cause, and redrive them.'
-          page: docs/operations/edge-health.md#kept-letters
+          page: docs/reference/edges.md#kept-letters
       - alert: BusbarEdgeAuthorityExpires
         expr: 'busbar_edge_authority_expires_in_seconds < 30 * 86400'
         for: 10m
@@ -281,7 +281,7 @@ groups:
         annotations:
           summary: 'The edge CA expires within 30 days, or cannot be used.'
           description: '`busbar doctor` has the reason. Renew the CA.'
-          page: docs/operations/edge-enrollment.md#renew-or-replace-the-edge-ca
+          page: docs/reference/edges.md#a-new-ca
       - alert: BusbarEdgeCloned
         expr: 'busbar_edges_cloned > 0'
         for: 1m
@@ -289,7 +289,7 @@ groups:
         annotations:
           summary: 'Several machines run as one edge, and only one receives its events.'
           description: '`busbar doctor` names the edge and the addresses. Enroll each machine by itself.'
-          page: docs/operations/edge-enrollment.md#repair-clones
+          page: docs/operations/edges.md#repair-clones
       - alert: BusbarEdgeRevocationLags
         expr: 'busbar_edge_revocations_lagging_cells > 0'
         for: 10m
@@ -297,7 +297,7 @@ groups:
         annotations:
           summary: 'A cell may still accept a revoked edge.'
           description: '`busbar doctor` names the cell and the reason.'
-          page: docs/operations/edge-enrollment.md#list-and-revoke
+          page: docs/operations/edges.md#list-and-revoke
       - alert: BusbarRootKeyUnusable
         expr: 'busbar_root_key_usable == 0'
         for: 5m
@@ -425,7 +425,7 @@ groups:
         annotations:
           summary: 'A node has disappeared from gossip within the last day.'
           description: '`busbar cluster members` names it. Check its process and network.'
-          page: docs/operations/gossip.md#alarms
+          page: docs/reference/gossip.md#alarms
       - alert: BusbarNodeSlow
         expr: 'busbar_membership_local_health > 0'
         for: 10m
@@ -433,7 +433,7 @@ groups:
         annotations:
           summary: 'The node responds slowly to gossip.'
           description: 'Check the machine''s load.'
-          page: docs/operations/gossip.md
+          page: docs/reference/gossip.md
       - alert: BusbarClockWrong
         expr: 'busbar_clock_wrong == 1 or busbar_membership_nodes_ahead_of_clock > 0'
         for: 2m
@@ -441,7 +441,7 @@ groups:
         annotations:
           summary: 'Clocks are skewed between nodes.'
           description: 'Synchronize them with NTP. `busbar_clock_ahead_milliseconds` shows the offsets.'
-          page: docs/operations/gossip.md#clocks
+          page: docs/reference/gossip.md#clocks
       - alert: BusbarKeyRingsDiffer
         expr: 'busbar_membership_unknown_keys > 0 or increase(busbar_membership_dropped_total{reason="unsealed"}[10m]) > 0'
         for: 5m
@@ -449,7 +449,7 @@ groups:
         annotations:
           summary: 'A node has a different gossip key ring.'
           description: '`busbar cluster members` names it. Install the shared key ring there.'
-          page: docs/operations/gossip.md#the-key-ring
+          page: docs/reference/gossip.md#the-key-ring
       - alert: BusbarSuperseded
         expr: 'busbar_superseded == 1'
         for: 0m
@@ -457,7 +457,7 @@ groups:
         annotations:
           summary: 'A promoted copy has replaced this cell, which refuses all clients.'
           description: 'Send its clients to the promoted cell, and save its unsent events with `busbar export`.'
-          page: docs/operations/promotion.md
+          page: docs/operations/disaster-recovery.md#when-the-former-site-returns
       - alert: BusbarOffsiteBehind
         expr: 'busbar_offsite_lag_seconds > 300'
         for: 1m
@@ -465,7 +465,7 @@ groups:
         annotations:
           summary: 'The loss of the site would cost more than five minutes of events.'
           description: '`busbar backup --status` has the reason.'
-          page: docs/operations/offsite.md#outages-and-gaps
+          page: docs/operations/backup.md#outages-and-gaps
       - alert: BusbarOffsiteFailing
         expr: 'busbar_offsite_failing == 1'
         for: 15m
@@ -473,7 +473,7 @@ groups:
         annotations:
           summary: 'The offsite backup cannot upload or prune.'
           description: '`busbar backup --status` has the reason.'
-          page: docs/operations/offsite.md#outages-and-gaps
+          page: docs/operations/backup.md#outages-and-gaps
       - alert: BusbarOffsiteGap
         expr: 'increase(busbar_offsite_gaps_total[1h]) > 0 or (busbar_offsite_gaps_total > 0 unless busbar_offsite_gaps_total == last_over_time(busbar_offsite_gaps_total[1h] offset 1h))'
         for: 1m
@@ -481,7 +481,7 @@ groups:
         annotations:
           summary: 'The offsite backup has a gap, whose times cannot be restored.'
           description: 'If this repeats, the bucket or the link is too slow for the load.'
-          page: docs/operations/offsite.md#outages-and-gaps
+          page: docs/operations/backup.md#outages-and-gaps
       - alert: BusbarBrokerProblem
         expr: 'busbar_mqtt_problems > 0'
         for: 5m

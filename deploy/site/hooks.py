@@ -13,7 +13,6 @@ from mkdocs.structure.files import File
 LOG = logging.getLogger("mkdocs.hooks.manual")
 INDEX = "README.md"
 DECISIONS = "internals/decisions"
-MOVED = "Moved pages"
 LINK = re.compile(r"\[((?:[^\[\]`]|`[^`]*`)+)\]\(([^)\s]+)\)")
 ITEM = re.compile(r"( *)([-*]|\d+\.) +(?=\S)")
 # The search prefers pages about tasks. It leaves out the project's records, which share most words with them.
@@ -34,24 +33,17 @@ def menu(index: str) -> list[dict[str, Any]]:
             section.append({line[4:]: group})
         elif row := re.match(r"\| \[(.+?)\]\(([^)#]+)\)", line):
             group.append({row[1].replace("`", ""): row[2]})
-    return [entry for entry in top if MOVED not in entry]
+    return top
 
 
 def on_config(config: Any) -> None:
     config.nav = menu(Path(config.docs_dir, INDEX).read_text(encoding="utf-8"))
 
 
-def is_moved(file: Any) -> bool:
-    """Whether a page only keeps a path that released programs print."""
-    return bool(file.content_string.startswith("# Moved"))
-
-
 def on_files(files: Any, config: Any) -> None:
     """Lists the decisions, because a site has no view of a folder."""
     rows = []
     for file in sorted(files.documentation_pages(), key=lambda file: file.src_uri):
-        if is_moved(file):
-            file.inclusion = type(file.inclusion).NOT_IN_NAV
         if file.src_uri.startswith(f"{DECISIONS}/"):
             title = file.content_string.partition("\n")[0].lstrip("# ")
             rows.append(f"- [{title}]({posixpath.basename(file.src_uri)})\n")
@@ -115,7 +107,7 @@ def is_plain_sibling(lines: list[str], former_depth: int, depth: int) -> bool:
 def on_page_markdown(markdown: str, page: Any, config: Any, **_: Any) -> str:
     name = page.file.src_uri
     boost = next((value for prefix, value in BOOSTS.items() if name.startswith(prefix)), 1)
-    page.meta["search"] = {"boost": boost, "exclude": name.startswith(UNSEARCHED) or is_moved(page.file)}
+    page.meta["search"] = {"boost": boost, "exclude": name.startswith(UNSEARCHED)}
     parts = re.split(r"(^ *```.*?^ *```)", with_strict_lists(markdown), flags=re.MULTILINE | re.DOTALL)
     for number in range(0, len(parts), 2):
         text = LINK.sub(lambda link: site_link(link, name, Path(config.docs_dir)), parts[number])

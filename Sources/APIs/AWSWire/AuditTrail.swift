@@ -7,7 +7,7 @@ public protocol AuditLog: AnyObject {
     func write(_ line: [UInt8], completion: (() -> Void)?)
 }
 
-/// Records who has changed what, and who was refused what (docs/operations/audit.md). It belongs to the shard.
+/// Records who has changed what, and who was refused what (docs/reference/audit-log.md). It belongs to the shard.
 public final class AuditTrail {
     /// Puts the records to the default buses of their accounts; nil to put none.
     package var announcer: ((JSONObject, AuditRecord, AccountID) -> Void)?

@@ -1,4 +1,4 @@
-/// What an account has done since the counts were last taken. docs/operations/chargeback.md defines each figure.
+/// What an account has done since the counts were last taken. docs/operations/onboarding.md#bill-by-usage defines each figure.
 package struct BillableCounts: Equatable, Sendable {
     /// Events that the account's buses have accepted.
     package var events: Int = 0

@@ -8,7 +8,7 @@ extension AlertDeclaration {
             for: "15m",
             "An edge is not connected.",
             "Check its power and its network. Revoke an edge that is gone for good.",
-            page: "operations/edge-health.md"
+            page: "operations/edges.md#find-unhealthy-edges"
         ),
         .init(
             "BusbarEdgeFull",
@@ -17,7 +17,7 @@ extension AlertDeclaration {
             for: "2m",
             "An edge refuses events, because it is full.",
             "`busbar doctor --edge NAME` says what is full.",
-            page: "operations/edge-health.md"
+            page: "operations/edges.md#find-unhealthy-edges"
         ),
         .init(
             "BusbarEdgeSkewed",
@@ -26,7 +26,7 @@ extension AlertDeclaration {
             for: "10m",
             "The clock of an edge differs from that of its cell.",
             "Set the clock, for example with NTP.",
-            page: "operations/edge-health.md"
+            page: "operations/edges.md#find-unhealthy-edges"
         ),
         .init(
             "BusbarEdgeExpiring",
@@ -35,7 +35,7 @@ extension AlertDeclaration {
             for: "10m",
             "The certificate of an edge expires soon, or has expired.",
             "Bring it online. If it is connected, `busbar doctor --edge NAME` says why it does not renew.",
-            page: "operations/edge-health.md"
+            page: "operations/edges.md#find-unhealthy-edges"
         ),
         .init(
             "BusbarEdgeBehind",
@@ -45,7 +45,7 @@ extension AlertDeclaration {
             for: "30m",
             "A connected edge has not applied its template.",
             "`busbar doctor` has the reason.",
-            page: "operations/edge-health.md"
+            page: "operations/edges.md#find-unhealthy-edges"
         ),
         .init(
             "BusbarEdgeUnrouted",
@@ -54,7 +54,7 @@ extension AlertDeclaration {
             for: "10m",
             "A target of an edge leads to an account that no cell is known to host.",
             "`busbar doctor` names the account. Correct the target.",
-            page: "operations/edge-health.md"
+            page: "operations/edges.md#find-unhealthy-edges"
         ),
         .init(
             "BusbarEdgeKeepsLetters",
@@ -63,7 +63,7 @@ extension AlertDeclaration {
             for: "10m",
             "An edge keeps events that it could not deliver.",
             "Run `busbar dlq` on the edge, correct the cause, and redrive them.",
-            page: "operations/edge-health.md#kept-letters"
+            page: "reference/edges.md#kept-letters"
         ),
         .init(
             "BusbarEdgeAuthorityExpires",
@@ -72,7 +72,7 @@ extension AlertDeclaration {
             for: "10m",
             "The edge CA expires within 30 days, or cannot be used.",
             "`busbar doctor` has the reason. Renew the CA.",
-            page: "operations/edge-enrollment.md#renew-or-replace-the-edge-ca"
+            page: "reference/edges.md#a-new-ca"
         ),
         .init(
             "BusbarEdgeCloned",
@@ -81,7 +81,7 @@ extension AlertDeclaration {
             for: "1m",
             "Several machines run as one edge, and only one receives its events.",
             "`busbar doctor` names the edge and the addresses. Enroll each machine by itself.",
-            page: "operations/edge-enrollment.md#repair-clones"
+            page: "operations/edges.md#repair-clones"
         ),
         .init(
             "BusbarEdgeRevocationLags",
@@ -90,7 +90,7 @@ extension AlertDeclaration {
             for: "10m",
             "A cell may still accept a revoked edge.",
             "`busbar doctor` names the cell and the reason.",
-            page: "operations/edge-enrollment.md#list-and-revoke"
+            page: "operations/edges.md#list-and-revoke"
         ),
     ]
 }

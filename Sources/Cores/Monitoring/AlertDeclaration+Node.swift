@@ -26,7 +26,7 @@ extension AlertDeclaration {
             for: "1m",
             "The node is near its memory limit, and refuses new work.",
             "Give it more memory, or move accounts. Consumers still work.",
-            page: "operations/sizing.md#memory"
+            page: "reference/sizing.md#memory"
         ),
         .init(
             "BusbarStoreCorrupt",
@@ -35,7 +35,7 @@ extension AlertDeclaration {
             for: "1m",
             "A store file is corrupt or missing.",
             "Check the disk. A replicated cell heals itself. Stop a single node, and run `busbar store repair`.",
-            page: "operations/corruption.md"
+            page: "operations/troubleshooting.md#repair-a-corrupt-store"
         ),
         .init(
             "BusbarScrubFailing",
@@ -44,7 +44,7 @@ extension AlertDeclaration {
             for: "15m",
             "The scrub cannot read the store, so corruption may go unnoticed.",
             "Check the disk, and the permissions of the file named in the log.",
-            page: "operations/corruption.md#the-scrub"
+            page: "reference/corruption.md#the-scrub"
         ),
         .init(
             "BusbarDraining",
@@ -80,7 +80,7 @@ extension AlertDeclaration {
             for: "0m",
             "Audit records were lost.",
             "Check the log and the free disk space.",
-            page: "operations/audit.md#files"
+            page: "reference/audit-log.md#files"
         ),
         .init(
             "BusbarLimitReached",
@@ -111,7 +111,7 @@ extension AlertDeclaration {
             for: "5m",
             "An account is unavailable while it moves to another cell.",
             "`busbar account move` shows the progress, and `--undo` cancels the move.",
-            page: "operations/account-moves.md"
+            page: "operations/load-balancing.md#move-an-account"
         ),
         .init(
             "BusbarQueueNotRead",
@@ -133,7 +133,7 @@ extension AlertDeclaration {
             for: "1h",
             "A certificate is past 70% of its lifetime.",
             "Renew it. No restart is needed.",
-            page: "operations/certificates.md#renew-a-certificate"
+            page: "operations/encryption.md#renew-a-certificate"
         ),
         .init(
             "BusbarCertificateExpires",
@@ -142,7 +142,7 @@ extension AlertDeclaration {
             for: "10m",
             "A certificate or CRL expires soon or has expired.",
             "Replace the file that the labels identify.",
-            page: "operations/certificates.md#alarms"
+            page: "reference/certificates.md#alarms"
         ),
         .init(
             "BusbarCertificateUnusable",
@@ -151,7 +151,7 @@ extension AlertDeclaration {
             for: "10m",
             "New certificate files are invalid, so the previous ones remain in use.",
             "Correct the error shown in the log.",
-            page: "operations/certificates.md#changed-files"
+            page: "reference/certificates.md#changed-files"
         ),
         .init(
             "BusbarCertificateRenewalFails",
@@ -160,7 +160,7 @@ extension AlertDeclaration {
             for: "1h",
             "A node cannot renew its certificates.",
             "`busbar doctor` there has the reason.",
-            page: "operations/certificates.md#automatic-renewal"
+            page: "reference/certificates.md#automatic-renewal"
         ),
         .init(
             "BusbarNodeNotRenewed",
@@ -169,7 +169,7 @@ extension AlertDeclaration {
             for: "1h",
             "An enrolled node has not renewed its certificates.",
             "`busbar doctor` names it. Start it, or revoke it.",
-            page: "operations/certificates.md#automatic-renewal"
+            page: "reference/certificates.md#automatic-renewal"
         ),
     ]
 }

@@ -8,7 +8,7 @@ extension AlertDeclaration {
             for: "0m",
             "A promoted copy has replaced this cell, which refuses all clients.",
             "Send its clients to the promoted cell, and save its unsent events with `busbar export`.",
-            page: "operations/promotion.md"
+            page: "operations/disaster-recovery.md#when-the-former-site-returns"
         ),
         .init(
             "BusbarOffsiteBehind",
@@ -17,7 +17,7 @@ extension AlertDeclaration {
             for: "1m",
             "The loss of the site would cost more than five minutes of events.",
             "`busbar backup --status` has the reason.",
-            page: "operations/offsite.md#outages-and-gaps"
+            page: "operations/backup.md#outages-and-gaps"
         ),
         .init(
             "BusbarOffsiteFailing",
@@ -26,7 +26,7 @@ extension AlertDeclaration {
             for: "15m",
             "The offsite backup cannot upload or prune.",
             "`busbar backup --status` has the reason.",
-            page: "operations/offsite.md#outages-and-gaps"
+            page: "operations/backup.md#outages-and-gaps"
         ),
         .init(
             "BusbarOffsiteGap",
@@ -35,7 +35,7 @@ extension AlertDeclaration {
             for: "1m",
             "The offsite backup has a gap, whose times cannot be restored.",
             "If this repeats, the bucket or the link is too slow for the load.",
-            page: "operations/offsite.md#outages-and-gaps"
+            page: "operations/backup.md#outages-and-gaps"
         ),
     ]
 }

@@ -121,7 +121,7 @@ extension AlertDeclaration {
             for: "10m",
             "A node has disappeared from gossip within the last day.",
             "`busbar cluster members` names it. Check its process and network.",
-            page: "operations/gossip.md#alarms"
+            page: "reference/gossip.md#alarms"
         ),
         .init(
             "BusbarNodeSlow",
@@ -130,7 +130,7 @@ extension AlertDeclaration {
             for: "10m",
             "The node responds slowly to gossip.",
             "Check the machine's load.",
-            page: "operations/gossip.md"
+            page: "reference/gossip.md"
         ),
         .init(
             "BusbarClockWrong",
@@ -139,7 +139,7 @@ extension AlertDeclaration {
             for: "2m",
             "Clocks are skewed between nodes.",
             "Synchronize them with NTP. `busbar_clock_ahead_milliseconds` shows the offsets.",
-            page: "operations/gossip.md#clocks"
+            page: "reference/gossip.md#clocks"
         ),
         .init(
             "BusbarKeyRingsDiffer",
@@ -149,7 +149,7 @@ extension AlertDeclaration {
             for: "5m",
             "A node has a different gossip key ring.",
             "`busbar cluster members` names it. Install the shared key ring there.",
-            page: "operations/gossip.md#the-key-ring"
+            page: "reference/gossip.md#the-key-ring"
         ),
     ]
 }

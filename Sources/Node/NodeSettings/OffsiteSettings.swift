@@ -1,7 +1,7 @@
 import Foundation
 import SansIO
 
-/// The section `offsite`: continuous backup to a bucket (docs/operations/offsite.md).
+/// The section `offsite`: continuous backup to a bucket (docs/operations/backup.md#back-up-continuously).
 package struct OffsiteSettings: Equatable, Sendable {
     package var bucket: BucketSettings
     /// How far back a restore can go.

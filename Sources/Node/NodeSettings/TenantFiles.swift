@@ -188,7 +188,7 @@ package struct TenantFiles {
             Issue a new certificate for \(cluster.peers.certificate) with one more DNS name, and run the command again:
               \(account).account.\(domain)    for this account
               *.account.\(domain)    for every account, if this cell hosts many tenants and you run it yourself
-            docs/operations/certificates.md describes both.
+            docs/operations/encryption.md#certificates describes both.
             """
     }
 

@@ -102,7 +102,7 @@ struct StoreCommand: AsyncParsableCommand {
                 throw BackupCommand.Failure(
                     description: """
                         \(directory) belongs to a member of a cell. Start it: it gets a copy of an intact member's store and loses \
-                        nothing. If no member is intact, run 'busbar cell go-alone' first (docs/operations/corruption.md)
+                        nothing. If no member is intact, run 'busbar cell go-alone' first (docs/operations/troubleshooting.md#repair-a-corrupt-store)
                         """
                 )
             }

@@ -1,4 +1,4 @@
-# An edge of the cell in the namespace `events`. docs/operations/helm.md says how to make the certificate and secrets first.
+# An edge of the cell in the namespace `events`. docs/operations/kubernetes.md#install-with-helm says how to make the certificate and secrets first.
 mode: edge
 cell: shop-7
 config:

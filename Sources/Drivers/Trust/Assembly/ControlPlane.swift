@@ -162,7 +162,7 @@ package final class ControlPlane {
     /// Why ``issuer`` is nil.
     package var obstacle: String {
         settings.issuer == nil
-            ? "the configuration of \(settings.own.node) has no `enrollment` (docs/operations/edge-enrollment.md)"
+            ? "the configuration of \(settings.own.node) has no `enrollment` (docs/operations/edges.md#add-an-edge)"
             : "\(settings.own.node) has not loaded its edges; if this lasts, see its log"
     }
 

@@ -45,7 +45,7 @@ package final class IssuerLink {
     package var obstacle: String {
         isIssuing
             ? "\(own.node) has not loaded its enrolled nodes; if this lasts, see its log"
-            : "the configuration of \(own.node) has no `enrollment.nodes` (docs/operations/certificates.md)"
+            : "the configuration of \(own.node) has no `enrollment.nodes` (docs/operations/encryption.md#certificates)"
     }
 
     /// Serves a path to this node, and to enrolled ones that are not revoked. The handler decides what a caller may ask for.

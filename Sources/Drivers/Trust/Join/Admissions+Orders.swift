@@ -29,7 +29,7 @@ extension Admissions {
     package typealias Completion<Value> = (Result<Value, TrustRefusal>) -> Void
 
     private static let outsideCA: String =
-        "this cell has no peers.enrolledBy, so its certificates come from an outside CA (docs/operations/certificates.md)"
+        "this cell has no peers.enrolledBy, so its certificates come from an outside CA (docs/operations/encryption.md#certificates)"
 
     /// Completes with the text of a token when its invitation is stored.
     package func invite(_ order: NodeOrder, completion: @escaping Completion<String>) throws {

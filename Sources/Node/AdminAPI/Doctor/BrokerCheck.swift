@@ -10,7 +10,7 @@ package enum BrokerCheck {
         let destinations = Array(node.brokerDestinations.troubled.prefix(maximumResources))
         return [
             (sources, "See docs/guides/mqtt.md#problems. A broker keeps only a limited backlog."),
-            (destinations, "See docs/guides/mqtt-targets.md#delivery. Events wait until their retry policy ends."),
+            (destinations, "See docs/reference/mqtt.md#delivery. Events wait until their retry policy ends."),
         ].flatMap { resources, remedy in
             resources.map { Finding(.warning, "mqtt", $0.arn, $0.problems.joined(separator: "; "), remedy: remedy) }
         }

@@ -13,7 +13,7 @@ extension GuardrailKeeper {
         let behind: [GuardrailLag] = lagging.filter {
             $0.state != .pending && ($0.state != .separate || role == .issuing)
         }
-        let remedy: String = "Bring it online, or upgrade it (docs/operations/guardrail-distribution.md)."
+        let remedy: String = "Bring it online, or upgrade it (docs/reference/guardrail-distribution.md)."
         for lag in behind.prefix(Self.maximumFindings) {
             warn(
                 lag.name,

@@ -94,7 +94,7 @@ package struct NodeChecks: Sendable {
         var findings = status.validities.compactMap { Self.check($0, of: node, now: now) }
         if let problem = status.renewal?.problem {
             let remedy =
-                "Run `busbar doctor` at the cell of peers.enrolledBy (docs/operations/certificates.md#automatic-renewal)."
+                "Run `busbar doctor` at the cell of peers.enrolledBy (docs/reference/certificates.md#automatic-renewal)."
             findings.append(
                 Finding(.warning, "enrollment", node, "its certificates cannot be renewed: \(problem)", remedy: remedy)
             )
@@ -119,7 +119,7 @@ package struct NodeChecks: Sendable {
                 "certificate",
                 node,
                 problem,
-                remedy: "Install a new list (docs/operations/certificates.md)."
+                remedy: "Install a new list (docs/operations/encryption.md#certificates)."
             )
         }
         guard left < life * 3 / 10 else { return nil }
@@ -129,7 +129,7 @@ package struct NodeChecks: Sendable {
             "certificate",
             node,
             problem,
-            remedy: "Renew it (docs/operations/certificates.md)."
+            remedy: "Renew it (docs/operations/encryption.md#certificates)."
         )
     }
 

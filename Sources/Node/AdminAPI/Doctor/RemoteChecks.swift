@@ -53,7 +53,7 @@ package struct RemoteChecks {
             let isRevoked = probe.failure?.contains("revoked") == true
             let remedy =
                 isRevoked
-                ? "Replace the revoked certificate, of this node or of that one (docs/operations/certificates.md). An enrolled edge joins again with a new token."
+                ? "Replace the revoked certificate, of this node or of that one (docs/operations/encryption.md#certificates). An enrolled edge joins again with a new token."
                 : lookThere
             diagnosis.findings.append(
                 Finding(isCellReached ? .warning : .error, "link", name(node), problem, remedy: remedy)
@@ -99,7 +99,7 @@ package struct RemoteChecks {
             + (view.unknownKeys ?? []).map { source -> Finding in
                 let problem = "it gossips with key \(source.key), which is not in the ring of this cell"
                 let subject = source.node.flatMap { NodeIdentity(uri: $0) }.map(Self.name) ?? source.address
-                let remedy = "Give all cells the same key ring (docs/operations/gossip.md)."
+                let remedy = "Give all cells the same key ring (docs/reference/gossip.md)."
                 return Finding(.error, "gossip", subject, problem, remedy: remedy)
             }
     }
@@ -172,7 +172,7 @@ package struct RemoteChecks {
                     "certificate",
                     name,
                     "its certificate is valid until \(end)",
-                    remedy: "Renew it (docs/operations/certificates.md)."
+                    remedy: "Renew it (docs/operations/encryption.md#certificates)."
                 )
             )
         }

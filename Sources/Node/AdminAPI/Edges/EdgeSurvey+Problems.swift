@@ -127,7 +127,7 @@ extension EdgeProblem.Kind {
             "Check its power and its network, and run `busbar doctor` there. Revoke it if it is gone for good."
         case .full: "Free disk space on the edge, or repair the targets that its backlog waits for."
         case .skewed: "Set its clock, for example with NTP."
-        case .expiring where edge == nil: "Renew it (docs/operations/certificates.md)."
+        case .expiring where edge == nil: "Renew it (docs/operations/encryption.md#certificates)."
         case .expiring:
             "Bring it online within enrollment.graceDays after the expiry, or revoke it. If it is online, run \(doctor)."
         case .unrouted: "Correct the account in its template or its rules, and then redrive its kept letters."

@@ -16,7 +16,7 @@ extension FleetNode {
         }
         func findings(_ problem: String, _ names: [String]) -> [Finding] {
             let remedy: String =
-                "Make the edge CA for other accounts (docs/operations/edge-enrollment.md#a-range-of-accounts)."
+                "Make the edge CA for other accounts (docs/operations/edges.md#a-range-of-accounts)."
             let text: String = "\(problem): \(ShortList.text(names.sorted()))"
             return names.isEmpty ? [] : [Finding(.error, "edgeAccounts", cluster.identity.cell, text, remedy: remedy)]
         }

@@ -27,7 +27,7 @@ extension FleetNode {
         if signer.isUnderFormerRoot {
             let problem =
                 "the edge CA is signed by an earlier root than this node; removing that root cuts off all its edges"
-            let remedy = "Sign it with the new root (docs/operations/edge-enrollment.md#change-the-root-ca)."
+            let remedy = "Sign it with the new root (docs/reference/edges.md#a-new-ca)."
             return [Finding(.warning, "trust", cell, problem, remedy: remedy)]
         }
         let outdated = issuer.registry.edges.filter { signer.trust(of: $0.value) == .outdated }.keys.sorted()

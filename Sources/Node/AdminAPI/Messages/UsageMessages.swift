@@ -62,7 +62,7 @@ package struct UsageInput: AdminInput, Equatable {
     }
 }
 
-/// The figures of docs/operations/chargeback.md.
+/// The figures of docs/operations/onboarding.md#bill-by-usage.
 package protocol UsageFigures {
     var events: Int { get set }
     var deliveries: Int { get set }

@@ -10,7 +10,7 @@ import TLS
 /// Why the events of an edge do not flow.
 extension FleetNode {
     package static let cloneRemedy: String =
-        "Enroll each machine as an edge of its own (docs/operations/edge-enrollment.md#repair-clones)"
+        "Enroll each machine as an edge of its own (docs/operations/edges.md#repair-clones)"
 
     /// What the fleet adds to the description of the cell of a remote account.
     package func lines(on account: AccountID) -> [String] {

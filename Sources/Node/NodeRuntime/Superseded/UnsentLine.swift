@@ -5,7 +5,7 @@ import Router
 import RuleCatalog
 import SansIO
 
-/// One line of `busbar export`: the call that puts an event or sends a message again (docs/operations/promotion.md).
+/// One line of `busbar export`: the call that puts an event or sends a message again (docs/operations/disaster-recovery.md#when-the-former-site-returns).
 enum UnsentLine {
     /// Nil if the stored bytes are no event of a bus, such as the input of a schedule, or an event whose key was deleted.
     static func event(_ stored: [UInt8], accepted: Timestamp, targets: [TargetRevision]) -> [UInt8]? {
