@@ -35,7 +35,6 @@ GUIDES: dict[str, str] = {
     "busbar dlq": "[dead letters](../guides/dead-letters.md)",
     "busbar dlq redrive": "[redriving](../guides/dead-letters.md#send-letters-to-their-targets-again)",
     "busbar doctor": "[its checks](../reference/alerts.md#checks-of-busbar-doctor)",
-    "busbar edge crl": "[mixed versions](../reference/upgrade-notes.md#mixed-versions)",
     "busbar edge list": "[its columns](../operations/edges.md#list-and-revoke)",
     "busbar encryption enable": "[the procedure, which cannot be undone](../operations/encryption.md#encrypt-an-existing-store)",
     "busbar encryption rotate": "[key rotation](../operations/encryption.md#move-the-root-key)",
