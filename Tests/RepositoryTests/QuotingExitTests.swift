@@ -17,9 +17,9 @@ import Testing
             "DeliveryFailure+Redaction": 1, "EventHistory": 2,
             "EventWalk": 1, "FunctionInbox": 1, "FunctionService+MappingChanges": 1, "LetterPage+JSON": 1,
             "FunctionTarget+Letters": 1,
-            "PayloadViewer": 1, "PipeCatalog": 1, "PipeLog": 1, "RouterLog": 4, "ScheduledLetter": 1,
+            "PayloadViewer": 1, "PipeCatalog": 1, "PipeLog": 1, "ScheduledLetter": 1,
             "SuspensionNotice": 1, "TargetCondition+JSON": 1,
-            "LetterForm": 1, "TargetDispatcher+Facts": 1, "TokenKeeper": 3, "VendedLogs": 1,
+            "LetterForm": 1, "TokenKeeper": 3, "VendedLogs": 1,
         ]
         #expect(uses(of: ".exposed(") == exits, "use a PayloadViewer, or withoutQuotes")
     }

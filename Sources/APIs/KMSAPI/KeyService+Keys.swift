@@ -83,6 +83,9 @@ extension KeyService {
             let id = EventID.make(using: &router.context.generator)
             let address = catalog.keys.key(id, of: call.caller.account, region: call.region)
             try checkPolicy(of: key, at: address, mayLockOut: request.address, request.access)
+            guard catalog.isStoreEncrypted else {
+                throw AWSError(.unsupported, "No key can be created, because \(KeyCatalog.unencryptedStore).")
+            }
             catalog.create(key, at: address) { result in
                 respond(result.map { Self.metadata($0, address) }.mapError { AWSError($0) })
             }

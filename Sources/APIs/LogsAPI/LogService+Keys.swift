@@ -28,7 +28,7 @@ extension LogService {
             region: group.region
         )
         // Such an alias stands for the account's key, so it would be a way around a Deny of DisassociateKmsKey.
-        if let name, name.isAlias, name.name.hasPrefix("aws/") {
+        if name?.isAliasOfAWS == true {
             throw .invalid("kmsKeyId must name a key of your own. To remove a key, call DisassociateKmsKey.")
         }
         groups.setKey(of: group, to: request.fields, by: request.call.keyUser, completion: Self.done(respond))

@@ -24,11 +24,14 @@ package enum YAMLText {
         Set(nodes(in: root).filter { !hasPlainMeaning($0) }.map { $0.mark?.line ?? 1 }).sorted()
     }
 
-    /// Names the lines with such tags, and those on which characters from a word processor have become part of a key or a value.
+    /// Names the lines with such tags, for a file that evaluates none.
+    package static func tagProblems(in root: Node) -> [String] {
+        linesWithTags(in: root).prefix(maximumWarnings).map { "line \($0) has a tag. \(tagRule)" }
+    }
+
+    /// Names the lines on which characters from a word processor have become part of a key or a value.
     package static func warnings(about root: Node) -> [String] {
-        var warnings: [String] = linesWithTags(in: root).prefix(maximumWarnings).map {
-            "line \($0) has a tag that is ignored. \(tagRule)"
-        }
+        var warnings: [String] = []
         for scalar in nodes(in: root).compactMap(\.scalar) where scalar.style == .plain {
             guard let first = scalar.string.unicodeScalars.first, warnings.count < maximumWarnings else { continue }
             let isQuoted: Bool = YAMLLine.typographicQuotes.contains(first)

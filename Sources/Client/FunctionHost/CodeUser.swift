@@ -26,10 +26,10 @@ struct CodeUser: Sendable {
         }
     }
 
-    /// Whether only root, the worker's user and `owner` can change the folders on a path. With `allowsSticky`, others may add entries.
-    static func isProtected(_ path: String, allowsSticky: Bool, owner: uid_t = 0) -> Bool {
+    /// Whether only root and the worker's user can change the folders on a path. With `allowsSticky`, others may add entries.
+    static func isProtected(_ path: String, allowsSticky: Bool) -> Bool {
         everyFolder(on: path) { folder in
-            [0, geteuid(), owner].contains(folder.st_uid)
+            [0, geteuid()].contains(folder.st_uid)
                 && (folder.st_mode & 0o022 == 0 || (allowsSticky && folder.st_mode & S_ISVTX != 0))
         }
     }

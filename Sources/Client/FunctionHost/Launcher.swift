@@ -139,7 +139,8 @@ final class Launcher {
 
     /// Searches the worker's `PATH`, not one that the function sets.
     private func find(_ program: String, for runtime: String) throws(FunctionNode.Failure) -> String {
-        guard let path = Program.find(program, in: job.environment) else {
+        guard let path = workspace.sandbox?.view?.interpreters[program] ?? Program.find(program, in: job.environment)
+        else {
             throw .permanent("the runtime \(runtime) needs \(program) on the PATH of the worker on \(Program.hostName)")
         }
         return path

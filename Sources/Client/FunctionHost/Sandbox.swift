@@ -2,7 +2,8 @@ import CProcess
 import Foundation
 import Glibc
 
-/// Starts programs with bubblewrap. Each has its own processes, IPC and temporary folders, and shares the host's network and other files.
+/// Starts programs with bubblewrap. Each has its own processes, IPC and temporary folders, and shares the host's network.
+/// Deployed code sees only a ``CodeView`` of the host's files, and a command all others.
 struct Sandbox: Sendable {
     static let codeFolder: String = "/var/task"
     static let runtimeFolder: String = "/var/runtime"
@@ -14,11 +15,13 @@ struct Sandbox: Sendable {
 
     private let bubblewrap: String
     private let user: CodeUser
-    /// What the program needs from the host's temporary folders, such as a virtual environment.
+    /// What a command needs from the host's temporary folders, such as a virtual environment.
     private let kept: [String]
+    /// Nil for a command.
+    let view: CodeView?
 
     /// Starts a sandbox once, because containers often forbid namespaces. The error says why there can be none.
-    init(for job: FunctionJob, user: CodeUser) throws {
+    init(for job: FunctionJob, user: CodeUser, view: CodeView?) throws {
         guard let bubblewrap = Program.find("bwrap", in: job.environment) else {
             throw Program.Failure(description: "bubblewrap (bwrap) is not on the PATH")
         }
@@ -28,9 +31,10 @@ struct Sandbox: Sendable {
                     "the worker cannot inspect a sandbox without /proc/PID/task/TID/children and CAP_SYS_PTRACE"
             )
         }
-        (self.bubblewrap, self.user) = (bubblewrap, user)
-        kept = Self.neededPaths(of: job).filter { Self.isHidden($0) && user.reaches($0) }
-        let probe = try spawn(["/bin/sh", "-c", ":"], environment: [:], options: ["--chdir", "/"], scratch: nil)
+        (self.bubblewrap, self.user, self.view) = (bubblewrap, user, view)
+        kept = view == nil ? Self.neededPaths(of: job).filter { Self.isHidden($0) && user.reaches($0) } : []
+        let options: [String] = (view?.options(hiding: nil) ?? []) + ["--chdir", "/"]
+        let probe = try spawn(["/bin/sh", "-c", ":"], environment: [:], options: options, scratch: nil)
         guard Program.status(of: probe) == 0 else {
             let restriction: Data? = FileManager.default.contents(atPath: Self.appArmorSetting)
             let isRestricted: Bool = user.id != 0 && restriction?.first == UInt8(ascii: "1")
@@ -61,9 +65,9 @@ struct Sandbox: Sendable {
         throws -> pid_t
     {
         try Self.checkProgram(command[0], environment: environment, code: code)
-        let named = code == nil ? [] : namedPaths(in: environment)
-        var options = named.flatMap { ["--bind-try", $0, $0] }
-        if !Self.isHidden(workspace) || (kept + named).contains(where: { workspace.hasPrefix($0 + "/") }) {
+        precondition((code == nil) == (view == nil), "deployed code has a view, and a command has none")
+        var options: [String] = view?.options(hiding: workspace) ?? []
+        if view == nil, !Self.isHidden(workspace) || kept.contains(where: { workspace.hasPrefix($0 + "/") }) {
             options += ["--tmpfs", workspace]
         }
         if let code {
@@ -85,12 +89,17 @@ struct Sandbox: Sendable {
     {
         // No --new-session: bubblewrap has its own session already, and the sandbox's first process must stay in its group.
         var options = ["--unshare-pid", "--unshare-ipc", "--die-with-parent", "--cap-drop", "ALL"]
-        // Root keeps its access to files, and loses the capability to undo the mounts.
-        if user.id == 0 { options += ["--cap-add", "CAP_DAC_OVERRIDE"] }
-        // The host has no mount point for the code, so / and /var are built from their entries.
-        options += Self.mirror("") + Self.mirror("/var") + ["--dev-bind", "/dev", "/dev", "--proc", "/proc"]
+        if view == nil {
+            // Root keeps its access to files, and loses the capability to undo the mounts.
+            if user.id == 0 { options += ["--cap-add", "CAP_DAC_OVERRIDE"] }
+            options += Self.mirror("") + Self.mirror("/var")
+        }
+        // The host's devices include its disks.
+        options += (view == nil ? ["--dev-bind", "/dev", "/dev"] : ["--dev", "/dev"]) + ["--proc", "/proc"]
         for folder in Self.diskFolders { options += scratch.map { ["--bind", $0, folder] } ?? ["--tmpfs", folder] }
-        for folder in Self.memoryFolders.compactMap(CodeUser.resolve) { options += ["--tmpfs", folder] }
+        for folder in view == nil ? Self.memoryFolders.compactMap(CodeUser.resolve) : ["/dev/shm"] {
+            options += ["--tmpfs", folder]
+        }
         for path in kept { options += ["--bind-try", path, path] }
         options += own + ["--remount-ro", "/"]
         // As arguments, every user could read the variables. As bubblewrap's own, LD_PRELOAD would run code outside the sandbox.
@@ -122,43 +131,19 @@ struct Sandbox: Sendable {
         (diskFolders + memoryFolders).contains { path.hasPrefix($0 + "/") }
     }
 
-    /// The files that the worker's settings name. A program in a folder `bin` needs the libraries beside that.
+    /// The files that a command and its variables name. A program in a folder `bin` needs the libraries beside that.
     private static func neededPaths(of job: FunctionJob) -> [String] {
-        let variables = job.environment.filter {
-            job.command.isEmpty ? ["PATH", "AWS_CA_BUNDLE"].contains($0.key) : $0.key != "TMPDIR"
-        }
+        let variables = job.environment.filter { $0.key != "TMPDIR" }
         var words = variables.values.flatMap { $0.split(separator: ":").map(String.init) }.filter { $0.hasPrefix("/") }
-        // These may be links, or on a relative part of the PATH.
-        words += (job.command.first.map { [$0] } ?? ["python3", "node"]).compactMap {
-            Program.find($0, in: job.environment)
-        }
-        if !job.command.isEmpty { words += job.command + [FileManager.default.currentDirectoryPath] }
+        // It may be a link, or on a relative part of the PATH.
+        words += job.command.prefix(1).compactMap { Program.find($0, in: job.environment) }
+        words += job.command + [FileManager.default.currentDirectoryPath]
         let paths = words.flatMap { [URL(fileURLWithPath: $0).standardized.path, CodeUser.resolve($0) ?? ""] }
         let roots = paths.map { path in
             let prefix = "/" + path.split(separator: "/").prefix { $0 != "bin" }.joined(separator: "/")
             return isHidden(prefix) ? prefix : path
         }
         return Set(roots).filter { path in !roots.contains { isHidden($0) && path.hasPrefix($0 + "/") } }.sorted()
-    }
-
-    /// The host's files that a function's variables name, with their folders, unless another user could have planted them.
-    private func namedPaths(in environment: [String: String]) -> [String] {
-        let words = environment.filter {
-            !["PATH", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "TMPDIR", "HOME"].contains($0.key)
-        }
-        .values.flatMap { $0.split(separator: ":").map(String.init) }
-        let paths = words.filter(Self.isHidden).compactMap { word in
-            let file = URL(fileURLWithPath: word).standardized
-            return (file.hasDirectoryPath ? [file] : [file.deletingLastPathComponent(), file]).map(\.path).first {
-                path in
-                var status = stat()
-                return Self.isHidden(path) && stat(path, &status) == 0 && status.st_mode & 0o022 == 0
-                    && [0, geteuid(), user.id].contains(status.st_uid) && user.reaches(path)
-                    && CodeUser.isProtected(path, allowsSticky: true, owner: user.id)
-                    && CodeUser.resolve(path)?.contains(Workspace.prefix) == false
-            }
-        }
-        return Set(paths).sorted()
     }
 
     /// Bubblewrap reports a program that cannot start like one that has failed, so the usual causes are checked first.

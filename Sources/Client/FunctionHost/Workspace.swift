@@ -12,7 +12,7 @@ package final class Workspace: Sendable {
 
     let path: String
     let user: CodeUser
-    /// Nil where bubblewrap does not work.
+    /// Nil with `--no-sandbox`.
     let sandbox: Sandbox?
     /// Locked while this process lives. That keeps other workers and systemd-tmpfiles from removing the folder.
     private let lock: Int32
@@ -22,17 +22,14 @@ package final class Workspace: Sendable {
     var runtimeFolder: String { sandbox == nil ? path + Self.runtimeName : Sandbox.runtimeFolder }
 
     /// Creates the folder. `name` is the user who runs the code, or nil for the worker's own, and `variables` are the worker's.
-    package init(for job: FunctionJob, user name: String?, needsSandbox: Bool, variables: [String: String]) throws {
+    ///
+    /// With nil for `allowed`, the programs run without a sandbox.
+    package init(for job: FunctionJob, user name: String?, allowing allowed: AllowedPaths?, variables: [String: String])
+        throws
+    {
         let user = try CodeUser(name)
         try Self.require(busbar_hide_memory() == 0, "protect the worker's key")
-        var sandbox: Sandbox?
-        do { sandbox = try Sandbox(for: job, user: user) } catch {
-            if needsSandbox { throw Program.Failure(description: "--isolate: \(error)") }
-            job.say(
-                "warning: \(error). The code shares /tmp with the host, though not $TMPDIR, and can leave processes behind. "
-                    + "Processes of its user can read its credentials and files, and take its events"
-            )
-        }
+        let sandbox: Sandbox? = try allowed.map { try Self.sandbox(for: job, user, $0, variables) }
         let parent = Self.parent(for: user, isSandboxed: sandbox != nil, variables: variables, say: job.say)
         Self.removeAbandoned(in: parent)
         let path = try Self.makeFolder("\(parent)/\(Self.prefix)")
@@ -45,6 +42,31 @@ package final class Workspace: Sendable {
     }
 
     deinit { close(lock) }
+
+    private static func sandbox(
+        for job: FunctionJob,
+        _ user: CodeUser,
+        _ allowed: AllowedPaths,
+        _ variables: [String: String]
+    ) throws -> Sandbox {
+        for path in allowed.readable + allowed.writable where CodeUser.resolve(path) == "/" || !user.reaches(path) {
+            throw Program.Failure(
+                description:
+                    "--allow-read and --allow-write take an existing path below / that the code's user can reach, not \(path)"
+            )
+        }
+        let authority: String? = job.environment["AWS_CA_BUNDLE"]
+        let view: CodeView? =
+            job.command.isEmpty
+            ? CodeView(allowing: allowed, authority: authority, user: user, variables: variables) : nil
+        do { return try Sandbox(for: job, user: user, view: view) } catch {
+            guard job.command.isEmpty else { throw Program.Failure(description: "--isolate: \(error)") }
+            throw Program.Failure(
+                description: "deployed code needs a sandbox, but \(error). Install bubblewrap, or pass --no-sandbox "
+                    + "if whoever deploys the code may read the files of its user, including the worker's key"
+            )
+        }
+    }
 
     package func remove() { remove(path) }
 

@@ -31,6 +31,7 @@ package struct StackTemplate: Sendable {
             mistakes.add(version, "AWSTemplateFormatVersion must be 2010-09-09")
         }
         description = mistakes.text("Description", in: root)
+        EmptyValues.refuse(in: root, &mistakes)
         let transforms: [TemplateNode] = root["Transform"].map { $0.isNull ? [] : $0.list ?? [$0] } ?? []
         var unsupported: [TemplateError] = Self.unsupported(in: root, transforms: transforms)
         var expanded: TemplateNode = root

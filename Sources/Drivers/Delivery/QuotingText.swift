@@ -10,7 +10,7 @@ public struct QuotingText: Sendable, Equatable {
         case viewer
         /// It is stored with the payload, and under the same key.
         case besidePayload
-        /// It goes to the history or a log, and was sealed if the payload has a tenant's key.
+        /// It goes to the history or a tenant's log, and was sealed if the payload has a tenant's key. Not for the node's log.
         case record
         /// It returns to whoever supplied the payload.
         case sender
@@ -53,13 +53,23 @@ public struct QuotingText: Sendable, Equatable {
     /// What remains for a reader who may not see the payload: the code or an HTTP status.
     package func hidden(by protection: Protection) -> String {
         guard let code else { return text }
-        let words: [String] = text.utf8.prefix(512).split(separator: UInt8(ascii: " "), maxSplits: 4).map {
-            String(decoding: $0.prefix(16), as: UTF8.self)
-        }
-        let hasStatus: Bool = words.count == 5 && words[1...3] == ["responded", "with", "status"]
-        let status: Int? = hasStatus ? Int(words[4].prefix(3)) : nil
         let subject: String = status.map { "The response with status \($0)" } ?? "The text of \(code)"
         return "\(subject) is hidden, because it may quote \(protection.rawValue)."
+    }
+
+    /// The HTTP status that a webhook, the URL of a function or an external service has responded with.
+    private var status: Int? {
+        let words: [String] = text.utf8.prefix(512).split(separator: UInt8(ascii: " "), maxSplits: 5).map {
+            String(decoding: $0.prefix(16), as: UTF8.self)
+        }
+        let rest: [String] = Array(words.dropFirst(words.first?.hasPrefix("HTTP.") == true ? 2 : 1))
+        if rest.count > 3, rest.starts(with: ["responded", "with", "status"]) { return Int(rest[3].prefix(3)) }
+        // The error of a service ends with `(Service: NAME; Status Code: 400; Error Code: CODE)`.
+        let (ending, label) = (Array(text.utf8.suffix(512)), Array("; Status Code: ".utf8))
+        guard ending.last == UInt8(ascii: ")"), let place: Range<Int> = ending.ranges(of: label).last else {
+            return nil
+        }
+        return Int(String(decoding: ending[place.upperBound...].prefix(3), as: UTF8.self))
     }
 
     package func exposed(for exit: Exit) -> String { text }

@@ -59,27 +59,41 @@ extension KeyCatalog {
     {
         guard let identifier = request.identifier else { return current }
         guard !identifier.isEmpty else { return nil }
-        let (resource, shown) = (request.scope.names.arn, String(identifier.unicodeScalars.prefix(300)))
-        warnIfUnencrypted(resource)
+        let shown: String = String(identifier.unicodeScalars.prefix(300))
+        // An update may repeat what the resource shows, also if that would be refused today.
+        let isUnchanged: Bool = identifier == request.former
         let name = ResourceKey(keyIdentifier: identifier, account: account, region: region)
-        if let name, name.isAlias, name.name.hasPrefix("aws/") { return nil }
-        if let address = name.flatMap(target) {
-            guard address.account == account, address.region == region else {
-                throw KeyFault(shown, .invalid("must belong to the account and the region of the resource"))
-            }
-            return address.kmsARN
+        let address: ResourceKey? = name.flatMap(target)
+        guard isStoreEncrypted else {
+            if isUnchanged || current != nil && address?.kmsARN == current { return current }
+            throw KeyFault(shown, .invalid("cannot be used, because \(Self.unencryptedStore)"))
         }
-        if current != nil, identifier == request.former { return current }
-        guard current == nil, !isStrict else { throw KeyFault(shown, .invalid("does not exist")) }
-        warn(
-            "a key identifier names no key, so the resource uses its account's key",
-            ["resource": resource, "key": shown]
-        )
-        return nil
+        if name?.isAliasOfAWS == true { return nil }
+        guard let address else {
+            if isUnchanged { return current }
+            throw KeyFault(shown, .invalid("does not exist. Correct the name, or create the key and its alias first"))
+        }
+        guard address.account == account, address.region == region else {
+            throw KeyFault(shown, .invalid("must belong to the account and the region of the resource"))
+        }
+        return address.kmsARN
+    }
+
+    /// Why an unencrypted store refuses keys, and the way out.
+    package static let unencryptedStore: String =
+        "the store of this cell is not encrypted, so a key would protect nothing. "
+        + "Its operator can set encryption.rootKey, and run `busbar encryption enable`"
+
+    package var isStoreEncrypted: Bool { encryption.status.phase != .off }
+
+    /// Whether a stored resource shows a key that it does not have. Earlier releases accepted identifiers that name none.
+    package static func isIneffective(_ identifier: String, isBound: Bool) -> Bool {
+        let path: String = identifier.hasPrefix("arn:") ? ARN(identifier)?.resource ?? "" : identifier
+        return !isBound && !identifier.isEmpty && !ResourceKey.aliasesOfAWS.contains(path)
     }
 
     package func warnIfUnencrypted(_ resource: String) {
-        guard encryption.status.phase == .off else { return }
+        guard !isStoreEncrypted else { return }
         warn("a resource asks for encryption, but the store is not encrypted", ["resource": resource])
     }
 

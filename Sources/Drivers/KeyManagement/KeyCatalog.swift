@@ -102,7 +102,6 @@ package final class KeyCatalog {
         at address: ResourceKey,
         completion: @escaping (Result<ManagedKey, ResourceError>) -> Void
     ) {
-        warnIfUnencrypted(address.kmsARN)
         keys.put(address, { [self] _ throws(ResourceError) in try addingMaterial(to: key) }, completion: completion)
     }
 

@@ -18,6 +18,17 @@ extension ResourceKey {
 
     package var isAlias: Bool { kind == KeyAlias.kind }
 
+    /// The aliases of the keys that AWS manages. Each stands for the account's key.
+    static let aliasesOfAWS: Set<String> = Set(
+        [
+            "acm", "backup", "codecommit", "dms", "dynamodb", "ebs", "ecr", "elasticfilesystem", "es", "events", "fsx",
+            "glue", "kafka", "kinesis", "kinesisvideo", "lambda", "lightsail", "logs", "mq", "pipes", "rds", "redshift",
+            "s3", "scheduler", "secretsmanager", "ses", "sns", "sqs", "ssm", "timestream", "workspaces", "xray",
+        ].map { "alias/aws/\($0)" }
+    )
+
+    package var isAliasOfAWS: Bool { isAlias && Self.aliasesOfAWS.contains("alias/\(name)") }
+
     package var kmsARN: String {
         "arn:\(ARN.partition(of: region)):kms:\(region):\(account):\(isAlias ? "alias" : "key")/\(name)"
     }

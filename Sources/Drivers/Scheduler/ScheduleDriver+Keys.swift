@@ -4,7 +4,11 @@ import StorePorts
 
 extension ScheduleDriver {
     /// The ARNs of schedules with a `KmsKeyArn`. Schedules are on disk, so only about the first 50,000 are read.
-    package func askingForEncryption(limit: Int, completion: @escaping StoreCompletion<[String]>) {
+    package func askingForEncryption(
+        limit: Int,
+        where test: @escaping (_ identifier: String, _ isBound: Bool) -> Bool,
+        completion: @escaping StoreCompletion<[String]>
+    ) {
         var found: [String] = []
         func scan(from key: String, rowsLeft: Int) {
             readRows(from: key, before: ScheduleKeys.schedulesEnd, for: .node) { [self] result in
@@ -12,7 +16,9 @@ extension ScheduleDriver {
                     return completion(result.map { _ in [] })
                 }
                 clock.inPieces(entries[...], for: .node, of: 64) { entry in
-                    guard ScheduleRow(entry.value)?.schedule.members["KmsKeyArn"]?.string?.isEmpty == false,
+                    guard let schedule = ScheduleRow(entry.value)?.schedule,
+                        let identifier = schedule.members["KmsKeyArn"]?.string, !identifier.isEmpty,
+                        test(identifier, schedule.boundKey != nil),
                         let path = SchedulePath(entry.key.dropFirst(ScheduleKeys.schedules.count))
                     else { return }
                     found.append(path.address.arn)

@@ -14,6 +14,13 @@ package struct AdminUser: Codable, Equatable, Sendable {
     package var certificates: [String] = []
 }
 
+extension AdminUser {
+    /// The operator whose token is in a file.
+    package static func admin(tokenFile: String) -> AdminUser {
+        AdminUser(name: "admin", role: .operator, tokenFile: tokenFile)
+    }
+}
+
 /// Who may use the admin API, and under which host names.
 package struct AdminAccess: Codable, Equatable, Sendable {
     /// Nil if authentication is off.
@@ -83,13 +90,8 @@ extension AdminAccess {
 extension NodeConfiguration {
     /// How the admin listener is exposed, for the log and for `busbar config check`; nil if it is protected.
     package var adminWarning: String? {
-        guard let admin else { return nil }
-        guard let users = adminAccess.users else {
-            return "the admin API has no authentication: every process that can connect to it can read all events and "
-                + "control the node; add admin.users (docs/reference/admin-api.md)"
-        }
-        guard admin.tls == nil, !HostCheck.isLoopback(admin.host), users.contains(where: { $0.tokenFile != nil })
-        else { return nil }
-        return "admin tokens cross the network unencrypted; add admin.tls, or set admin.host to 127.0.0.1"
+        guard admin != nil, adminAccess.users == nil else { return nil }
+        return "the admin API has no authentication: every process on this machine can read all events and "
+            + "control the node; add admin.users (docs/reference/admin-api.md)"
     }
 }

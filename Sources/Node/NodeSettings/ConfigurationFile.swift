@@ -58,6 +58,8 @@ package enum ConfigurationFile {
         let node: Node?
         do { node = try YAMLText.compose(text) } catch { throw Invalid(file: file, problems: error.problems) }
         guard let node else { throw Invalid(file: file, problems: ["it is empty"]) }
+        let tags: [String] = YAMLText.tagProblems(in: node)
+        guard tags.isEmpty else { throw Invalid(file: file, problems: tags) }
         return node
     }
 
@@ -87,7 +89,7 @@ package enum ConfigurationFile {
 
     /// Reads a file even if it has mistakes.
     ///
-    /// - Throws: ``Invalid`` when it is empty, is not YAML, or has a key twice.
+    /// - Throws: ``Invalid`` when it is empty, is not YAML, or has a tag or a key twice.
     package static func read(_ text: String, file: String, environment: [String: String]) throws -> Reading {
         read(try root(of: text, file: file), file: file, environment: environment)
     }
@@ -107,6 +109,7 @@ package enum ConfigurationFile {
         if let store = reader.nested("store") { read(store, into: &configuration.store) }
         let data = reader.valueIfAny("data")?.string.flatMap { $0.isEmpty ? nil : problems.folder.path($0) }
         configuration.encryption = EncryptionReader(data: data, environment: environment).read(reader)
+        configuration.allowsUnencryptedStore = EncryptionReader.isTurnedOff(in: reader)
         configuration.offsite = OffsiteReader(data: data, environment: environment, proxy: configuration.proxy)
             .read(reader, isSuspended: &configuration.suspendsOffsite)
         readLogs(reader, into: &configuration)
@@ -155,6 +158,13 @@ package enum ConfigurationFile {
         if let admin = reader.nested("admin") {
             configuration.adminAccess = AdminAccess(admin)
             configuration.admin = ListenerReader.listener(admin)
+            if let host = configuration.admin?.host, !HostCheck.isLoopback(host), configuration.adminAccess.users == nil
+            {
+                let text: String =
+                    "is missing, so whoever reaches \(host) could read all events: add a user such as "
+                    + "{name: admin, role: operator, tokenFile: admin.token}, or use the host 127.0.0.1"
+                admin.note(text, at: admin.value("host"), key: "users", unless: [admin.name("users")])
+            }
         }
         if configuration.admin == nil {
             reader.miss("admin", "is missing: where /livez, /readyz and /metrics are served")

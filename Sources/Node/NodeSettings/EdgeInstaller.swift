@@ -11,9 +11,30 @@ package struct EdgeInstaller {
         var admin: NodeEndpoint?
         var proxy: String?
         var isManaged: Bool
+        /// The PEM files with which the listeners serve HTTPS.
+        package var tls: (certificate: String, key: String)?
+        package var allowsPlainHTTP: Bool = false
 
         package init(api: NodeEndpoint?, admin: NodeEndpoint?, proxy: String?, isManaged: Bool) {
             (self.api, self.admin, self.proxy, self.isManaged) = (api, admin, proxy, isManaged)
+        }
+
+        /// The line with `tls` or `plainHTTP` for a listener; empty if it needs none. The API gets HTTPS on loopback too.
+        fileprivate func transport(isAdmin: Bool) throws(JoinFailure) -> String {
+            let host: String = (isAdmin ? admin : api)?.host ?? "127.0.0.1"
+            let start: String = isAdmin ? "\n  " : "\n    "
+            if HostCheck.isLoopback(host), isAdmin || tls == nil { return "" }
+            if let tls {
+                let quoted: (String) -> String = { JSONValue.string(URL(fileURLWithPath: $0).path).text }
+                return "\(start)tls: {certificate: \(quoted(tls.certificate)), key: \(quoted(tls.key))}"
+            }
+            guard allowsPlainHTTP else {
+                throw JoinFailure(
+                    "\(isAdmin ? "--admin-listen" : "--listen") \(host) would serve plain HTTP to the network. Add "
+                        + "--tls-certificate and --tls-key, or --plain-http if the network is protected otherwise"
+                )
+            }
+            return "\(start)\(ListenerReader.plainKey): true"
         }
     }
 
@@ -39,7 +60,7 @@ package struct EdgeInstaller {
     package init(_ token: JoinToken, _ edge: EdgeInvitation, layout given: JoinLayout, options: Options) throws {
         var layout = given
         let existing = try? TextFile.read(layout.configuration)
-        configuration = existing ?? Self.configuration(token, edge, layout, options)
+        configuration = try existing ?? Self.configuration(token, edge, layout, options)
         let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: layout.configuration)
         // Its certificate may be missing, expired or revoked, so most problems do not count yet.
         let reading = try ConfigurationFile.read(configuration, file: layout.configuration, environment: environment)
@@ -112,12 +133,12 @@ package struct EdgeInstaller {
         unlink(pendingKey)
     }
 
-    private static func configuration(
+    static func configuration(
         _ token: JoinToken,
         _ edge: EdgeInvitation,
         _ layout: JoinLayout,
         _ options: Options
-    ) -> String {
+    ) throws(JoinFailure) -> String {
         func quoted(_ text: String) -> String { JSONValue.string(text).text }
         func list(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ", "))]" }
         let fleet = """
@@ -133,11 +154,11 @@ package struct EdgeInstaller {
             trustDomain: \(quoted(edge.trustDomain))
             role: edge
             listeners:
-              - host: \(quoted(options.api?.host ?? "127.0.0.1"))  # other machines need HTTPS: add `tls`
-                port: \(options.api?.port ?? 8080)
+              - host: \(quoted(options.api?.host ?? "127.0.0.1"))
+                port: \(options.api?.port ?? 8080)\(try options.transport(isAdmin: false))
             admin:
               host: \(quoted(options.admin?.host ?? "127.0.0.1"))
-              port: \(options.admin?.port ?? 9090)
+              port: \(options.admin?.port ?? 9090)\(try options.transport(isAdmin: true))
               users:
                 - {name: admin, role: operator, tokenFile: \(quoted(layout.folder + "/admin.token"))}
             identities:

@@ -10,9 +10,20 @@ struct EncryptionReader {
     private static let maximumPreviousKeys: Int = 4
     private static let serviceAccountToken: String = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 
+    /// Whether the file has `encryption: {enabled: false}`.
+    static func isTurnedOff(in root: ConfigurationReader) -> Bool {
+        root.nested("encryption", expecting: "rootKey")?.bool("enabled") == false
+    }
+
     func read(_ root: ConfigurationReader) -> EncryptionSettings? {
         guard let reader = root.nested("encryption", expecting: "rootKey") else { return nil }
         defer { reader.finish() }
+        if reader.bool("enabled") == false {
+            for key in ["rootKey", "previousRootKeys"] where reader.has(key) {
+                reader.note("cannot be combined with enabled: false; an encrypted store stays encrypted", key: key)
+            }
+            return nil
+        }
         let previous = reader.list("previousRootKeys").compactMap(source)
         if previous.count > Self.maximumPreviousKeys {
             reader.note("may have at most \(Self.maximumPreviousKeys) entries", key: "previousRootKeys")

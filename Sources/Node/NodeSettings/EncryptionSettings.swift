@@ -9,6 +9,11 @@ package struct EncryptionSettings: Equatable, Sendable {
     /// Where the keys are that `busbar rotate root-key` has generated.
     package var secrets: RotatedSecrets?
 
+    /// Why a node without this section creates no store.
+    package static let requirement: String =
+        "a new store needs a root key: write `openssl rand -hex 32` to a file, and set encryption: {rootKey: {file: FILE}}. "
+        + "To store events unencrypted, set encryption: {enabled: false}"
+
     package init(rootKey: RootKeySource, previousRootKeys: [RootKeySource] = []) {
         (self.rootKey, self.previousRootKeys) = (rootKey, previousRootKeys)
     }

@@ -4,12 +4,16 @@ import Transport
 
 /// Reads a listener of the API, or that of health and metrics.
 enum ListenerReader {
-    static func listener(_ reader: ConfigurationReader) -> NodeConfiguration.Listener? {
+    static let plainKey: String = "plainHTTP"
+
+    /// Beyond loopback, a listener that `carriesSecrets` needs TLS or a setting that does without.
+    static func listener(_ reader: ConfigurationReader, carriesSecrets: Bool = true) -> NodeConfiguration.Listener? {
         let host = reader.host("host") ?? "127.0.0.1"
         let port = reader.integer("port", in: 0...65_535)
         if port == nil { reader.miss("port") }
         let tls = reader.nested("tls").flatMap { Self.tls($0) }
         let proxies: TrustedProxies? = reader.nested("trustedProxies").flatMap { TrustedProxyReader.read($0) }
+        if carriesSecrets { checkTransport(of: host, reader) }
         reader.finish()
         var listener: NodeConfiguration.Listener? = port.map {
             NodeConfiguration.Listener(host: host, port: $0, tls: tls)
@@ -18,9 +22,22 @@ enum ListenerReader {
         return listener
     }
 
+    private static func checkTransport(of host: String, _ reader: ConfigurationReader) {
+        let (isPlain, hasTLS) = (reader.bool(plainKey) ?? false, reader.has("tls"))
+        if isPlain, hasTLS { reader.note("cannot be combined with tls", key: plainKey) }
+        guard !isPlain, !hasTLS, !HostCheck.isLoopback(host) else { return }
+        reader.note(
+            "is missing, so \(host) would serve plain HTTP to the network: add tls, use the host 127.0.0.1, "
+                + "or set \(plainKey): true if the network is protected otherwise",
+            at: reader.value("host"),
+            key: "tls",
+            unless: ["tls", plainKey].map(reader.name)
+        )
+    }
+
     /// Reads the listener of health and metrics, which must only get past the header of the PROXY protocol.
     static func monitoring(_ reader: ConfigurationReader) -> NodeConfiguration.Listener? {
-        let found: NodeConfiguration.Listener? = listener(reader)
+        let found: NodeConfiguration.Listener? = listener(reader, carriesSecrets: false)
         if found?.trustedProxies?.usesHeaders == true {
             reader.note("can use only proxy-protocol here: no route depends on the client", key: "trustedProxies")
         }

@@ -141,6 +141,8 @@ package struct NodeConfiguration: Sendable {
     package var identities: Identities?
     /// Where the root key is; nil if there is none.
     package var encryption: EncryptionSettings?
+    /// Whether a new store may do without a root key.
+    package var allowsUnencryptedStore: Bool = false
     /// Nil without continuous backup.
     package var offsite: OffsiteSettings?
     /// Whether this node stays out of the bucket, whatever its file and its store say.

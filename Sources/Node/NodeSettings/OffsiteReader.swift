@@ -15,7 +15,7 @@ struct OffsiteReader {
         defer { reader.finish() }
         isSuspended = reader.bool("suspended") ?? false
         if reader.has("suspended"), root.value("offsite")?.mapping?.count == 1 { return nil }
-        if !root.has("encryption") {
+        if !root.has("encryption") || EncryptionReader.isTurnedOff(in: root) {
             reader.note("needs encryption.rootKey, which protects what is uploaded", unless: ["encryption"])
         }
         return settings(reader, needsCredentials: true)

@@ -17,7 +17,10 @@ package struct WebhookSettings: Sendable {
             }
             url = text
         }
-        guard url == nil || ["host", "port", "tls", "trustedProxies"].map(reader.has).contains(true) else {
+        guard
+            url == nil
+                || ["host", "port", "tls", "trustedProxies", ListenerReader.plainKey].map(reader.has).contains(true)
+        else {
             reader.finish()
             return
         }

@@ -13,12 +13,14 @@ extension JoinCommand {
                 "The token invites an edge, which takes no --address, --certificate, --key, --roots or --gossip-port"
             )
         }
-        let options = EdgeInstaller.Options(
+        var options = EdgeInstaller.Options(
             api: listen.flatMap { NodeEndpoint(text: $0) },
             admin: adminListen.flatMap { NodeEndpoint(text: $0) },
             proxy: proxy,
             isManaged: !noFleet
         )
+        if let tlsCertificate, let tlsKey { options.tls = (tlsCertificate, tlsKey) }
+        options.allowsPlainHTTP = plainHTTP
         let installer = try EdgeInstaller(token, edge, layout: layout, options: options)
         let credentials: EdgeCredentials
         do {

@@ -54,6 +54,15 @@ struct JoinCommand: AsyncParsableCommand {
     @Option(help: "For an edge or a further cell: HOST:PORT of its admin API; by default 127.0.0.1:9090.")
     var adminListen: String?
 
+    @Option(help: "For an edge: the PEM file of the certificate with which its API serves HTTPS.")
+    var tlsCertificate: String?
+
+    @Option(help: "For an edge: the PEM file of that certificate's private key.")
+    var tlsKey: String?
+
+    @Flag(name: .customLong("plain-http"), help: "For an edge: serve plain HTTP at an address that is not loopback.")
+    var plainHTTP: Bool = false
+
     @Option(help: "For a further cell: the UDP port for gossip; by default 7402.")
     var gossipPort: UInt16?
 
@@ -82,11 +91,17 @@ struct JoinCommand: AsyncParsableCommand {
         if let address, NodeEndpoint(text: address) == nil, !CellFounding.isHost(address.lowercased()) {
             throw ValidationError("--address must be like 10.0.0.4:7401 or 10.0.0.4")
         }
+        guard (tlsCertificate == nil) == (tlsKey == nil), tlsKey == nil || !plainHTTP else {
+            throw ValidationError("Give both --tls-certificate and --tls-key, or else --plain-http")
+        }
         guard gossipPort != 0 else { throw ValidationError("--gossip-port takes 1 to 65535") }
     }
 
     func run() async throws {
         let text = token == "-" ? try TextFile.read(token, limit: .document) : token
+        if tlsKey != nil || plainHTTP, try GroupToken.isStart(text) || JoinToken(text: text).edge == nil {
+            throw ValidationError("--tls-certificate, --tls-key and --plain-http are only for an edge")
+        }
         if GroupToken.isStart(text) { return try await join(GroupToken(text: text)) }
         let invitation = try JoinToken(text: text)
         let cell = invitation.edge?.name ?? invitation.cell

@@ -22,6 +22,9 @@ struct ConfigCommand: AsyncParsableCommand {
             let (configuration, problems) = try ConfigurationFile.check(file)
             for warning in configuration.allWarnings(with: PolicyCommand.vocabulary()) { print("warning: \(warning)") }
             if let warning = configuration.adminWarning { print("warning: \(warning)") }
+            if configuration.encryption == nil, !configuration.allowsUnencryptedStore {
+                print("warning: the node starts only with an existing store, because \(EncryptionSettings.requirement)")
+            }
             guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: file, problems: problems) }
             let peers = configuration.cluster.map { ", \($0.role.rawValue) node of \($0.trustDomain)" } ?? ""
             let members = configuration.cellMembers.map {

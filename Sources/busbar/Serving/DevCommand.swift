@@ -42,7 +42,7 @@ struct DevCommand: AsyncParsableCommand {
     @Flag(help: "When the node is ready, print its addresses and keys as one line of JSON instead of instructions.")
     var json: Bool = false
 
-    @Option(help: "The IP address to listen on; 0.0.0.0 in a container. Whoever reaches it can use the admin API.")
+    @Option(help: "The IP address to listen on; 0.0.0.0 in a container. Beyond loopback, the admin API needs a token.")
     var host: String = "127.0.0.1"
 
     @Option(help: "A private network that HTTP targets may be in, besides loopback, like 192.168.0.0/16. Repeatable.")
@@ -84,9 +84,13 @@ struct DevCommand: AsyncParsableCommand {
         let directory: String = try temporary ? Self.makeTemporaryDirectory() : data ?? ".busbar-dev"
         defer { if temporary { Self.remove(directory) } }
         if temporary { Self.stopOnHangUp() }
-        var environment = try DevelopmentEnvironment(directory: directory, certificates: certs, profiles: profiles)
+        var environment = try DevelopmentEnvironment(
+            directory: directory,
+            certificates: certs,
+            profiles: profiles,
+            host: host
+        )
         environment.logLevel = level
-        environment.host = host
         var configuration = environment.configuration(port: port)
         configuration.store.historyBytes = history << 20
         configuration.endpoints.allowedNetworks += networks
@@ -99,7 +103,7 @@ struct DevCommand: AsyncParsableCommand {
         -> @Sendable (RunningNode) async -> Void
     {
         let setup: String = DevelopmentTerminal(data: directory).invocation
-        return { [json, temporary, host] node in
+        return { [json, temporary] node in
             defer { fflush(nil) }
             do {
                 try environment.writeProfiles(endpoint: environment.endpoint(of: node))
@@ -109,7 +113,6 @@ struct DevCommand: AsyncParsableCommand {
                 guard json else { return }
             }
             if json {
-                if !HostCheck.isLoopback(host) { StandardStreams.say(environment.warning) }
                 print(environment.report(node).text)
             } else {
                 StandardStreams.printLines(environment.instructions(node, setup: setup, isTemporary: temporary) + "\n")

@@ -40,6 +40,8 @@ struct DevelopmentTerminal: Sendable {
         variables["AWS_PROFILE"] = Self.profile
         variables["AWS_PAGER"] = ""
         variables["BUSBAR_ADMIN"] = endpoint
+        let token: String = DevelopmentEnvironment.tokenFile(in: data)
+        if FileManager.default.fileExists(atPath: token) { variables["BUSBAR_ADMIN_TOKEN_FILE"] = token }
         variables["BUSBAR_EXAMPLES"] = examples
 
         let serviceEndpoints = environment.keys.filter { $0.wholeMatch(of: /AWS_ENDPOINT_URL_[A-Z0-9_]+/) != nil }

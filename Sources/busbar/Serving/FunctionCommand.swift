@@ -19,7 +19,7 @@ struct FunctionCommand: AsyncParsableCommand {
             commandName: "run",
             abstract: "Handle the events of a function, with its deployed code or with a program.",
             discussion: """
-                Without a command, the worker fetches the code that was deployed with CreateFunction, and runs it with a session of the \
+                Without a command, the worker fetches the code that was deployed with CreateFunction, and runs it in a sandbox, with a session of the \
                 function's role. A program behind -- speaks the Runtime API of AWS Lambda, as every runtime of AWS does. Any number of \
                 workers can run a function, on any host that reaches a node. The access key, the region and the node's address come from the \
                 options, or from the variables and files of the aws command.
@@ -38,7 +38,23 @@ struct FunctionCommand: AsyncParsableCommand {
         var concurrency = 1
         @Option(help: "The system user who runs deployed code. The worker must run as root.")
         var user: String?
-        @Flag(help: "Require bubblewrap, and use it for a program behind -- too.")
+        @Option(
+            help: ArgumentHelp(
+                "A file or folder of this host that deployed code may read. Repeatable.",
+                valueName: "path"
+            )
+        )
+        var allowRead: [String] = []
+        @Option(
+            help: ArgumentHelp("A file or folder that deployed code may also change. Repeatable.", valueName: "path")
+        )
+        var allowWrite: [String] = []
+        @Flag(
+            help:
+                "Run deployed code without bubblewrap. It can then read the files of its user, such as the worker's key."
+        )
+        var noSandbox: Bool = false
+        @Flag(help: "Give each copy of a program behind -- its own processes and temporary files, with bubblewrap.")
         var isolate: Bool = false
         @Option(help: "The URL of the node's API listener.")
         var endpoint: String?
@@ -73,6 +89,13 @@ struct FunctionCommand: AsyncParsableCommand {
                 throw ValidationError("Use only one of --proxy and --proxy-from-environment.")
             }
             guard command.isEmpty || user == nil else { throw ValidationError("--user applies only to deployed code.") }
+            let allowsPaths: Bool = !(allowRead + allowWrite).isEmpty
+            guard command.isEmpty || !(allowsPaths || noSandbox) else {
+                throw ValidationError("--allow-read, --allow-write and --no-sandbox apply only to deployed code.")
+            }
+            guard !noSandbox || !(allowsPaths || isolate) else {
+                throw ValidationError("--no-sandbox excludes --allow-read, --allow-write and --isolate.")
+            }
             guard !command.isEmpty || (handler == nil && timeout == nil) else {
                 throw ValidationError(
                     "--handler and --timeout need a program behind --. Deployed code has its own settings."
@@ -105,7 +128,8 @@ struct FunctionCommand: AsyncParsableCommand {
                 StandardStreams.say("busbar function \(name): \(line)")
             }
             if command.isEmpty || isolate {
-                job.workspace = try Workspace(for: job, user: user, needsSandbox: isolate, variables: variables)
+                let allowed: AllowedPaths? = noSandbox ? nil : AllowedPaths(readable: allowRead, writable: allowWrite)
+                job.workspace = try Workspace(for: job, user: user, allowing: allowed, variables: variables)
             } else if concurrency > 1 {
                 StandardStreams.say("busbar function \(name): the copies share /tmp; --isolate gives each its own")
             }

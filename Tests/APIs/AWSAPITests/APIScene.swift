@@ -1,7 +1,9 @@
 import AWSWire
 import Assembly
 import Authorization
+import Encryption
 import EventModel
+import KeyManagement
 import MemoryNode
 import MemoryPorts
 import Queues
@@ -45,6 +47,14 @@ final class APIScene {
             front.keys[name] = Self.key(of: .root(of: account))
         }
         parts.start { _ in }
+        shard.run()
+    }
+
+    /// Turns on encryption at rest, which KMS keys need.
+    func encrypt() {
+        guard !router.keys.isStoreEncrypted else { return }
+        router.encryption.unlock(storeKey: Array(repeating: 7, count: 32))
+        router.encryption.enable { precondition((try? $0.get()) != nil) }
         shard.run()
     }
 

@@ -73,7 +73,7 @@ class Nodes:
             "cell": "west", "node": name, "data": os.path.join(self.directory, name),
             "listeners": [{"host": "127.0.0.1", "port": api}], "admin": {"host": "127.0.0.1", "port": admin},
             "accounts": [{"id": ACCOUNT, "keys": [{"id": KEY, "secret": SECRET}]}], "log": {"level": "warning"},
-            **self.encryption,
+            "encryption": {"enabled": False}, **self.encryption,
         }
         if len(ports) > 1:
             files = os.path.join(options.directory, "certs")

@@ -53,7 +53,7 @@ class Node(bench_put.Node):
         ]
         configuration = {
             "data": os.path.join(self.data, "store"), "listeners": [{"port": 0}], "admin": {"port": 0}, "accounts": accounts,
-            "log": {"format": "json"}, **more,
+            "log": {"format": "json"}, "encryption": {"enabled": False}, **more,
         }
         # JSON is YAML too.
         path = os.path.join(self.data, "node.yaml")

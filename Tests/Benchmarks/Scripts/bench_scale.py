@@ -131,7 +131,7 @@ class Node:
         listener = {"host": "127.0.0.1", "port": 0}
         self.configuration = {
             "cell": "dev", "node": "dev-1", "data": os.path.join(self.data, "store"), "listeners": [listener],
-            "admin": dict(listener),
+            "admin": dict(listener), "encryption": {"enabled": False},
             "accounts": [{"id": a, "keys": [{"id": key_of(a), "secret": SECRET}]} for a in (TENANT, OTHER)],
             "limits": {
                 "eventBusesPerAccount": 100_000, "rulesPerBus": 1_000_000, "targetsPerRule": 100, "queuesPerAccount": 1_000_000,

@@ -40,7 +40,7 @@ class Node:
         configuration = {
             "cell": "bench", "node": "bench-1", "data": str(folder / "data"), "listeners": [{"host": "127.0.0.1", "port": 0}],
             "accounts": [{"id": account, "keys": [{"id": key.access_key, "secret": key.secret_key}]} for account, key in roots.items()],
-            "admin": {"host": "127.0.0.1", "port": 0},
+            "admin": {"host": "127.0.0.1", "port": 0}, "encryption": {"enabled": False},
             "log": {"format": "json"}, "audit": {"enabled": False}, "store": {"historyMegabytes": 0}, **(settings or {}),
         }
         (folder / "busbar.yaml").write_text(json.dumps(configuration))

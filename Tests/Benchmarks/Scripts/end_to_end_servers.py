@@ -144,8 +144,7 @@ def start_busbar(servers: Servers, program: str, case: Case, is_encrypted: bool,
     members = {name: f"127.0.0.1:{own[2]}" for name, own in list(ports.items())[:case.nodes]}
     accounts = dict(list(ACCOUNTS.items())[:2 if case.entry else 1])
     shared = {"cell": "bench", "accounts": [{"id": account, "keys": [key]} for account, key in accounts.items()], **settings}
-    if is_encrypted:
-        shared |= root_key(folder)
+    shared |= root_key(folder) if is_encrypted else {"encryption": {"enabled": False}}
     if case.fsync_milliseconds:
         (folder / "delay").write_text(str(case.fsync_milliseconds))
         library = build_library(ROOT / "Tests/EndToEnd/lib/bad_disk.c", folder)

@@ -118,7 +118,7 @@ import Testing
         Life(
             type: "Events::EventBus",
             full: """
-                {"Name":"x","Description":"!hush","KmsKeyIdentifier":"alias/k","LogConfig":{"Level":"INFO"},
+                {"Name":"x","Description":"!hush","KmsKeyIdentifier":"alias/aws/events","LogConfig":{"Level":"INFO"},
                  "DeadLetterConfig":{"Arn":"$QUEUE:dlq"},"Tags":[{"Key":"a","Value":"!hush"},{"Key":"b","Value":1}],
                  "Policy":{"Version":"2012-10-17","Statement":{"Sid":"s",\(put)x","Action":"events:PutEvents"}}}
                 """,
@@ -164,7 +164,7 @@ import Testing
             type: "Events::Archive",
             full: """
                 {"ArchiveName":"x","SourceArn":"$EVENTS:event-bus/bus","Description":"d","RetentionDays":"3",
-                 "EventPattern":{"source":["!hush"]},"KmsKeyIdentifier":"alias/k"}
+                 "EventPattern":{"source":["!hush"]},"KmsKeyIdentifier":"alias/aws/events"}
                 """,
             plain: #"{"ArchiveName":"x","SourceArn":"$EVENTS:event-bus/bus","KmsKeyIdentifier":""}"#,
             reference: "x",
@@ -179,7 +179,7 @@ import Testing
         Life(
             type: "Events::Connection",
             full: """
-                {"Name":"x","Description":"d","AuthorizationType":"API_KEY","KmsKeyIdentifier":"alias/k","AuthParameters":{
+                {"Name":"x","Description":"d","AuthorizationType":"API_KEY","KmsKeyIdentifier":"alias/aws/events","AuthParameters":{
                  "ApiKeyAuthParameters":{"ApiKeyName":"k","ApiKeyValue":"hush"},"InvocationHttpParameters":{
                   "HeaderParameters":[{"Key":"a","Value":"hush"},{"Key":"b","Value":"v","IsValueSecret":"false"}]}}}
                 """,
@@ -251,7 +251,7 @@ import Testing
                  "SourceParameters":{"FilterCriteria":{"Filters":[{"Pattern":"{\\"body\\":[\\"a\\"]}"}]},
                   "SqsQueueParameters":{"BatchSize":"2","MaximumBatchingWindowInSeconds":1}},
                  "TargetParameters":{"InputTemplate":"!hush","SqsQueueParameters":{"MessageGroupId":"g"}},
-                 "LogConfiguration":{"IncludeExecutionData":["ALL"]},"KmsKeyIdentifier":"alias/k","DesiredState":"STOPPED"}
+                 "LogConfiguration":{"IncludeExecutionData":["ALL"]},"KmsKeyIdentifier":"alias/aws/events","DesiredState":"STOPPED"}
                 """,
             plain: #"{"Name":"x","RoleArn":"$ROLE","Source":"$QUEUE:q","Target":"$QUEUE:q2"}"#,
             reference: "x",

@@ -144,7 +144,7 @@ def refusals():
     refused("InvalidAttributeName", KmsMasterKeyId="alias/k", SqsManagedSseEnabled="true")
     only_fifo = "You can specify the DeduplicationScope only when FifoQueue is set to true."
     refused("InvalidAttributeName", only_fifo, DeduplicationScope="queue")
-    sqs.set_queue_attributes(QueueUrl=url, Attributes={"KmsMasterKeyId": "alias/k", "KmsDataKeyReusePeriodSeconds": "600"})
+    sqs.set_queue_attributes(QueueUrl=url, Attributes={"KmsMasterKeyId": "alias/aws/sqs", "KmsDataKeyReusePeriodSeconds": "600"})
     sqs.set_queue_attributes(QueueUrl=url, Attributes={"KmsMasterKeyId": ""})
     found = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]
     check(not [name for name in found if name.startswith("Kms")], found)

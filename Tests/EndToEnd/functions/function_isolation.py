@@ -94,6 +94,8 @@ pool, workers = concurrent.futures.ThreadPoolExecutor(), {}
 
 def start(name, *options, code=None, cwd=None, launcher=(), **settings):
     create(functions, name, zipped(code or {"app.py": PYTHON}), **settings)
+    if not SANDBOXED and "--" not in options:
+        options += ("--no-sandbox",)
     with open(WORK / f"{name}.log", "w") as log:
         worker = workers[name] = subprocess.Popen([*launcher, *scene.command(name, *options)], env=variables, stderr=log, cwd=cwd)
     atexit.register(lambda: (worker.terminate(), print(output(name), file=sys.stderr)))
@@ -140,10 +142,12 @@ start("alice", "--user", ALICE.pw_name, Environment={"Variables": {"SECRET": SEC
 run("alice", "1")
 (workspace,) = shared.glob("busbar-function-*") if SANDBOXED else [pathlib.Path(run("alice", "os.getcwd()")).parent]
 if not SANDBOXED:
-    check("warning: bubblewrap (bwrap) is not on the PATH" in output("alice"))
-    (programs / "bwrap").symlink_to(shutil.which("false"))
+    for reason in ("is not on the PATH", "cannot create a sandbox"):
+        result = subprocess.run(scene.command("alice"), env=variables, capture_output=True, text=True, check=False, timeout=60)
+        check(result.returncode != 0 and reason in result.stderr and "--no-sandbox" in result.stderr, result)
+        if not (programs / "bwrap").exists():
+            (programs / "bwrap").symlink_to(shutil.which("false"))
 start("bob", "--user", BOB.pw_name)
-equal("warning: bubblewrap cannot create a sandbox" in output("bob"), not SANDBOXED)
 equal(run("alice", "[os.getuid(), os.environ['SECRET'], os.environ['EMPTY']]"), [ALICE.pw_uid, SECRET, ""])
 attackers = ["bob"]
 if SANDBOXED:
@@ -173,15 +177,26 @@ equal(run("bob", plant.format(shared)), "FileNotFoundError" if SANDBOXED else "p
 equal(run("node", "planted"), "MODULE_NOT_FOUND")
 
 if SANDBOXED:
-    part("variables can name the host's temporary folders, but not those of others")
-    for name, owner in (("own", ALICE), ("foreign", BOB)):
-        (shared / name).mkdir()
-        (shared / name).chmod(0o755)
-        os.chown(shared / name, owner.pw_uid, owner.pw_gid)
-    named = {"OWN": f"{shared}/own/new", "FOREIGN": f"{shared}/foreign", "OPEN": str(shared), "CODE": str(workspace), "UP": "/tmp/."}
-    functions.update_function_configuration(FunctionName="twin", Environment={"Variables": named})
-    equal(run("twin", f"Path(os.environ['OWN']).touch() or os.listdir('{shared}')"), ["own"])
-    check((shared / "own/new").exists())
+    part("the code sees only the paths that the worker allows, whatever its variables name")
+    home = pathlib.Path(tempfile.mkdtemp(dir="/var/lib"))
+    atexit.register(shutil.rmtree, home)
+    for folder in (home / "work", home / "read", home / "write", shared / "own"):
+        folder.mkdir()
+        (folder / "file").write_text("text")
+    (home / "read/config").write_text((WORK / "config").read_text())
+    worker_variables, variables = variables, variables | {"HOME": str(home), "AWS_CONFIG_FILE": str(home / "read/config")}
+    hidden = [WORK / "config", WORK / "defaults/admin.token", home / "work/file", shared / "own/file", pathlib.Path("/etc/fstab")]
+    named = {"Variables": {f"NAMED{index}": str(path) for index, path in enumerate(hidden)}}
+    start("reader", "--allow-read", home / "read", "--allow-write", home / "write", cwd=home / "work", Environment=named)
+    variables = worker_variables
+    for path in hidden:
+        equal(run("reader", f"open('{path}').read()"), "FileNotFoundError", path)
+    equal(run("reader", f"[sorted(os.listdir('{home}')), open('{home}/read/file').read()]"), [["read", "write"], "text"])
+    check(scene.SECRET not in run("reader", f"open('{home}/read/config').read()"), "the worker's key is in an allowed folder")
+    equal(run("reader", f"finds('environ', '{scene.SECRET}')"), False)
+    equal(run("reader", "[name for name in os.listdir('/dev') if Path('/dev', name).is_block_device()]"), [])
+    equal([run("reader", f"Path('{home}/{name}/new').touch()") for name in ("read", "write")], ["OSError", None])
+    check((home / "write/new").exists())
 
 part("copies have their own temporary files, and cannot change their common code")
 start("pair", "--concurrency", "2", *([] if SANDBOXED else ["--user", BOB.pw_name]))

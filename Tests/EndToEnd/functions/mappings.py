@@ -98,7 +98,7 @@ check("sqs:orders" in node.run("top", "--once"))
 equal(node.metrics()['busbar_pollers{kind="mapping",state="blocked"}'], 1)
 
 part("Powertools gets again exactly what it failed")
-worker = tenant.worker("batch")
+worker = tenant.worker("batch", reads=[libraries])
 until("the queue is empty", lambda: tenant.is_empty(queue), 60)
 equal(sorted(lines(work / "seen")), sorted([f"{n}/1" for n in range(12)] + [f"{n}/2" for n in range(0, 12, 3)]))
 worker.terminate()

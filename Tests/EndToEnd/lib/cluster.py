@@ -35,6 +35,13 @@ def version_of(program: str) -> str:
     return subprocess.check_output([program, "--version"], text=True, timeout=60).strip()
 
 
+@functools.cache
+def sandbox_options() -> list[str]:
+    """What a worker of deployed code needs on a machine where bubblewrap does not work."""
+    works = subprocess.run(["env", "bwrap", "--unshare-pid", "--ro-bind", "/", "/", "--proc", "/proc", "true"], capture_output=True, check=False)
+    return [] if works.returncode == 0 else ["--no-sandbox"]
+
+
 def has_handler(process: subprocess.Popen, number: int) -> bool:
     """Whether a process traps a signal."""
     with open(f"/proc/{process.pid}/status") as file:
@@ -126,7 +133,7 @@ class Node:
     def _write_configuration(self):
         file = os.path.join(self.directory, "busbar.yaml")
         with open(file, "w") as text:
-            json.dump(self.configuration, text, indent=1)
+            json.dump(defaults.waived(self.configuration) if self.program == BUSBAR else self.configuration, text, indent=1)
         if self.has_admin_token:
             defaults.present_token_to(self)
         return file

@@ -33,6 +33,20 @@ def admin_users():
     return [{"name": "admin", "role": "operator", "tokenFile": str(_secret_file("admin.token"))}]
 
 
+def waived(configuration):
+    """The configuration with the settings by which a node does without a root key, and without TLS beyond loopback."""
+
+    def plain(listener):
+        is_exposed = "tls" not in listener and not listener.get("host", "127.").startswith(("127.", "::1", "localhost"))
+        return {"plainHTTP": True} | listener if is_exposed else listener
+
+    value = configuration | {name: plain(configuration[name]) for name in ("admin", "webhooks") if configuration.get(name)}
+    if value.get("listeners"):
+        value["listeners"] = [plain(listener) for listener in value["listeners"]]
+    value.setdefault("encryption", {"enabled": False})
+    return value
+
+
 def present_token_to(node):
     """From now on, commands and `urllib` send the admin token to this node."""
     _guarded[node.name] = node

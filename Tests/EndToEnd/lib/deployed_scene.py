@@ -38,7 +38,7 @@ def environment(url, **variables):
 
 
 def command(name, *options):
-    return [cluster.BUSBAR, "function", "run", "--name", name, "--profile", "a", *options]
+    return [cluster.BUSBAR, "function", "run", "--name", name, "--profile", "a", *options, *([] if "--" in options else cluster.sandbox_options())]
 
 
 def start_worker(functions, name, *options, **variables):

@@ -84,7 +84,7 @@ def make_queues(home):
     make_queue(sqs, SHOP, "unencrypted", SqsManagedSseEnabled="false")
     allowed = {"redrivePermission": "byQueue", "sourceQueueArns": [queue_arn(SHOP, "work")]}
     url = make_queue(
-        sqs, SHOP, "all-attributes", DelaySeconds="5", KmsDataKeyReusePeriodSeconds="600", KmsMasterKeyId="alias/queues",
+        sqs, SHOP, "all-attributes", DelaySeconds="5", KmsDataKeyReusePeriodSeconds="600",
         MaximumMessageSize="2048", MessageRetentionPeriod="1209600", ReceiveMessageWaitTimeSeconds="3",
         RedriveAllowPolicy=json.dumps(allowed), RedrivePolicy=redrive, VisibilityTimeout="77",
     )
@@ -96,7 +96,7 @@ def make_buses(home):
     shop, books = home.client("events", SHOP), home.client("events", BOOKS)
     tags = [{"Key": key, "Value": value} for key, value in TAGS.items()]
     shop.create_event_bus(
-        Name="orders", Description="Bestellungen für 日本", Tags=tags, KmsKeyIdentifier="alias/orders",
+        Name="orders", Description="Bestellungen für 日本", Tags=tags,
         LogConfig={"IncludeDetail": "FULL", "Level": "TRACE"}, **LETTERS,
     )
     for name in ("orders", "through"):

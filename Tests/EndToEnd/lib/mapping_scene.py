@@ -47,9 +47,11 @@ class Consumer:
         )
         return role
 
-    def worker(self, name, *options):
+    def worker(self, name, *options, reads=()):
+        """Its code may write to the test's folder."""
+        paths = ["--allow-write", harness.WORK, *(word for path in reads for word in ("--allow-read", path))]
         with Path(harness.WORK, f"{name}.log").open("a") as log:
-            command = [cluster.BUSBAR, "function", "run", "--name", name, *options]
+            command = [cluster.BUSBAR, "function", "run", "--name", name, *options, *(cluster.sandbox_options() or paths)]
             return webhook.spawn(command, env=self.environment, cwd=harness.WORK, stdout=log, stderr=log)
 
     def is_empty(self, queue):

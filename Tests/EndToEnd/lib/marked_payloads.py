@@ -69,7 +69,8 @@ class Payloads:
         sqs.send_message(QueueUrl=failing, MessageBody=mark("redriven"))
         for _ in range(2):
             sqs.receive_message(QueueUrl=failing, VisibilityTimeout=0)
-        key = client(node, "kms").create_key()["KeyMetadata"]["Arn"]
+        # An unencrypted store refuses keys.
+        key = "" if node.get("/encryption")["state"] == "off" else client(node, "kms").create_key()["KeyMetadata"]["Arn"]
         sqs.send_message(QueueUrl=make_queue(sqs, A, "keyed", KmsMasterKeyId=key), MessageBody=mark("keyed"))
 
     def _define(self, node):

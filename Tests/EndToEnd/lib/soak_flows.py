@@ -13,6 +13,7 @@ import uuid
 import zipfile
 from datetime import UTC, datetime
 
+import cluster
 import harness
 import namespaces
 import session_tools as tools
@@ -275,7 +276,8 @@ class Function(Flow):
         door = self.world.entrance(self.origin)
         variables = tools.environment(API, AWS_ACCESS_KEY_ID=self.key["AccessKeyId"], AWS_SECRET_ACCESS_KEY=self.key["SecretAccessKey"])
         with door.place, (WORK / "worker.log").open("a") as log:
-            self.worker = webhook.spawn([door.program, "function", "run", "--name", "note"], env=variables, cwd=WORK, stdout=log, stderr=log)
+            options = cluster.sandbox_options() if door.program == cluster.BUSBAR else []
+            self.worker = webhook.spawn([door.program, "function", "run", "--name", "note", *options], env=variables, cwd=WORK, stdout=log, stderr=log)
 
     def target(self):
         return self.arn

@@ -23,6 +23,8 @@ MISTAKES = {
     "variable": ("TEST_SECRET_B", "TEST_SECRET_X", "names a variable that is not set: TEST_SECRET_X"),
     "file": ("a.secret", "b.secret", "names a file that cannot be read"),
     "missing": ("data:", "#data:", "data is missing"),
+    "tag": ("cell: test", "cell: !env CELL", "line 1 has a tag"),
+    "plain": ("- host: 127.0.0.1", "- host: 0.0.0.0", "line 5: listeners[0].tls is missing"),
     "syntax": ("listeners:", "listeners: [}", "is not YAML"),
 }
 
@@ -41,6 +43,7 @@ listeners:
 admin:
   host: 127.0.0.1
   port: 0
+encryption: {{enabled: false}}
 accounts:
   - id: "{A}"
     keys:
@@ -92,6 +95,21 @@ def test_bad_file_is_refused(workspace, text, mistake):
     result = check(workspace, text.replace(part, replacement))
     assert result.status != 0
     assert complaint in result.transcript
+
+
+def test_only_a_new_store_needs_a_decision_about_encryption(workspace, text):
+    file, silent = workspace.path / "busbar.yaml", text.replace("encryption: {enabled: false}\n", "")
+    assert "a new store needs a root key" in check(workspace, silent).succeeds().output
+    for _ in range(2):
+        result = workspace.busbar("serve", "--config", file, **VARIABLES)
+        assert result.status != 0
+        assert "encryption: {enabled: false}" in result.transcript
+    for content in (text, silent):
+        file.write_text(content)
+        node = workspace.start(BUSBAR, "serve", "--config", file, **VARIABLES)
+        node.until("it serves", lambda node=node: "the node serves" in node.transcript)
+        node.process.kill()
+        node.process.wait()
 
 
 def test_serves_two_accounts_with_an_admin_address(workspace, text):

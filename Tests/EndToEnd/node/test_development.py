@@ -2,10 +2,12 @@
 
 import json
 import os
+import secrets
 import shutil
 import signal
 import socket
 import sys
+import urllib.error
 import urllib.request
 from pathlib import Path
 
@@ -84,6 +86,7 @@ def test_bad_options_are_named_and_leave_nothing(workspace):
         (f"--key a=one:{SECRET} --key a=two:{SECRET}", "twice"),
         (f"--key a=one:{SECRET} --key b=one:{SECRET}", "another profile"),
         ("--data folder", "exclude each other"),
+        (f"--host 0.0.0.0 --key a=one:{SECRET}", "which everybody knows"),
         ("--host example", "an IP address"),
         ("--allow-network private", "192.168.0.0/16"),
     ]:
@@ -98,15 +101,19 @@ def test_the_options_for_a_container_serve_the_example(workspace):
     """In the test's own network, an address on the loopback interface stands for that of a container."""
     address = "192.168.77.1"
     workspace.run("ip", "address", "add", f"{address}/32", "dev", "lo").succeeds()
-    options = pages.read(GUIDE).split("busbar:latest dev")[1].split("\n\n")[0].replace("\\", "").split()
-    node, report = start(workspace, *options, "--allow-network", "192.168.77.0/24", TMPDIR=workspace.folder())
-    assert "whoever reaches this port" in node.errors
+    secret = secrets.token_hex(16)
+    options = pages.read(GUIDE).split("busbar:latest dev")[1].split("\n\n")[0].replace("\\", "").replace("$BUSBAR_SECRET", secret).split()
+    _, report = start(workspace, *options, "--allow-network", "192.168.77.0/24", TMPDIR=workspace.folder())
     with urllib.request.urlopen(f"{report['endpoint']}/readyz") as response:
         assert response.status == 200
     report["endpoint"] = report["endpoint"].replace("127.0.0.1", address)
-    assert "2 passed" in run_example(workspace, BUSBAR_ENDPOINT=report["endpoint"], BUSBAR="unused").succeeds().output
+    with pytest.raises(urllib.error.HTTPError, match="401"):
+        urllib.request.urlopen(f"{report['endpoint']}/doctor")
+    with urllib.request.urlopen(urllib.request.Request(f"{report['endpoint']}/doctor", headers={"Authorization": f"Bearer {report['adminToken']}"})):
+        assert f"BUSBAR_ADMIN_TOKEN_FILE={report['data']}/admin.token" in workspace.busbar("env", "--data", report["data"]).succeeds().output
+    assert "2 passed" in run_example(workspace, BUSBAR_ENDPOINT=report["endpoint"], BUSBAR_SECRET=secret, BUSBAR="unused").succeeds().output
 
-    events = client("events", report, "shop", SECRET)
+    events = client("events", report, "shop", secret)
     authorization = {"ApiKeyAuthParameters": {"ApiKeyName": "key", "ApiKeyValue": "value"}}
     connection = events.create_connection(Name="hook", AuthorizationType="API_KEY", AuthParameters=authorization)["ConnectionArn"]
     with socket.create_server((address, 0)) as webhook:

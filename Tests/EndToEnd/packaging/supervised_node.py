@@ -18,7 +18,7 @@ WORK, HOST = pathlib.Path(harness.WORK), _loopback()[0]
 FILE, LOG, PORT = WORK / "main.yaml", WORK / "log", free_ports.reserve()
 COMMAND = [cluster.BUSBAR, "serve", "--config", FILE]
 SETTINGS = {
-    "data": str(WORK / "data"), "listeners": [{"port": 0}], "admin": {"host": HOST, "port": PORT},
+    "data": str(WORK / "data"), "listeners": [{"port": 0}], "admin": {"host": HOST, "port": PORT}, "encryption": {"enabled": False},
     "accounts": [{"id": A, "keys": [{"id": "AKIAEXAMPLESHOP00000", "secret": "a" * 40}]}],
     "store": {"journalSegmentMegabytes": 4, "journalLimitMegabytes": 64, "minimumFreeMegabytes": 16},
 }

@@ -49,7 +49,7 @@ def test_a_cdk_app_routes_events_follows_its_code_and_leaves_nothing(workspace):
     assert [function["FunctionName"] for function in stacks.client("lambda").list_functions()["Functions"]] == [outputs["FunctionName"]]
     # The handler needs this environment's boto3.
     path = f"{Path(sys.executable).parent.resolve()}:{os.environ['PATH']}"
-    worker = workspace.start(cluster.BUSBAR, "function", "run", "--name", outputs["FunctionName"], PATH=path, **stacks.variables)
+    worker = workspace.start(cluster.BUSBAR, "function", "run", "--name", outputs["FunctionName"], *cluster.sandbox_options(), PATH=path, **stacks.variables)
 
     def order(name, source):
         harness.put(events, {"EventBusName": outputs["BusName"], "Source": source, "DetailType": "order", "Detail": json.dumps({"name": name})})

@@ -8,7 +8,7 @@ from pathlib import Path
 import harness
 import pages
 import pytest
-from cluster import BUSBAR
+from cluster import BUSBAR, sandbox_options
 from prerequisites import need
 from stack_commands import Stacks
 
@@ -23,7 +23,7 @@ def test_a_sam_project_routes_events_follows_its_code_and_leaves_nothing(node, w
     project = shutil.copytree(PROJECT, workspace.path / "project")
     options = ["--name", "shop"]
     outputs = stacks.deploy(project, *options)
-    worker = workspace.start(BUSBAR, "function", "run", "--name", outputs["Function"], **stacks.variables)
+    worker = workspace.start(BUSBAR, "function", "run", "--name", outputs["Function"], *sandbox_options(), **stacks.variables)
 
     def expect_greeting(name, expected):
         harness.put(events, {"EventBusName": outputs["Bus"], "Source": "shop", "DetailType": "order", "Detail": json.dumps({"name": name})})

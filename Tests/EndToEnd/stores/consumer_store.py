@@ -64,7 +64,7 @@ def compare():
     url, output = f"http://127.0.0.1:{node.ports['api']}", tools.WORK / "worker.log"
     variables = tools.environment(url, AWS_ACCESS_KEY_ID=f"AKIATEST{A}", AWS_SECRET_ACCESS_KEY=f"a-secret-of-forty-characters-{A}")
     with output.open("w") as log:
-        worker = subprocess.Popen([cluster.BUSBAR, "function", "run", "--name", "ship"], env=variables, stdout=log, stderr=log)
+        worker = subprocess.Popen([cluster.BUSBAR, "function", "run", "--name", "ship", *cluster.sandbox_options()], env=variables, stdout=log, stderr=log)
     try:
         until("the function has the message", lambda: 'shipped {"n":7}' in output.read_text(), 60)
     finally:

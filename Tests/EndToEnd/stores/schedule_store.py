@@ -56,7 +56,7 @@ def create_schedules(scheduler):
             "SqsParameters": {"MessageGroupId": "group"},
         },
         GroupName="shop", Description="Größe: 日本", ScheduleExpressionTimezone="Europe/Berlin", State="ENABLED",
-        ActionAfterCompletion="DELETE", KmsKeyArn=f"arn:aws:kms:{REGION}:{A}:key/schedules", **dates,
+        ActionAfterCompletion="DELETE", **dates,
     )
     create(
         "once", "at(2120-12-31T23:59:00)", bus_arn(A, "default"), target={"EventBridgeParameters": event, "Input": "{}"},

@@ -127,7 +127,7 @@ def create_endpoints(name, depth):
 
 def create_others(name, depth):
     named = {"QueueUrl": f"http://127.0.0.1/{A}/{name}"}
-    attributes = {"Policy": policy(), "KmsMasterKeyId": text(2000)}
+    attributes = {"Policy": policy(), "KmsMasterKeyId": "alias/aws/sqs"}
     queue = {"QueueName": name, "Attributes": attributes, "tags": {tag["Key"]: tag["Value"] for tag in tags()}}
     read = [("GetQueueAttributes", {**named, "AttributeNames": ["All"]}), ("ListQueueTags", named)]
     create("queue", "sqs", "CreateQueue", queue, read, ("DeleteQueue", named))

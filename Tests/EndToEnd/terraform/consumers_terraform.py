@@ -46,7 +46,7 @@ events, functions, output = node.client("events", A), node.client("lambda", A), 
 terraform("init")
 apply("post")
 with output.open("w") as log:
-    worker = subprocess.Popen([cluster.BUSBAR, "function", "run", "--name", "ship"], env=variables, cwd=WORK, stdout=log, stderr=log)
+    worker = subprocess.Popen([cluster.BUSBAR, "function", "run", "--name", "ship", *cluster.sandbox_options()], env=variables, cwd=WORK, stdout=log, stderr=log)
 try:
     expect_shipping(1, "post")
     apply("rail")

@@ -158,7 +158,6 @@ import Testing
         }
         #expect(try read().configuration.adminWarning == nil)
         #expect(try read("").configuration.adminWarning?.contains("no authentication") == true)
-        #expect(try read("host: 0.0.0.0, \(Self.both)").configuration.adminWarning?.contains("unencrypted") == true)
     }
 
     @Test func aCommandSendsATokenOnlyToItsNode() throws {

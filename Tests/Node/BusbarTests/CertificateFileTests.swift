@@ -103,6 +103,7 @@ import Testing
                 port: 80
               - host: 192.0.2.7
                 port: 80
+                plainHTTP: true
             admin: {port: 0}
             accounts: [{id: "444455556666"}]
 

@@ -147,11 +147,9 @@ import Testing
     }
 
     @Test func listenersOfOnePortOnDifferentAddressesStandBesideEachOther() {
-        #expect(
-            problems(good.replacing("port: 8080", with: "port: 9090").replacing("127.0.0.1", with: "10.0.0.1")) == []
-        )
-        let everywhere = good.replacing("port: 8080", with: "port: 9090").replacing("127.0.0.1", with: "0.0.0.0")
-        #expect(problems(everywhere).count == 1)
+        let shared = good.replacing("port: 8080", with: "port: 9090\n    plainHTTP: true")
+        #expect(problems(shared.replacing("127.0.0.1", with: "10.0.0.1")) == [])
+        #expect(problems(shared.replacing("127.0.0.1", with: "0.0.0.0")).count == 1)
     }
 
     @Test func secretsMustBeThereAndLongEnough() {

@@ -46,6 +46,26 @@ import Testing
         do { return "accepted: \(type(of: try body()))" } catch { return "\(error)" }
     }
 
+    @Test func anEdgeServesPlainHTTPBeyondLoopbackOnlyOnRequest() throws {
+        let edge = EdgeInvitation(name: "shop", accounts: [], organization: nil, seeds: ["hub:7401"])
+        let layout = JoinLayout(enrolledAt: "/etc/busbar/shop.yaml", data: nil)
+        func read(_ options: EdgeInstaller.Options) throws -> FileNode {
+            let text = try EdgeInstaller.configuration(token(), edge, layout, options)
+            return try ConfigurationFile.read(text, file: layout.configuration, environment: [:]).tree
+        }
+        let open = NodeEndpoint(host: "0.0.0.0", port: 8080)
+        for (api, admin, option) in [(open, nil, "--listen"), (nil, open, "--admin-listen")] {
+            var options = EdgeInstaller.Options(api: api, admin: admin, proxy: nil, isManaged: true)
+            let listener = { try api == nil ? read(options)["admin"] : read(options)["listeners"]?.list?.first }
+            let failure = try #require(throws: JoinFailure.self) { try listener() }
+            #expect(failure.description.hasPrefix(option) && failure.description.contains("--plain-http"))
+            options.allowsPlainHTTP = true
+            #expect(try listener()?["plainHTTP"]?.text == "true")
+            (options.allowsPlainHTTP, options.tls) = (false, ("/api.pem", "/api.key"))
+            #expect(try listener()?["tls"]?["key"]?.text == "/api.key" && listener()?["plainHTTP"] == nil)
+        }
+    }
+
     @Test func aWrappedTokenIsRead() throws {
         let text = try token().text()
         let wrapped = " \(text.prefix(70))\r\n\(text.dropFirst(70))\n"

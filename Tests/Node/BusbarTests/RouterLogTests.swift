@@ -38,6 +38,22 @@ import Testing
         return .attemptFailed(target: target, rule: "r", failure: failure, willRetry: true)
     }
 
+    @Test(arguments: [
+        ("example.com responded with status 400: CARD", "The response with status 400"),
+        ("HTTP.502: example.com responded with status 502: CARD", "The response with status 502"),
+        ("CARD (Service: AmazonSNS; Status Code: 403; Error Code: CARD)", "The response with status 403"),
+        ("ValueError: CARD", "The text of ERROR_FROM_TARGET"),
+        ("Publishing to mqtt://b failed: not authorized (CARD).", "The text of ERROR_FROM_TARGET"),
+    ])
+    func theTextOfAResponseIsNotLogged(text: String, shown: String) {
+        let lines = Lines()
+        let logger = Logger(label: "test") { _ in Handler(lines: lines, logLevel: .trace) }
+        let failure = DeliveryFailure(code: "ERROR_FROM_TARGET", message: text, isRetryable: true)
+        RouterLog.write(.attemptFailed(target: "t", rule: "r", failure: failure, willRetry: true), to: logger)
+        RouterLog.write(.dropped(target: "t", rule: "r", event: 1, failure: failure, reason: ""), to: logger)
+        #expect(lines.all.count == 2 && lines.all.allSatisfy { $0.contains(shown) && !$0.contains("CARD") })
+    }
+
     private func log() -> (RouterLog, VirtualShard, Lines) {
         let lines = Lines()
         let shard = VirtualShard()

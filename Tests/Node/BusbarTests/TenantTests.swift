@@ -183,13 +183,15 @@ import Testing
         #expect(try endpoint("{host: \"::1\", port: 80}") == "http://[::1]")
         #expect(try endpoint("{port: 0}") == nil)
         #expect(try endpoint("{host: 0.0.0.0, port: 443, \(tls)}") == "https://localhost")
-        #expect(try endpoint("{host: 0.0.0.0, port: 8443}")?.contains("0.0.0.0") == false)
+        #expect(try endpoint("{host: 0.0.0.0, port: 8443, plainHTTP: true}")?.contains("0.0.0.0") == false)
     }
 
     @Test func theAdminAddressIsTheOneInTheConfiguration() throws {
         func address(_ listener: String) throws -> String? {
             let text = "data: /d\nadmin: \(listener)\naccounts: [{id: \"111122223333\"}]\nlisteners: [{port: 1}]"
-            return TenantNodeOptions.address(of: try ConfigurationFile.parse(text, file: "f", environment: [:]))
+            return TenantNodeOptions.address(
+                of: try ConfigurationFile.read(text, file: "f", environment: [:]).configuration
+            )
         }
         #expect(try address("{port: 9090}") == "http://127.0.0.1:9090")
         #expect(try address("{host: 0.0.0.0, port: 9090}") == "http://127.0.0.1:9090")

@@ -99,18 +99,18 @@ struct YAMLMistakeTests {
         }
     }
 
-    /// Version 0.3.0 starts with these, and an upgrade must not stop the node.
-    @Test(arguments: ["node: !env name", "regions: !Not [us-east-1]", "store: !include {}", "node: !a-secret-0123 b"])
-    func aTagInAConfigurationIsWarnedOf(line: String) throws {
-        let configuration = try ConfigurationFile.parse(Self.node + line, file: "/node.yaml", environment: [:])
-        #expect(configuration.warnings.first == "line 5 has a tag that is ignored. \(YAMLText.tagRule)")
-    }
-
-    @Test func aTagIsNamedBesideTheErrorThatItCauses() throws {
+    @Test(arguments: [
+        "node: !env name", "regions: !Not [us-east-1]", "store: !include {}", "node: !a-secret-0123 b",
+        "store: !include store.yaml", "!env node: a", "node: !!binary bmFtZQ==",
+        "services: [{key: {id: K, secret: !env A_VARIABLE_WITH_A_LONG_NAME}}]",
+    ])
+    func aTagInAConfigurationIsRefused(line: String) throws {
+        // A reload reads a file with mistakes, and must not take the name of a variable for a secret either.
         let error = try #require(throws: ConfigurationFile.Invalid.self) {
-            try ConfigurationFile.parse(Self.node + "store: !include store.yaml", file: "/node.yaml", environment: [:])
+            try ConfigurationFile.read(Self.node + line, file: "/node.yaml", environment: [:])
         }
-        #expect(error.problems.count == 2 && error.problems[0].hasPrefix("line 5 has a tag"), "\(error)")
+        #expect(error.problems == ["line 5 has a tag. \(YAMLText.tagRule)"])
+        #expect(throws: SettingsRefusal.self) { try SettingText.parse(line) }
     }
 
     /// Each level doubles the one before. The parser itself hashes a key, and a repeated key makes the reader walk all values.
@@ -147,7 +147,6 @@ struct YAMLMistakeTests {
         let text = "%YAML 1.1\n--- !!map\n!!str data: ! '/data'\nlisteners: !!seq [{port: !!int '42300'}]\n"
         let configuration = try ConfigurationFile.read(text, file: "/node.yaml", environment: [:]).configuration
         #expect(configuration.dataDirectory == "/data" && configuration.listeners.map(\.port) == [42_300])
-        #expect(!configuration.warnings.contains { $0.contains("has a tag") })
     }
 
     @Test func typographicQuotesAreNamedWhereTheyAreValidYAML() throws {

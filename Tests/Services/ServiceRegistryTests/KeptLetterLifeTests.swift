@@ -23,6 +23,7 @@ import Testing
 
         init(_ origin: Origin, in cluster: TestCluster) throws {
             (self.cluster, self.origin) = (cluster, origin)
+            cluster.isEncrypted = true
             node = try TestNode("east", hosting: Set(cluster.accounts), in: cluster)
             let texts = try client.call("kms", "CreateKey").split(separator: "'")
             key = String(try #require(texts.first { $0.hasPrefix("arn:") }))

@@ -29,7 +29,9 @@ import Testing
         let found = ServiceFixture.all[service] ?? ServiceFixture.variants[service]
         let fixture = try #require(found, "add a fixture for \(service) to ServiceFixture.all")
         try TestCluster.run { cluster in
-            cluster.isEncrypted = isEncrypted
+            // These fixtures have keys, which an unencrypted store refuses.
+            cluster.isEncrypted =
+                isEncrypted || ["kms-", "data-key", "key-pause", "log-"].contains(where: service.hasPrefix)
             let (mover, purged, bystander) = (cluster.accounts[0], cluster.accounts[1], cluster.accounts[2])
             var east = try TestNode("east", hosting: Set(cluster.accounts), in: cluster, log: ReplicatedLog())
             var expected: [AccountID: (data: String, inventory: [String: Int])] = [:]

@@ -3,7 +3,7 @@ node: west-1
 data: /var/lib/busbar/west
 encryption: {rootKey: {file: /etc/busbar/root.key}}
 trustDomain: busbar.local
-listeners: [{host: 0.0.0.0, port: 8080}]     # compose.yaml gives this port to 127.0.0.1 only
+listeners: [{host: 0.0.0.0, port: 8080, plainHTTP: true}]     # compose.yaml gives this port to 127.0.0.1 only
 admin:
   host: 127.0.0.1
   port: 9090

@@ -17,7 +17,8 @@ import boto3
 import pytest
 
 ACCOUNTS: dict[str, str] = {"shop": "777788889999", "billing": "222233334444"}
-SECRET: str = "secret-for-tests"
+# A node that listens beyond loopback refuses the default, which everybody knows.
+SECRET: str = os.environ.get("BUSBAR_SECRET", "secret-for-tests")
 PR_SET_PDEATHSIG: int = 1
 
 

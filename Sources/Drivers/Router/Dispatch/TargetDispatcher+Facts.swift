@@ -57,7 +57,7 @@ extension TargetDispatcher {
             keptLetters.statistics.keptDeliveries += UInt64(count)
             let fields: [String: String] = [
                 "target": arn, "rule": revision.ruleARN, "count": "\(count)", "code": failure.code,
-                "failure": failure.message.exposed(for: .record), "reason": reason,
+                "failure": failure.message.withoutQuotes, "reason": reason,
                 "queue": self.target(target)?.target.keptQueue.name ?? "",
             ]
             let text: String = "undeliverable events were kept; `busbar dlq` shows and redrives them"

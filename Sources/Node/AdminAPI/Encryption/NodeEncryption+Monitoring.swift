@@ -38,16 +38,9 @@ extension NodeEncryption {
             )
         }
         if status.phase == .off {
-            findings += node.resourcesAskingForEncryption(limit: Self.maximumNames).map { arn in
-                let remedy = "Configure encryption.rootKey, and run `busbar encryption enable`."
-                return Finding(
-                    .warning,
-                    "encryption",
-                    arn,
-                    "it asks for encryption, but the store is not encrypted",
-                    remedy: remedy
-                )
-            }
+            findings += node.resourcesAskingForEncryption(limit: Self.maximumNames).map(Self.unencrypted)
+        } else {
+            findings += node.resourcesWithIneffectiveKeys(limit: Self.maximumNames).map(Self.ineffectiveKey)
         }
         if status.phase != .on, let obstacle = status.obstacle {
             let remedy = "Remove the cause. It continues by itself."
@@ -59,6 +52,23 @@ extension NodeEncryption {
             findings.append(Finding(.error, "encryption", cell, problem, remedy: remedy))
         }
         return findings
+    }
+
+    static func unencrypted(_ arn: String) -> Finding {
+        let remedy: String = "Configure encryption.rootKey, and run `busbar encryption enable`."
+        return Finding(
+            .warning,
+            "encryption",
+            arn,
+            "it asks for encryption, but the store is not encrypted",
+            remedy: remedy
+        )
+    }
+
+    static func ineffectiveKey(_ arn: String) -> Finding {
+        let problem: String = "its KMS key did not exist when it was set, so only the account's key protects it"
+        let remedy: String = "Its account can create the key or correct its name, and set it on the resource again."
+        return Finding(.warning, "tenantKey", arn, problem, remedy: remedy)
     }
 
     func addMetrics(to page: inout MetricsPage) {

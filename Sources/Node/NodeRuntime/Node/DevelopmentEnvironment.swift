@@ -23,14 +23,23 @@ package struct DevelopmentEnvironment: Sendable {
     private let rootKeyFile: String
     package var logLevel = Logger.Level.info
     /// The IP address of the listeners.
-    package var host: String = "127.0.0.1"
+    private let host: String
+    /// Nil on loopback, where the admin API needs none.
+    private let adminToken: String?
 
     /// Reads the files of an earlier start, or creates them.
-    package init(directory: String, certificates: String?, profiles wanted: DevelopmentProfiles) throws {
+    package init(
+        directory: String,
+        certificates: String?,
+        profiles wanted: DevelopmentProfiles,
+        host: String = "127.0.0.1"
+    ) throws {
+        self.host = host
         self.directory = URL(fileURLWithPath: directory, isDirectory: true).standardizedFileURL
         let keys: URL = self.directory.appendingPathComponent("keys.json")
         let earlier: [DevelopmentProfile] = try Self.loadProfiles(keys)
         profiles = try wanted.applied(to: earlier)
+        if !HostCheck.isLoopback(host) { try DevelopmentProfiles.requirePrivateKeys(profiles) }
         linkCodes = profiles.map { _ in UUID().uuidString.lowercased() }
         try FileManager.default.createDirectory(
             at: self.directory,
@@ -49,6 +58,7 @@ package struct DevelopmentEnvironment: Sendable {
         let key = self.directory.appendingPathComponent("endpoints.key").path
         if !FileManager.default.fileExists(atPath: key) { try IdentityFile.makeSealingKey(key, for: key) }
         sealing = try SealingKey(file: key, variable: nil, environment: [:])
+        adminToken = HostCheck.isLoopback(host) ? nil : try Self.provideToken(at: Self.tokenFile(in: self.directory))
         rootKeyFile = self.directory.appendingPathComponent("root.key").path
         // A new key would not open an encrypted store, and would hide that its key is missing.
         if !FileManager.default.fileExists(atPath: rootKeyFile),
@@ -56,6 +66,16 @@ package struct DevelopmentEnvironment: Sendable {
         {
             try DurableFile.write(SealingKey.generate() + "\n", to: rootKeyFile)
         }
+    }
+
+    /// The admin token in a data directory. It exists once the node has listened beyond loopback.
+    package static func tokenFile(in directory: URL) -> String { directory.appendingPathComponent("admin.token").path }
+
+    private static func provideToken(at file: String) throws -> String {
+        if !FileManager.default.fileExists(atPath: file) {
+            try DurableFile.write(SealingKey.generate() + "\n", to: file)
+        }
+        return try AdminTokenFile.read(file)[0]
     }
 
     private static func loadProfiles(_ file: URL) throws -> [DevelopmentProfile] {
@@ -98,6 +118,7 @@ package struct DevelopmentEnvironment: Sendable {
                 .init(id: $0, keys: [.init(id: profile.accessKeyID, secret: profile.secret)])
             }
         }
+        if adminToken != nil { configuration.adminAccess.users = [.admin(tokenFile: Self.tokenFile(in: directory))] }
         configuration.endpoints.sealing = sealing
         configuration.encryption = EncryptionSettings(rootKey: .file(rootKeyFile))
         configuration.endpoints.allowedNetworks = ["127.0.0.0/8", "::1"].compactMap(AddressGuard.network)
@@ -154,9 +175,9 @@ package struct DevelopmentEnvironment: Sendable {
     }
 
     /// Who can use the admin API.
-    package var warning: String {
-        let who: String = HostCheck.isLoopback(host) ? "every process on this machine" : "whoever reaches this port"
-        return "For development only: \(who) can use the admin API without credentials."
+    private var warning: String {
+        adminToken.map { "For development only. The admin API needs the token \($0)" }
+            ?? "For development only: every process on this machine can use the admin API without credentials."
     }
 
     /// The text that `busbar dev` prints when the node is ready. `setup` is the command that sets up a terminal.
@@ -203,6 +224,7 @@ package struct DevelopmentEnvironment: Sendable {
         return .object([
             "endpoint": .string(http), "secureEndpoint": secureEndpoint(of: node).map(JSONValue.string) ?? .null,
             "region": .string(Self.region), "data": .string(directory.path), "accounts": .object(JSONObject(accounts)),
+            "adminToken": adminToken.map(JSONValue.string) ?? .null,
         ])
     }
 

@@ -29,6 +29,8 @@ package struct DevelopmentProfiles: Sendable {
     }
 
     private static let standardAccounts: [String] = ["a=111122223333", "b=444455556666"]
+    /// The secret that the manual and the pytest fixture show.
+    private static let publishedSecret: String = "secret-for-tests"
 
     private let accounts: [Account]
     private let keys: [Key]
@@ -66,6 +68,15 @@ package struct DevelopmentProfiles: Sendable {
             throw Failure(description: "--key \(match.1): only the ids of temporary credentials begin with ASIA.")
         }
         return Key(name: String(match.1), id: String(match.2), secret: String(match.3))
+    }
+
+    /// Refuses keys that everybody knows, also those that an earlier start has stored.
+    static func requirePrivateKeys(_ profiles: [DevelopmentProfile]) throws {
+        guard let profile = profiles.first(where: { $0.secret == publishedSecret }) else { return }
+        throw Failure(
+            description: "--host: the profile \(profile.name) has the secret of the manual, which everybody knows. "
+                + "Give it another with --key \(profile.name)=\(profile.accessKeyID):$(openssl rand -hex 16)."
+        )
     }
 
     /// Adds the accounts to the profiles of an earlier start, and replaces the keys. Other new profiles get random keys.

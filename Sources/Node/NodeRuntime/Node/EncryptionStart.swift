@@ -4,6 +4,7 @@ import Encryption
 import Logging
 import NIOCore
 import NodeSettings
+import NodeSupport
 import RootKeys
 import Router
 import SansIO
@@ -21,6 +22,9 @@ struct EncryptionStart: Sendable {
         let rows = try await core.perform { $0.store.configuration(keys: [WrappedStoreKey.row], completion: $1) }
         keys.follow(try rows[0].map { try WrappedStoreKey(decoding: $0.value) })
         if rows[0] == nil, configuration.encryption != nil { try await createKeyIfNew() }
+        if configuration.encryption == nil, !configuration.allowsUnencryptedStore, try await isNew() {
+            throw StartFailure(description: EncryptionSettings.requirement)
+        }
         let key = try await askHolder { try await keys.key() }
         try await core.eventLoop.submit {
             let node = core.value
@@ -45,13 +49,16 @@ struct EncryptionStart: Sendable {
         try await core.perform { $0.router.encryption.enable(completion: $1) }
     }
 
+    /// A store that was restored, or that has joined a cell, has rows.
+    private func isNew() async throws -> Bool {
+        try await core.perform {
+            $0.store.configuration(from: "", before: nil, limit: 1, within: .node(bytes: 0), completion: $1)
+        }.isEmpty
+    }
+
     /// The key is the store's first row, so a crash cannot make a new store look like an existing one.
     private func createKeyIfNew() async throws {
-        guard
-            try await core.perform({
-                $0.store.configuration(from: "", before: nil, limit: 1, within: .node(bytes: 0), completion: $1)
-            }).isEmpty
-        else {
+        guard try await isNew() else {
             return log.notice("the store is not encrypted yet; `busbar encryption enable` converts it")
         }
         let key = try StoreKey.generate()

@@ -99,7 +99,7 @@ final class RouterLog {
                 log.warning(
                     "events for another account wait: no cell has taken them for minutes",
                     metadata: [
-                        "target": "\(target)", "rule": "\(rule)", "failure": "\(failure.message.exposed(for: .record))",
+                        "target": "\(target)", "rule": "\(rule)", "failure": "\(failure.message.withoutQuotes)",
                     ]
                 )
             }
@@ -140,7 +140,7 @@ final class RouterLog {
                 "a delivery ended without its target and without a dead-letter queue",
                 metadata: [
                     "target": "\(target)", "rule": "\(rule)", "sequence": "\(event)", "code": "\(failure.code)",
-                    "failure": "\(failure.message.exposed(for: .record))", "reason": "\(reason)",
+                    "failure": "\(failure.message.withoutQuotes)", "reason": "\(reason)",
                 ]
             )
         case .expired(let target, let rule, let count):
@@ -153,7 +153,7 @@ final class RouterLog {
                 "an attempt failed",
                 metadata: [
                     "target": "\(target)", "rule": "\(rule)", "code": "\(failure.code)",
-                    "failure": "\(failure.message.exposed(for: .record))", "retry": "\(willRetry)",
+                    "failure": "\(failure.message.withoutQuotes)", "retry": "\(willRetry)",
                 ]
             )
         case .heldBack(let target, let rule, let failure, let count):
@@ -161,7 +161,7 @@ final class RouterLog {
                 "deliveries wait for capacity on this node",
                 metadata: [
                     "target": "\(target)", "rule": "\(rule)", "count": "\(count)",
-                    "failure": "\(failure.message.exposed(for: .record))",
+                    "failure": "\(failure.message.withoutQuotes)",
                 ]
             )
         case .storeFailed(let error):

@@ -90,7 +90,9 @@ package enum SettingText {
         guard let node, node.null == nil else {
             throw SettingsRefusal("the value is empty; `busbar config unset` returns a setting to its default")
         }
-        if let warning = YAMLText.warnings(about: node).first { throw SettingsRefusal("the value's \(warning)") }
+        if let warning = (YAMLText.tagProblems(in: node) + YAMLText.warnings(about: node)).first {
+            throw SettingsRefusal("the value's \(warning)")
+        }
         return SharedSettings.json(FileNode(node), replacing: [:])
     }
 

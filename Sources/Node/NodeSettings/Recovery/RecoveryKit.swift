@@ -222,7 +222,8 @@ package struct RecoveryKit: Codable, Equatable, Sendable {
     /// Changes the YAML of the configuration. Its comments are lost, unless nothing changes.
     mutating func editConfiguration(_ edit: (inout Node) throws -> Void) throws {
         let text: String = try TextFile.text([UInt8](configuration.content))
-        let former: Node = try ConfigurationFile.root(of: text, file: configuration.path)
+        // The file of an earlier release may have tags, which can be corrected only once it is installed.
+        guard let former: Node = try YAMLText.compose(text) else { throw Failure("the kit's configuration is empty") }
         var root: Node = former
         try edit(&root)
         guard root != former else { return }

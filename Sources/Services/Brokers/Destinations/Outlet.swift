@@ -163,14 +163,6 @@ final class Outlet {
     }
 }
 
-extension BrokerProblem {
-    /// The broker's own words follow in parentheses. Once it has got messages, they may quote a topic or a payload.
-    fileprivate var withoutQuotes: String {
-        guard [.publishRejected, .publishFailed, .qosLowered, .disconnected].contains(kind) else { return message }
-        return message.split(separator: " (").first.map(String.init) ?? ""
-    }
-}
-
 extension DeliveryFailure {
     fileprivate static let interrupted: DeliveryFailure = DeliveryFailure(
         code: "CONNECTION_FAILURE",

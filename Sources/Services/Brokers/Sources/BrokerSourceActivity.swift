@@ -18,6 +18,9 @@ package struct MessageRejection: Error, Equatable {
     let message: String
 
     init(_ cause: Cause, _ message: String) { (self.cause, self.message) = (cause, message) }
+
+    /// For the node's log. Why a message cannot be read may quote it.
+    var withoutQuotes: String { cause == .unreadable ? "The message cannot be read." : message }
 }
 
 /// What became of the messages of an MQTT source, or of all of them, since this node began to serve.

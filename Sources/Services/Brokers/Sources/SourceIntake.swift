@@ -234,7 +234,7 @@ final class SourceIntake {
                     .warning,
                     "an MQTT source kept unusable messages",
                     of: route,
-                    reason: letters.last?.rejection.message ?? ""
+                    reason: letters.last?.rejection.withoutQuotes ?? ""
                 )
             case .refused(let reason): refusal = reason
             case .unkept(let reason) where hasWaitedToKeep(): refusal = reason
@@ -251,7 +251,7 @@ final class SourceIntake {
                 )
             }
             if let refusal, let last = letters.last {
-                let reason = "\(last.rejection.message) \(refusal)."
+                let reason = "\(last.rejection.withoutQuotes) \(refusal)."
                 ports.log(.error, "an MQTT source dropped unusable messages", of: route, reason: reason)
             }
             if isCurrent { acknowledge(letters.map(\.arrival.received.receipt)) }

@@ -156,7 +156,7 @@ final class SourceRunner {
             ports.log(.error, "an MQTT broker lost the session of a source", of: route, reason: "its backlog is gone")
         case .disconnected(let problem):
             intake.abandon()
-            ports.log(.warning, "an MQTT source has no connection", of: route, reason: problem.message)
+            ports.log(.warning, "an MQTT source has no connection", of: route, reason: problem.withoutQuotes)
         }
     }
 

@@ -139,9 +139,12 @@ public final class Endpoints {
     }
 
     /// The ARNs of an account's connections that have a `KmsKeyIdentifier`.
-    package func connectionsWithKeys(of account: AccountID) -> [String] {
-        connections.keys(of: account).compactMap {
-            connections[$0]?.keyIdentifier == nil ? nil : connections[$0]?.arn($0)
+    package func connectionsWithKeys(of account: AccountID, where test: (_ identifier: String, _ isBound: Bool) -> Bool)
+        -> [String]
+    {
+        connections.keys(of: account).compactMap { key in
+            guard let connection = connections[key], let identifier = connection.keyIdentifier else { return nil }
+            return test(identifier, connection.boundKey != nil) ? connection.arn(key) : nil
         }
     }
 

@@ -12,8 +12,12 @@ extension LogGroups {
     }
 
     /// The groups of an account whose owner has asked for a key.
-    package func askingForEncryption(of account: AccountID) -> [String] {
-        table.keys(of: account).filter { table[$0]?.keyIdentifier != nil }.map(\.logsARN)
+    package func groupsWithKeys(of account: AccountID, where test: (_ identifier: String, _ isBound: Bool) -> Bool)
+        -> [String]
+    {
+        table.keys(of: account).filter { key in
+            table[key]?.keyIdentifier.map { test($0, boundKey(of: key) != nil) } ?? false
+        }.map(\.logsARN)
     }
 
     /// Stores a ``newGroup()``, and binds it to the key that it names.

@@ -9,7 +9,7 @@ import SansIO
 import Testing
 
 @Suite struct ArchiveSearchTests {
-    private let keys = KeyScene(isEncrypted: false)
+    private let keys = KeyScene()
     private var scene: DenyScene { keys.base }
     private var bus: String { scene.arn("events", "event-bus/b") }
 

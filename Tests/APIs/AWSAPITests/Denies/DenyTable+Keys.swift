@@ -2,6 +2,7 @@ import EventModel
 
 extension DenyTable {
     static func keyRows(_ scene: DenyScene) -> [DenyRow] {
+        scene.api.encrypt()
         let made = scene.root("kms:CreateKey", "'Tags':[{'TagKey':'env','TagValue':'prod'}]")["KeyMetadata"]?.object
         let (arn, id) = (made?["Arn"]?.string ?? "", made?["KeyId"]?.string ?? "")
         scene.root("kms:CreateAlias", "'AliasName':'alias/k','TargetKeyId':'\(id)'")

@@ -66,6 +66,7 @@ extension DenyTable {
     }
 
     private static func logKeyRows(_ scene: DenyScene) -> [DenyRow] {
+        scene.api.encrypt()
         let made = scene.root("kms:CreateKey", "'Tags':[{'TagKey':'env','TagValue':'prod'}]")["KeyMetadata"]?.object
         let (arn, id) = (made?["Arn"]?.string ?? "", made?["KeyId"]?.string ?? "")
         let key = DenyRow.Resource(arn: arn, spellings: [id] + scene.spellings(arn), isTagged: true)

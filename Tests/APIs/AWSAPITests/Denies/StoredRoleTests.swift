@@ -80,6 +80,7 @@ import Testing
     }
 
     @Test func aDenyOfTheKeyOfAQueueHoldsForMappingsWorkersAndPipes() {
+        scene.api.encrypt()
         let key = scene.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string ?? ""
         scene.root("sqs:SetQueueAttributes", "'QueueUrl':'K','Attributes':{'KmsMasterKeyId':'\(key)'}")
         let pipe = "'Source':'\(scene.arn("sqs", "K"))','Target':'\(scene.arn("sqs", "dead"))','DesiredState':'STOPPED'"

@@ -42,10 +42,11 @@ import Testing
 
     @Test func updatesKeepWhatIsAbsentAndClearWhatIsEmpty() {
         let scene = APIScene()
-        scene.events("CreateEventBus", #"{"Name":"o","Description":"d","KmsKeyIdentifier":"alias/k"}"#)
+        scene.encrypt()
+        scene.events("CreateEventBus", #"{"Name":"o","Description":"d","KmsKeyIdentifier":"alias/aws/events"}"#)
         let updated = scene.events("UpdateEventBus", #"{"Name":"o","Description":""}"#)
         #expect(updated.body["Description"] == nil)
-        #expect(updated.body["KmsKeyIdentifier"]?.string == "alias/k")
+        #expect(updated.body["KmsKeyIdentifier"]?.string == "alias/aws/events")
     }
 
     @Test func constraintsAreCollectedInTheModelsWords() {

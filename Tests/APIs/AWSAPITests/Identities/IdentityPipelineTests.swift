@@ -5,7 +5,7 @@ import Testing
 
 /// What the declarations of iam, sts and kms show to policies, and the errors and pages of their dialects.
 @Suite struct IdentityPipelineTests {
-    private let scene = KeyScene(isEncrypted: false)
+    private let scene = KeyScene()
     private var base: DenyScene { scene.base }
     private let denied = "explicit deny"
     private let admin = "arn:aws:iam::aws:policy/AdministratorAccess"

@@ -59,6 +59,7 @@ import Testing
     @Test(arguments: [("$NOW", true), ("2999-01-01", false)])
     func theRootCanRepairOnlyAKeyPolicyThatFailsClosed(time: String, isRepairable: Bool) throws {
         let scene = DenyScene()
+        scene.api.encrypt()
         let arn = try #require(scene.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string)
         let address = try #require(scene.router.keys.allKeys.first { $0.kmsARN == arn })
         var key = try #require(scene.router.keys[address])

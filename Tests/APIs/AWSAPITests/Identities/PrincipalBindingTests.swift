@@ -38,6 +38,7 @@ import Testing
 
     private func makeKey(_ policy: String) -> String {
         let fields = "'Policy':'\(policy)','BypassPolicyLockoutSafetyCheck':true"
+        scene.api.encrypt()
         return scene.root("kms:CreateKey", fields)["KeyMetadata"]?.object?["Arn"]?.string ?? ""
     }
 

@@ -67,7 +67,7 @@ import Testing
         scene.root("scheduler:CreateSchedule", "'Name':'plain',\(fields)")
         scene.root("scheduler:CreateSchedule", "'Name':'s','KmsKeyArn':'\(scene.key)',\(fields)")
         var found: [String]?
-        base.router.schedules.askingForEncryption(limit: 9) { found = try? $0.get() }
+        base.router.schedules.askingForEncryption(limit: 9, where: { _, isBound in isBound }) { found = try? $0.get() }
         scene.pass(seconds: 1)
         #expect(found == [base.arn("scheduler", "schedule/default/s")])
     }

@@ -12,13 +12,10 @@ struct KeyScene {
     let base: DenyScene
     private(set) var key = ""
 
-    init(isEncrypted: Bool = true, isStrict: Bool = false) {
+    init(isStrict: Bool = false) {
         base = DenyScene(isStrict: isStrict)
-        if isEncrypted {
-            base.router.encryption.unlock(storeKey: Array(repeating: 7, count: 32))
-            base.router.encryption.enable { #expect((try? $0.get()) != nil) }
-            pass(seconds: 5)
-        }
+        base.api.encrypt()
+        pass(seconds: 5)
         key = newKey()
     }
 

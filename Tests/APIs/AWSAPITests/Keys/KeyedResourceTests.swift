@@ -256,21 +256,6 @@ import Testing
         #expect(scene.put(to: "b") == nil && scene.code("sqs:SendMessage", send) == "")
     }
 
-    @Test func anUnknownKeyAndAnUnencryptedStoreWarn() {
-        let plain = KeyScene(isEncrypted: false)
-        var warnings = ""
-        plain.base.api.onNotice = { if case .service(let notice) = $0 { warnings += notice.message } }
-        plain.bindQueue(to: "alias/aws/sqs")
-        #expect(warnings.contains("not encrypted") && !warnings.contains("names no key"))
-        plain.bindBus(to: "alias/none")
-        #expect(warnings.contains("names no key") && plain.put(to: "b") == nil)
-        #expect(
-            plain.base.parts.resourcesAskingForEncryption(limit: 9) == [
-                base.arn("events", "event-bus/b"), plain.key, queue,
-            ]
-        )
-    }
-
     @Test func strictCompatibilityRefusesUnknownKeysAndTheDefaultPolicy() {
         let strict = KeyScene(isStrict: true)
         #expect(strict.code("events:UpdateEventBus", "'KmsKeyIdentifier':'alias/none'") == "ValidationException")

@@ -172,6 +172,7 @@ import Testing
     @Test func aPipeKeepsItsMessagesWhileTheKeyIsDisabled() {
         let pipe = PipeScene()
         let scene = LogScene(pipe.base)
+        pipe.base.api.encrypt()
         let key = pipe.base.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string ?? ""
         scene.call("AssociateKmsKey", "'kmsKeyId':'\(key)'")
         pipe.create(

@@ -73,6 +73,7 @@ import Testing
     }
 
     @Test func aDisabledKeyPausesThePipe() throws {
+        scene.base.api.encrypt()
         let key = try #require(scene.base.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string)
         scene.create("'KmsKeyIdentifier':'\(key)',\(PipeScene.template("secret <$.body>"))")
         scene.base.root("kms:DisableKey", "'KeyId':'\(key)'")

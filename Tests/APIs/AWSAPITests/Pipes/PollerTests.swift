@@ -124,6 +124,7 @@ import Testing
 
     @Test func aDisabledKeyPauses() throws {
         let scene = PollerScene()
+        scene.base.api.encrypt()
         let key = try #require(scene.base.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string)
         scene.base.root("sqs:SetQueueAttributes", "'QueueUrl':'q','Attributes':{'KmsMasterKeyId':'\(key)'}")
         scene.send("a")

@@ -48,7 +48,8 @@ import Testing
     }
 
     @Test func removingAKeyLeavesEncryptionOff() {
-        set(["KmsMasterKeyId": "k", "KmsDataKeyReusePeriodSeconds": "600"])
+        scene.encrypt()
+        set(["KmsMasterKeyId": "alias/aws/sqs", "KmsDataKeyReusePeriodSeconds": "600"])
         #expect(get("SqsManagedSseEnabled") == "false")
         set(["KmsMasterKeyId": "", "KmsDataKeyReusePeriodSeconds": "300"])
         #expect(get("SqsManagedSseEnabled") == "false")

@@ -69,6 +69,7 @@ import Testing
         let tags = { (count: Int) in
             "'Tags':[\((0..<count).map { "{'TagKey':'\($0)','TagValue':''}" }.joined(separator: ","))]"
         }
+        scene.api.encrypt()
         #expect(scene.code("kms:CreateKey", tags(51)) == "TagException")
         let key = scene.root("kms:CreateKey", tags(50))["KeyMetadata"]?.object?["KeyId"]?.string ?? ""
         #expect(
@@ -95,6 +96,7 @@ import Testing
     }
 
     @Test func theMaterialOfAKeyHasAnIDUntilItIsRotated() throws {
+        scene.api.encrypt()
         let created = try #require(scene.root("kms:CreateKey", "")["KeyMetadata"]?.object)
         let (key, first) = ("'KeyId':'\(created["KeyId"]?.string ?? "")'", created["CurrentKeyMaterialId"])
         #expect(first?.string.flatMap { Hexadecimal.bytes($0) }?.count == 32)
