@@ -287,6 +287,33 @@ struct QueueConformanceTests {
     }
 
     @Test(arguments: StoreKind.allCases)
+    func oldMessagesMoveInPieces(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        let group = MessageGroup(number: 7, isOrdered: true)
+        let old = (1...400).map { QueueMessage.sample($0, group: $0 > 200 ? group : nil) }
+        let young = QueueMessage.sample(401, sentAt: 5, visibleAt: 5, group: group)
+        try test.send(QueueSend(queue: 4, messages: old + [young], durable: true))
+        #expect(try test.receive(4, now: 6, hiddenUntil: 900).messages.count == 10)
+        #expect(try test.moveMessages(4, before: 5, to: 9, now: 50) == MovedMessages(count: 250, bytes: 0))
+        try test.reopen()
+        #expect(try (test.messages(4, limit: 999) + test.messages(9, limit: 999)).count == 401)
+        #expect(try test.moveMessages(4, before: 5, to: 9, now: 50) == MovedMessages(count: 150, bytes: 0))
+        #expect(try test.messages(9, limit: 999) == (1...400).map { .sample($0, sentAt: 50, visibleAt: 50) })
+        #expect(try test.receive(4, now: 60, hiddenUntil: 70).messages.map(\.key.major) == [401])
+        #expect(try test.expireMessages(9, before: 50) == 0 && test.expireMessages(9, before: 51) == 400)
+    }
+
+    @Test(arguments: StoreKind.allCases)
+    func aMoveEndsAtItsBytes(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        var messages = (1...3).map { QueueMessage.sample($0) }
+        for index in messages.indices { messages[index].content = sampleBytes(index, 1 << 20) }
+        try test.send(QueueSend(queue: 4, messages: messages, durable: true))
+        #expect(try test.moveMessages(4, before: 5, to: 9, now: 50) == MovedMessages(count: 2, bytes: 2 << 20))
+        #expect(try test.moveMessages(4, before: 5, to: 9, now: 50) == MovedMessages(count: 1, bytes: 0))
+    }
+
+    @Test(arguments: StoreKind.allCases)
     func messagesThatComeInOrderAndOthersAreOneQueue(kind: StoreKind) throws {
         let test = try StoreUnderTest(kind)
         func send(_ messages: [QueueMessage], mayRepeat: Bool = false) throws {

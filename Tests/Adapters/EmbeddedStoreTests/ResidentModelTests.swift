@@ -24,7 +24,7 @@ struct ResidentModelTests {
         let run = try ResidentRun(setting, seed: UInt64(seed * 8 + (Setting.allCases.firstIndex(of: setting) ?? 0)))
         for _ in 0..<400 { try run.step() }
         try run.crash()
-        for queue: UInt64 in 1...2 { try run.compare { try $0.messages(queue, limit: 10_000) } }
+        for queue: UInt64 in 1...3 { try run.compare { try $0.messages(queue, limit: 10_000) } }
         #expect(run.residentSends > 20)
     }
 }
@@ -107,7 +107,8 @@ private final class ResidentRun {
             try compare { try $0.counts(queue, now: now) }
             let all = try model.messages(queue, limit: 10_000)
             #expect(sizes[queue] ?? [0, 0] == [all.count, all.reduce(0) { $0 + $1.content.count }].map(UInt64.init))
-        case 90..<93: try compare { try $0.expireMessages(queue, before: now - 8) }
+        case 90, 91: try compare { try $0.expireMessages(queue, before: now - 8) }
+        case 92: try compare { try $0.moveMessages(queue, before: now - 4, to: 3, now: now) }
         case 93: try compare { try $0.messages(queue) }
         case 94: for store in [test, model] { try store.purge(queue) }
         case 95, 96: if setting != .cell { try failWrite(queue) }

@@ -287,6 +287,12 @@ final class StoreUnderTest {
         try shard.wait { store.expireMessages(queue: queue, sentBefore: .at(before), now: .at(now), completion: $0) }
     }
 
+    func moveMessages(_ queue: UInt64, before: Int64, to destination: UInt64, now: Int64) throws -> MovedMessages {
+        try shard.wait {
+            store.moveMessages(queue: queue, sentBefore: .at(before), to: destination, now: .at(now), completion: $0)
+        }
+    }
+
     func counts(_ queue: UInt64, now: Int64) throws -> QueueCounts {
         try shard.wait { store.counts(queue: queue, now: .at(now), completion: $0) }
     }
