@@ -28,6 +28,7 @@ import Testing
         let made: [Substring: Int] = [
             "DeliveryAttempt": 1, "DeliveryFailure+Redaction": 1, "HistoryBlock": 1, "HistoryFact": 1,
             "LocalFunctions": 1, "Outlet": 1, "QuotingText": 1, "RecentFailures": 1, "SourceActivity": 1,
+            "StoredLetter": 1,
             "HealthMonitor+Letters": 1, "HealthReport": 1, "TargetCondition+JSON": 1,
         ]
         #expect(uses(of: "QuotingText(plain:") == made)

@@ -77,7 +77,12 @@ package struct LetterDestination {
 
     private func sendMessage(_ letter: StoredLetter, to queue: QueueKey) throws(JSONError) -> JSONObject {
         var input: JSONObject = ["QueueUrl": .string("/\(queue.account)/\(queue.name)")]
-        input["MessageBody"] = .string(try letter.messageBody())
+        let body: String = try letter.messageBody()
+        let escaped: ArraySlice<UInt8>? = MessageCharacters.body(for: ArraySlice(body.utf8))
+        input["MessageBody"] = .string(escaped.map { String(decoding: $0, as: UTF8.self) } ?? body)
+        if letter.kind == .message, !letter.content.attributes.isEmpty {
+            input["MessageAttributes"] = .object(letter.messageAttributes)
+        }
         input["MessageGroupId"] = messageGroup.map(JSONValue.string)
         // Letters with equal bodies must all arrive.
         if queue.isFIFOByName { input["MessageDeduplicationId"] = .string("\(letter.content.id)/\(letter.key.text)") }

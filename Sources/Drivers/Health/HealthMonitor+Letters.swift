@@ -169,7 +169,8 @@ extension HealthMonitor {
             let present: UInt64 = max(found?.count ?? 0, count.arrivals[entry.key] ?? 0)
             census.expected += present - (found?.count ?? 0)
             if let former { noteLoss(of: entry, from: former, to: present, in: census) }
-            if let found { noteUnknownLetters(found, of: entry) }
+            // The time of an expired letter is not that of its failure.
+            if let found, census.queue.expiredFrom == nil { noteUnknownLetters(found, of: entry) }
             entry.condition.set(LetterTally(queue: arn, count: present, oldest: found?.oldest ?? now))
             if present > 0 { health.holders[arn, default: []].append(entry) }
         }

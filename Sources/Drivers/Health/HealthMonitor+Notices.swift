@@ -16,7 +16,7 @@ extension HealthMonitor {
     }
 
     /// The enabled rules that name the source. Those of subscribers do not count, because notices describe the owner's resources.
-    private func listeners(on bus: BusAddress) -> Set<String> {
+    func listeners(on bus: BusAddress) -> Set<String> {
         (context.catalog.matcher(bus)?.noticeRules ?? []).filter { name in
             guard let rule = state.rule(name, on: bus) else { return false }
             return rule.state != .disabled && rule.createdBy == bus.account && !rule.targets.isEmpty

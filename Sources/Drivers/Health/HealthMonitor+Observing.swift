@@ -117,6 +117,14 @@ extension HealthMonitor: DeliveryObserver {
         review(queue.account, within: HealthPace.soon)
     }
 
+    package func noteExpiry(of count: UInt64, in queue: QueueKey, areKept: Bool) {
+        expiries.note(count, in: queue, areKept: areKept)
+        // Only a dead-letter queue has letters to count.
+        guard accounts[queue.account]?.censuses[queue] != nil else { return }
+        noteChange(ofLettersIn: queue, lost: areKept ? 0 : count)
+        if areKept { noteChange(ofLettersIn: queue.keptQueue, lost: 0) }
+    }
+
     package func lastFailure(of revision: TargetRevision) -> DeliveryFailure? {
         self[TargetName(revision)]?.condition.outage?.failure
     }

@@ -16,6 +16,7 @@ package final class HealthMonitor {
     let pollers: PollerRegistry
     let table: ResourceTable<HealthRecord>
     var accounts: [AccountID: AccountHealth] = [:]
+    private(set) lazy var expiries: ExpiryNotices = ExpiryNotices(self)
 
     package init(_ router: EventRouter, pollers: PollerRegistry) {
         self.router = router

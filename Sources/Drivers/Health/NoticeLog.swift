@@ -10,7 +10,7 @@ package enum NoticeKind: String, CaseIterable, Sendable {
     case recovered = "Target Recovered"
 
     /// The least time between two such notices about one target. Each recovery follows a notice of a failure.
-    fileprivate var interval: Duration {
+    var interval: Duration {
         switch self {
         case .failing: .seconds(300)
         case .discarded, .kept: .seconds(3_600)

@@ -59,6 +59,7 @@ extension TargetName {
         case .invocation:
             kind = .function
             id = letter.targetID ?? ""
+        case .message: return nil
         case .sourceMessage:
             kind = .source
             id = ""

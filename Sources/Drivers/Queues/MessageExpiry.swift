@@ -36,6 +36,15 @@ package final class MessageExpiry {
         now + (.zero - driver.lifetime(state.queue.attributes.retention, state.queue.key.account))
     }
 
+    /// The age at which the messages of a queue are deleted; nil if they are kept then.
+    package func deletionAge(in key: QueueKey) -> Duration? {
+        driver.queue(key).flatMap { handling(in: $0) == .delete ? $0.attributes.retention : nil }
+    }
+
+    private func handling(in queue: Queue) -> Handling {
+        queue.attributes.hasOwnRetention ? .delete : handling(queue.key.account)
+    }
+
     /// Takes the expired messages out of a queue, and forgets what the queue need not know any more.
     func expire(_ state: QueueState, then: @escaping () -> Void) {
         let number: UInt64 = state.queue.number
@@ -44,7 +53,7 @@ package final class MessageExpiry {
         state.usage.forgetQuietGroups(&state.rates)
         let now: Timestamp = driver.clock.now
         let bound: Timestamp = bound(of: state, at: now)
-        let handling: Handling = state.queue.attributes.hasOwnRetention ? .delete : handling(state.queue.key.account)
+        let handling: Handling = handling(in: state.queue)
         // This also tells the time of the oldest message.
         driver.store.expireMessages(queue: number, sentBefore: handling == .delete ? bound : Self.beforeAll, now: now) {
             [weak driver] result in
@@ -122,20 +131,21 @@ package final class MessageExpiry {
         for then in running.removeValue(forKey: state.queue.number) ?? [] { then() }
     }
 
-    /// Puts a kept letter back into the queue in which it has expired, for another retention period. It has its former place in the
-    /// order, so that a repetition adds no second message. The write is durable with the removal of the letter, which must follow.
+    /// Puts kept letters back into the queue in which they have expired, for another retention period. They have their former places in
+    /// the order, so that a repetition adds no second message. The write is durable with the removal of the letters, which must follow.
     package func putBack(
-        _ content: QueueMessageContent,
-        at place: MessageKey,
+        _ letters: [(place: MessageKey, content: QueueMessageContent)],
         into key: QueueKey,
         completion: @escaping (Result<Void, QueueFault>) -> Void
     ) {
         guard let state = driver.queues[key] else { return completion(.failure(.noSuchQueue)) }
         guard !driver.paused.contains(key.account), state.deferred == nil else { return completion(.failure(.busy)) }
         let now: Timestamp = driver.clock.now
-        let group: MessageGroup? = state.group(content.groupID)
-        let message = QueueMessage(key: place, sentAt: now, visibleAt: now, group: group, content: content.encoded)
-        let send: QueueSend = QueueSend(queue: state.queue.number, messages: [message], mayRepeat: true, durable: false)
+        let messages: [QueueMessage] = letters.map { place, content in
+            let group: MessageGroup? = state.group(content.groupID)
+            return QueueMessage(key: place, sentAt: now, visibleAt: now, group: group, content: content.encoded)
+        }
+        let send: QueueSend = QueueSend(queue: state.queue.number, messages: messages, mayRepeat: true, durable: false)
         driver.store.send(send) { [driver] result in
             driver.wake(state)
             completion(result.map { _ in }.mapError { .store($0) })

@@ -52,12 +52,6 @@ public struct QueueAttributes: Sendable, Equatable {
     /// The highest value of `MaximumMessageSize`, which is also its default.
     public static let highestMessageBytes = 1_048_576
 
-    /// The most bytes of an event or a dead letter. An accepted event must fit into a queue without a limit of its own,
-    /// although its envelope and the attributes of a dead letter add to the 1 MB that its sender may use.
-    var maximumDeliveryBytes: Int {
-        maximumMessageBytes < Self.highestMessageBytes ? maximumMessageBytes : .max
-    }
-
     /// Creates the attributes of a queue without settings.
     public init() {}
 

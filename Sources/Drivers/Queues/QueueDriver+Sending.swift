@@ -189,7 +189,8 @@ extension QueueDriver {
     }
 
     /// Puts event deliveries into a queue with one write that is not synchronised on its own: until the store synchronises, the
-    /// intake records or parked rows of the deliveries protect them.
+    /// intake records or parked rows of the deliveries protect them. Writers come through `QueueEntrance`, which checks them and
+    /// their messages.
     ///
     /// - Parameters:
     ///   - batch: the deliveries; either all are written or none.
@@ -231,22 +232,14 @@ extension QueueDriver {
             return completion(.failure(.store(StoreError(.conflict, "the account of \(queue) is moving"))))
         }
         let now = clock.now
-        let limit = state.queue.attributes.maximumDeliveryBytes
         let visibleAt = now + state.queue.attributes.delay
-        var tooLarge: [DeliveryRef] = []
         var stored: [QueueMessage] = []
         stored.reserveCapacity(batch.count)
         var age: Int64 = 0
         for delivery in batch {
-            let attributes = delivery.messageAttributes
-            guard attributes.reduce(delivery.payload.count, { $0 + $1.byteCount }) <= limit else {
-                tooLarge.append(delivery.ref)
-                continue
-            }
-            stored.append(message(of: delivery, attributes, to: state, now: now, visibleAt: visibleAt))
+            stored.append(message(of: delivery, delivery.messageAttributes, to: state, now: now, visibleAt: visibleAt))
             age += max(0, (now - delivery.acceptedAt).milliseconds)
         }
-        guard tooLarge.isEmpty else { return completion(.failure(.tooLarge(refs: tooLarge, limit: limit))) }
         let usage = state.usage
         let added = payer == usage.account ? 0 : stored.reduce(0) { $0 + $1.content.count }
         if let excess = usage.excess(storing: added) { return completion(.failure(.overQuota(excess))) }

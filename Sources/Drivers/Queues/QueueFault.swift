@@ -35,8 +35,6 @@ public enum QueueDeliveryFault: Error, Sendable, Equatable {
     case noSuchQueue
     /// The owner of the queue has reached a quota.
     case overQuota(QuotaExcess)
-    /// Payloads with their attributes are longer than the queue allows.
-    case tooLarge(refs: [DeliveryRef], limit: Int)
     /// The store failed.
     case store(StoreError)
 }

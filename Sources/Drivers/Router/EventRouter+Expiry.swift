@@ -15,14 +15,13 @@ extension EventRouter {
 
     private func note(_ outcome: MessageExpiry.Outcome, in queue: QueueKey) {
         switch outcome {
-        case .kept:
+        case .kept(let count):
             keptLetters.scheduleSweep()
-            context.observer?.noteChange(ofLettersIn: queue, lost: 0)
-            context.observer?.noteChange(ofLettersIn: queue.keptQueue, lost: 0)
+            context.observer?.noteExpiry(of: count, in: queue, areKept: true)
         case .deleted(let count):
             let fields: [String: String] = ["queue": queue.description, "count": "\(count)"]
             context.warn("messages were deleted at the end of their retention", fields)
-            context.observer?.noteChange(ofLettersIn: queue, lost: count)
+            context.observer?.noteExpiry(of: count, in: queue, areKept: false)
         case .postponed(let error):
             let fields: [String: String] = ["queue": queue.description, "reason": error.reason]
             context.warn("expired messages stay in their queue until they can be kept", fields)

@@ -89,14 +89,11 @@ import Testing
 
     @Test func saysWhyNot() throws {
         let bench = try QueueBench()
-        let url = try bench.create("q", ["MaximumMessageSize": "1024"])
+        let url = try bench.create("q")
         let now = bench.clock.now
         #expect(isFault(deliver(bench, [delivery(1, "a", acceptedAt: now)], to: bench.key("p").arn), .noSuchQueue))
         let bus = ARN(service: "events", region: bench.region, account: "111122223333", resource: "q")
         #expect(isFault(deliver(bench, [delivery(1, "a", acceptedAt: now)], to: bus), .noSuchQueue))
-        let long = delivery(2, String(repeating: "x", count: 1000), acceptedAt: now)
-        let mixed = deliver(bench, [delivery(1, "a", acceptedAt: now), long], to: bench.key("q").arn)
-        #expect(isFault(mixed, .tooLarge(refs: [long.ref], limit: 1024)))
         #expect(try bench.receive(url).isEmpty)
         bench.store.faults.isFailing = true
         let failed = deliver(bench, [delivery(1, "a", acceptedAt: now)], to: bench.key("q").arn)

@@ -75,7 +75,9 @@ import Testing
         route(to: [(scene.createQueue("work"), text)])
         scene.router.queues.update(scene.queueKey("work"), attributes: [("MaximumMessageSize", "1024")]) { _ in }
         scene.shard.run()
-        for count in [1_021, 1_022, 1] { scene.put("shop", detail: #"{"t":"\#(String(repeating: "x", count: count))"}"#) }
+        for count in [1_021, 1_022, 1] {
+            scene.put("shop", detail: #"{"t":"\#(String(repeating: "x", count: count))"}"#)
+        }
         scene.shard.advance(by: .seconds(1))
         #expect(scene.bodies("work").map(\.utf8.count) == [1_024, 4] && scene.book(scene.bus()).kept == 1)
     }

@@ -47,6 +47,15 @@ import Testing
         return try #require(story)
     }
 
+    @Test func aStoryFindsAnEventThatHasExpiredInItsQueue() throws {
+        scene.createQueue("typo")
+        let id = try fail()
+        scene.router.queues.lifetime = { _, _ in .seconds(10) }
+        scene.shard.advance(by: .seconds(61))
+        let placed = try story(id).arrivals.first?.rules.first?.targets.first?.placed
+        #expect(placed?.expiredTo == "\(sqs):kept:queue/typo" && placed?.isGone == false)
+    }
+
     /// The step after the target.
     private func walk() throws -> WalkStep {
         let text = #"{"source":"shop","detail-type":"order","detail":{}}"#

@@ -7,6 +7,7 @@ import SansIO
 extension StoredLetter {
     /// Why the letter cannot stand for what has failed; nil if it can.
     package var truncation: String? {
+        if kind == .message { return nil }
         if kind == .sourceMessage, event == nil {
             return
                 "the MQTT message was truncated or unreadable, so the letter has no event: export it, or publish it again"
@@ -17,10 +18,25 @@ extension StoredLetter {
 
     /// The event as targets get it, the input of a schedule, or the payload of an invocation.
     package func messageBody() throws(JSONError) -> String {
+        guard kind != .message else { return String(decoding: body, as: UTF8.self) }
         let request: JSONObject = try templatedRequest()
         let names: [String] = ["MessageBody", "Message", "Payload", "Input", "Data", "Detail"]
         if let input = names.lazy.compactMap({ request[$0]?.string }).first { return input }
         return String(decoding: event.map { CloudEventField.removed(from: $0[...]) } ?? body[...], as: UTF8.self)
+    }
+
+    /// The attributes as SendMessage takes them.
+    package var messageAttributes: JSONObject {
+        var object: JSONObject = [:]
+        for attribute in content.attributes {
+            var fields: JSONObject = ["DataType": .string(attribute.dataType)]
+            switch attribute.value {
+            case .text(let text): fields["StringValue"] = .string(text)
+            case .binary(let bytes): fields["BinaryValue"] = .string(Base64.encode(bytes))
+            }
+            object[attribute.name] = .object(fields)
+        }
+        return object
     }
 
     /// An entry of PutEvents. `Source` and `DetailType` are absent if the letter has none.

@@ -16,6 +16,8 @@ public struct StoredLetter: Sendable {
         case invocation
         /// A message of an MQTT source, which never entered its bus.
         case sourceMessage
+        /// A message that has expired in its queue, and was no dead letter there.
+        case message
     }
 
     package let kind: Kind
@@ -90,12 +92,29 @@ public struct StoredLetter: Sendable {
         if let qualifier = kept?.event.hops.first, !qualifier.isEmpty { self.target += ":\(qualifier)" }
     }
 
+    /// The `ERROR_CODE` of a ``Kind/message``.
+    package static let expiredCode: String = "MESSAGE_EXPIRED"
+
+    /// Reads any message that has expired in a queue, which stands for its rule and its target.
+    init?(_ message: QueuedMessage, expiredIn queue: QueueKey) {
+        guard let content = message.content else { return nil }
+        (kind, self.content, body) = (.message, content, content.body)
+        (key, sentAt, isReceived) = (message.key, message.sentAt, message.isReceived)
+        (rule, target) = (queue.description, queue.description)
+        (code, attributeCode) = (Self.expiredCode, Self.expiredCode)
+        self.message = QuotingText(plain: "No consumer deleted the message within four days.")
+        execution = nil
+        event = EnvelopeFacts(content.body) == nil ? nil : content.body
+    }
+
     /// The ID of the target that has failed, and the hops of its event, as far as the letter has them.
     package var targetID: String? { kept?.targetID }
     package var hops: [String] { kept?.event.hops ?? [] }
 
     /// The account whose subscription has failed, if the letter was meant for its dead-letter queue.
-    package var subscriber: AccountID? { attribute(KeptDelivery.roleAttribute).flatMap { AccountID(owning: $0) } }
+    package var subscriber: AccountID? {
+        kind == .message ? nil : attribute(KeptDelivery.roleAttribute).flatMap { AccountID(owning: $0) }
+    }
 
     /// Whether the letter is of a schedule and not of a rule.
     package var isScheduled: Bool { kind == .schedule }

@@ -136,11 +136,11 @@ public final class DeadLetters {
             case .failure(let fault): finish(.failure(fault))
             case .success(let messages):
                 let budget: WorkBudget = host.work(of: request.queue.account)
+                let order = RedriveOrder(queue: request.queue, budget: budget, refusal: refusal, plans: plans)
                 let run: PageRun = PageRun(
                     request,
-                    redrive: makeRedrive(
-                        RedriveOrder(queue: request.queue, budget: budget, refusal: refusal, plans: plans)
-                    ),
+                    redrive: request.queue.expiredFrom.map { ExpiredRedrive(into: $0, order, queues: host.queues) }
+                        ?? makeRedrive(order),
                     host: host,
                     remoteQueues: isRemote(request.queue) ? remoteQueues : nil
                 )

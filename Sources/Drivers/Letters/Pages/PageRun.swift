@@ -45,7 +45,9 @@ final class PageRun {
         completion: @escaping LetterPage.Completion
     ) {
         let letters: [(MessageKey, StoredLetter?)] = messages.map { message in
-            guard var letter = StoredLetter(message), isOwn(letter) else { return (message.key, nil) }
+            guard var letter = StoredLetter(message), isOwn(letter) else {
+                return (message.key, request.queue.expiredFrom.flatMap { StoredLetter(message, expiredIn: $0) })
+            }
             adopt(&letter)
             return (message.key, letter)
         }

@@ -127,7 +127,6 @@ final class QueueTarget: TargetKind {
             switch result {
             case .success: report(all(.settled))
             case .failure(.noSuchQueue): report(all(.failed(.missingQueue(arn))))
-            case .failure(.tooLarge(_, let limit)): report(all(.failed(DeliveryFailure(.tooLarge(limit: limit)))))
             case .failure(.overQuota(let excess)): report(all(.failed(DeliveryFailure(excess))))
             case .failure(.store(let error)):
                 host.notice(.storeFailed(error))

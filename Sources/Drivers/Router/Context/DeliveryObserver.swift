@@ -13,6 +13,8 @@ package protocol DeliveryObserver: AnyObject {
     func note(_ outcomes: [DeadLetterOutcome], of letters: [DeadLetter], to revision: TargetRevision, queue: String?)
     /// Letters came to a queue or left it. `lost` of them have expired, or were evicted or erased.
     func noteChange(ofLettersIn queue: QueueKey, lost: UInt64)
+    /// Messages have left a queue at the end of its retention.
+    func noteExpiry(of count: UInt64, in queue: QueueKey, areKept: Bool)
     /// Nil unless the target fails, or has not caught up since.
     func lastFailure(of revision: TargetRevision) -> DeliveryFailure?
 }

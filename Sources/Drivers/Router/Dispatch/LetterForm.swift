@@ -60,7 +60,9 @@ struct LetterForm {
                 acceptedAt: context.clock.wallTime(of: attempt.acceptedAt)
             )
         }
-        let payload = letter.failure.body ?? body(attempt, kept)
+        var payload: [UInt8] = letter.failure.body ?? body(attempt, kept)
+        // A queue would refuse the letter for the same characters as the payload.
+        if let event, MessageCharacters.body(for: payload[...]) == nil { payload = event.envelope }
         return QueueDelivery(
             ref: attempt.ref,
             payload: payload[...],

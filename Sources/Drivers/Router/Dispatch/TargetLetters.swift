@@ -150,7 +150,6 @@ struct TargetLetters: LetterWriter {
         case .store(let error):
             context.noteFailure(error)
             return .forNow(error.reason)
-        case .tooLarge: return .forNow("the dead-letter queue has changed")
         }
     }
 

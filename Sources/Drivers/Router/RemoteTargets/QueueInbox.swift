@@ -122,7 +122,6 @@ struct QueueInbox: TargetInbox {
                 verdict = .accepted
                 record(items, in: arn)
             case .failure(.noSuchQueue): verdict = missing(arn)
-            case .failure(.tooLarge): verdict = .failed("The queue has changed.")
             case .failure(.overQuota(let excess)): verdict = .target(.overQuota, excess.description)
             case .failure(.store(let error)):
                 context.notice(.storeFailed(error))

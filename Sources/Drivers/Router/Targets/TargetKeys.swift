@@ -21,9 +21,9 @@ extension KeyCatalog {
     }
 
     /// The key of a queue to which a rule or a schedule sends.
-    func needed(by queue: QueueKey, from target: RuleTarget, isDeadLetter: Bool = false) -> NeededKey? {
+    func needed(by queue: QueueKey, from target: RuleTarget) -> NeededKey? {
         key(of: KeyedResource(queue)).map {
-            NeededKey($0, fault: fault(of: queue, .send, by: target.keyUser(isDeadLetter: isDeadLetter)))
+            NeededKey($0, fault: fault(of: queue, .send, by: target.keyUser(isDeadLetter: false)))
         }
     }
 

@@ -30,7 +30,7 @@ extension LetterPage {
 extension PayloadViewer {
     /// Whether no policy hides a field of a letter. A pipe can invoke a function with the events of any bus.
     package func seesAll(of letter: StoredLetter) -> Bool {
-        letter.kind == .schedule || seesEvents(of: letter.bus)
+        letter.kind == .schedule || letter.kind == .message || seesEvents(of: letter.bus)
     }
 }
 
@@ -70,6 +70,10 @@ extension StoredLetter {
         var attributes: JSONObject = [:]
         for name in content.attributes.map(\.name) { attributes[name] = attribute(name).map(JSONValue.string) }
         members["attributes"] = .object(attributes)
+        if kind == .message {
+            members["messageGroup"] = content.groupID.map(JSONValue.string)
+            members["messageAttributes"] = .object(messageAttributes)
+        }
         return members
     }
 

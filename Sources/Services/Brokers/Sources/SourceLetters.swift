@@ -137,7 +137,7 @@ struct SourceLetters {
             case .success: completion(.written)
             case .failure(.overQuota(let excess)): completion(.delayed(excess.description))
             case .failure(.store(let error)): completion(.delayed("A dead letter cannot be stored: \(error.reason)"))
-            case .failure(.noSuchQueue), .failure(.tooLarge): completion(.delayed("The dead-letter queue has changed"))
+            case .failure(.noSuchQueue): completion(.delayed("The dead-letter queue has changed"))
             }
         }
     }

@@ -20,6 +20,8 @@ struct PlacedMessage: Sendable, Equatable {
     var polled: PollOutcome?
     /// Whether the queue has the message at present; nil if that is not known.
     var isThere: Bool?
+    /// The ARN of the kept queue that has the message, if it has expired in this one.
+    var expiredTo: String?
     /// When the retention of a kept letter ends, by the wall clock; nil unless the letter was found.
     var keptUntil: Timestamp?
     /// The ID of a letter that the event's ID does not select; nil unless the letter was found.
@@ -115,7 +117,10 @@ struct MessageCheck {
 
     func complete(_ story: EventStory, completion: @escaping (EventStory) -> Void) {
         var chosen: ArraySlice<Place> = places(in: story).prefix(Self.limit)
-        for index in chosen.indices { chosen[index].alternatives = renamedQueues(of: chosen[index].queue) }
+        for index in chosen.indices {
+            let queue: QueueKey = chosen[index].queue
+            chosen[index].alternatives = queue.isKept ? renamedQueues(of: queue) : [queue.keptQueue]
+        }
         look(chosen, story, completion)
     }
 
@@ -170,7 +175,10 @@ struct MessageCheck {
                 next.queue = queue
                 return look([next] + places.dropFirst(), story, completion)
             }
-            if place.queue.isKept, case .success(let letter?) = result {
+            if place.queue.expiredFrom != nil, isThere == true {
+                story.arrivals[place.arrival].rules[place.rule].targets[place.target].placed?.expiredTo =
+                    place.queue.description
+            } else if place.queue.isKept, case .success(let letter?) = result {
                 let retention: Duration = router.context.settings.keptLetters.retention
                 let end: Timestamp = letter.sentAt + router.context.lifetime(retention, of: place.queue.account)
                 story.arrivals[place.arrival].rules[place.rule].targets[place.target].noteKept(

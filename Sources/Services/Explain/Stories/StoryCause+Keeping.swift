@@ -2,6 +2,17 @@ import EventModel
 import Queues
 
 extension StoryCause {
+    /// The event has expired in a queue. `failure` has brought it there, if that is a dead-letter queue.
+    func expired(_ message: PlacedMessage, to kept: String, after failure: Cause? = nil) -> Cause {
+        let text: Prose =
+            "The event has expired in \(place: message.queue), and is kept in \(name: ARN(kept)?.resource ?? kept, of: kept)."
+        let advice: Prose = "put it back into the queue: \(command: "busbar dlq redrive \(kept)")"
+        guard var cause = failure else { return Cause(kind: .inQueue, text: text, advice: advice) }
+        cause.diagnosis += " \(prose: text)"
+        cause.guidance = cause.guidance.sentence + " Then \(prose: advice)"
+        return cause
+    }
+
     /// Adds to the cause of a failure where its kept letter is. It tells nothing of the letter's contents.
     func kept(
         _ letter: PlacedMessage,

@@ -250,6 +250,9 @@ extension StoryCause {
             if let letter = target.placed, let queue = letter.keptQueue {
                 return (0, kept(letter, in: queue, after: cause, rule, arrival))
             }
+            if let letter = target.placed, let kept = letter.expiredTo {
+                return (0, expired(letter, to: kept, after: cause))
+            }
             if let letter = target.placed {
                 let name = ARN(letter.queue)?.resource ?? letter.queue
                 if letter.isGone || [.consumed, .gone].contains(target.report?.finding.cause.kind) {
@@ -515,6 +518,7 @@ extension StoryCause {
 
     /// What became of the event in the last queue that had it.
     private func outcome(of message: PlacedMessage) -> (Int, Cause) {
+        if let kept = message.expiredTo { return (1, expired(message, to: kept)) }
         if let source = message.source { return (1, receivedTooOften(message, source)) }
         if let cause = polled(message) { return cause }
         if let time = message.deleted {
@@ -525,7 +529,7 @@ extension StoryCause {
         if message.isGone {
             let end = message.end ?? "it is not there any more, and no consumer is known to have deleted it"
             let advice: Prose =
-                "put the event again. A queue loses messages when it is purged or deleted, and after its retention period; a "
+                "put the event again. A queue loses messages when it is purged or deleted, and after a retention that was set; a "
                 + "FIFO queue takes no repetitions."
             return (
                 5, Cause(kind: .gone, text: "The event came to \(place: message.queue), but \(end).", advice: advice)
