@@ -44,6 +44,11 @@ public struct CronExpression: Sendable, Hashable {
         return nil
     }
 
+    /// How many of these minutes of an hour are selected.
+    package func count(ofMinutes range: Range<Int>) -> Int {
+        (minutes >> UInt64(range.lowerBound) & (1 << UInt64(range.count) - 1)).nonzeroBitCount
+    }
+
     /// The first selected minute from `minute` on. Both are counted from 1970-01-01T00:00 on the same clock.
     private func firstMinute(from minute: Int) -> Int? {
         let start = CivilTime(Timestamp(milliseconds: Int64(minute) * 60_000))

@@ -22,6 +22,13 @@ public struct DeadLetter: Sendable, Equatable {
     package var isOverflow: Bool = false
 }
 
+extension DeadLetter {
+    /// The letter of a delivery that never began.
+    package init(unattempted attempt: DeliveryAttempt, failure: DeliveryFailure) {
+        self.init(attempt: attempt, failure: failure, exhausted: nil, retries: 0)
+    }
+}
+
 /// What became of a dead letter.
 public enum DeadLetterOutcome: Sendable, Equatable {
     /// It is in the dead-letter queue, and the same write removed the delivery.

@@ -200,12 +200,12 @@ extension EventRouter {
             let (text, fingerprint) = (bytes[head.count...], HistoryKey.fingerprint(id))
             context.history?.note(.unknownBus, text, fingerprint, bus: entry.bus ?? "", sender: putter.name)
             context.notice(.unknownBus(bus: entry.bus ?? "", caller: putter.arn, eventID: id))
-            return hidesMissingBus(from: putter) ? .accepted(id: id) : .missingBus(entry.bus ?? "")
+            return result(ofMissingBus: entry.bus ?? "", id: id, putter)
         }
         let event = ArrivingEvent(bytes: bytes, start: head.count, id: id)
         switch intake.take(event, by: path, into: &batch) {
         case .refused(.unknownBus), .refused(.notHosted):
-            return hidesMissingBus(from: putter) ? .accepted(id: id) : .missingBus(path.destination.name)
+            return result(ofMissingBus: path.destination.name, id: id, putter)
         case .unmatched where putter.refusesDiscard && path.destination.account == putter.account:
             return .refused(code: "InvalidArgument", message: "No rule of the bus has a target for the event.")
         case .taken, .unmatched, .duplicate: return .accepted(id: id)
@@ -227,8 +227,18 @@ extension EventRouter {
         }
     }
 
-    /// Whether an event for a bus that does not exist is acknowledged and discarded, as in EventBridge (spec: patterns §1.9).
-    func hidesMissingBus(from putter: EventPutter) -> Bool { isStrict && !putter.refusesDiscard }
+    /// EventBridge acknowledges and discards an event for a bus that does not exist (spec: patterns §1.9).
+    func result(ofMissingBus name: String, id: String, _ putter: EventPutter) -> PutEventsResult {
+        guard !isStrict || putter.refusesDiscard else { return .accepted(id: id) }
+        // A redrive groups its letters by this text.
+        let advice: String = putter.refusesDiscard ? "" : advice(onEvent: id)
+        return .refused(code: "ResourceNotFoundException", message: "Event bus \(name) does not exist.\(advice)")
+    }
+
+    /// The end of the message about a refused event that the history has recorded.
+    package func advice(onEvent id: String) -> String {
+        history == nil ? "" : " For a remedy, run: busbar explain \(id)"
+    }
 
     /// The event of an entry, or why the entry is refused.
     enum Composition {

@@ -155,12 +155,13 @@ extension EventRouter {
             note(.unknownBus)
             context.statistics.unknownBus += 1
             context.notice(.unknownBus(bus: address.arn, caller: putter.arn, eventID: id))
-            if hidesMissingBus(from: putter) { return .accepted(id: id) }
+            let missing: PutEventsResult = self.result(ofMissingBus: address.name, id: id, putter)
+            guard missing.isRefused else { return missing }
             // A strict cell, or one of version 0.5.0, leaves it to this one to conceal that the bus is missing.
             let path: IntakePath = IntakePath(to: address, by: putter.sender)
             let failure: DeliveryFailure? = intake.rules.denial(of: path, sources: [], detailTypes: [], policy: nil)
             return failure.map { .refused(code: PutEventsResult.denialCode, message: $0.message.withoutQuotes) }
-                ?? .missingBus(address.name)
+                ?? missing
         case .success(.denied(let text)):
             context.notice(.denied(bus: address.arn, reason: text))
             return .refused(code: PutEventsResult.denialCode, message: text)
@@ -184,10 +185,6 @@ extension EventRouter {
 
 extension PutEventsResult {
     static let denialCode = "AccessDeniedException"
-
-    static func missingBus(_ name: String) -> PutEventsResult {
-        .refused(code: "ResourceNotFoundException", message: "Event bus \(name) does not exist.")
-    }
 
     static func internalFailure(_ message: String) -> PutEventsResult {
         .refused(code: "InternalFailure", message: message)

@@ -18,6 +18,11 @@ extension EventRouter: ScheduleRunner {
         ).start()
     }
 
+    /// Keeps letters for gaps; see ``ScheduleRunner/keep(_:completion:)``.
+    public func keep(_ missed: [MissedOccurrences], completion: @escaping ([Bool]) -> Void) {
+        GapLetters(missed, intake: intake, targets: targets).keep(completion: completion)
+    }
+
     /// Whether the schedules of an account stand still, because it is moving or because another cell hosts it.
     public func isPaused(_ account: AccountID) -> Bool { context.isPaused(account) }
 

@@ -14,7 +14,11 @@ struct DueCase {
     /// When it was planned to happen.
     private(set) var planned: Timestamp?
     /// Missed times that do not happen.
-    private(set) var skipped = 0
+    private(set) var missed: MissedOccurrences?
+    var skipped: Int { missed?.gap.count ?? 0 }
+
+    /// Whether something durable has been made for it, so that it must be noted.
+    var hasEffect: Bool { occurrence != nil || missed != nil }
 
     /// A schedule that is gone.
     init(gone entry: DueLines.Entry) {
@@ -31,10 +35,8 @@ struct DueCase {
         var progress = row.progress
         if progress.due != nil {
             let step = plan.next(&progress, times, missed: entry.line.missed)
-            skipped = step.skipped
-            if let time = step.time {
-                planned = times.due(time)
-                occurrence = Occurrence(
+            func occurrence(at time: Timestamp) -> Occurrence {
+                Occurrence(
                     address: entry.key.path.address,
                     schedule: row.schedule,
                     time: time,
@@ -42,20 +44,33 @@ struct DueCase {
                     delay: plan.delay(of: time, times)
                 )
             }
+            missed = step.gap.map { MissedOccurrences(gap: $0, last: occurrence(at: $0.last)) }
+            planned = step.time.map(times.due)
+            self.occurrence = step.time.map(occurrence)
         }
         self.progress = progress
     }
 
+    /// The case without its occurrence, which has to wait, so that its gap is not recorded again; nil if it has no gap.
+    var gapAlone: DueCase? {
+        guard let missed, let times else { return nil }
+        var copy: DueCase = self
+        copy.occurrence = nil
+        copy.progress?.pass(missed.gap, times)
+        return copy
+    }
+
     /// The same case after the store failed to note it. The entry is as it was before, or as it should be.
     func repeated(_ row: ScheduleRow?, revision: UInt64) -> DueCase {
-        guard let row, let times, let occurrence else { return DueCase(gone: entry) }
+        guard let row, let times else { return DueCase(gone: entry) }
         var copy = self
         copy.row = row
         copy.revision = revision
         copy.progress = row.progress
-        if row.progress.happened.stretch(at: times.position(of: occurrence.time)) != nil {
+        if let missed { copy.progress?.pass(missed.gap, times) }
+        if let occurrence, row.progress.happened.stretch(at: times.position(of: occurrence.time)) != nil {
             copy.occurrence = nil
-            copy.skipped = 0
+            copy.missed = nil
         }
         return copy
     }

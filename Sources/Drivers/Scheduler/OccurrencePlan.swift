@@ -11,10 +11,10 @@ struct OccurrencePlan {
     /// An occurrence that is taken in later than this after its time and its window is late.
     private static let punctual = Duration.seconds(60)
 
-    /// A time that has to happen now, and how many missed times were passed over.
+    /// A time that has to happen now, and the missed times that were passed over.
     struct Step: Equatable {
         var time: Timestamp?
-        var skipped = 0
+        var gap: ScheduleGap?
     }
 
     /// Finds the time that has to happen now.
@@ -26,7 +26,7 @@ struct OccurrencePlan {
     /// - Returns: the time, or none if the schedule is not due.
     func next(_ progress: inout ScheduleProgress, _ times: ScheduleTimes, missed: MissedTimes) -> Step {
         progress.follow(times, now: now)
-        var skipped = 0
+        var gap: ScheduleGap?
         while let first = progress.next(times), times.due(first) <= now {
             if isTaken(first, times) {
                 progress.finish(first, times)
@@ -37,17 +37,21 @@ struct OccurrencePlan {
             if times.isRecurring, policy != .all, let end = missed.end(around: first + times.window) {
                 let last = end + .milliseconds(-times.window.milliseconds)
                 time = times.latest(until: last, from: first, except: progress.happened)
-                skipped += times.count(from: first, before: time, except: progress.happened)
-                if policy == .skip, delay(of: time, times) != nil {
-                    skipped += 1
+                let isSkipped: Bool = policy == .skip && delay(of: time, times) != nil
+                // A gap is recorded before the time behind it is taken in.
+                if isSkipped || time != first && !isTaken(time, times) {
+                    let end: Timestamp = isSkipped ? time + .milliseconds(1) : time
+                    gap = times.gap(from: first, before: end, except: progress.happened).following(gap)
+                }
+                if isSkipped {
                     progress.move(to: time, times)
                     continue
                 }
             }
-            guard time != first, isTaken(time, times) else { return Step(time: time, skipped: skipped) }
+            guard time != first, isTaken(time, times) else { return Step(time: time, gap: gap) }
             progress.finish(time, times)
         }
-        return Step(time: nil, skipped: skipped)
+        return Step(time: nil, gap: gap)
     }
 
     private func isTaken(_ time: Timestamp, _ times: ScheduleTimes) -> Bool {

@@ -43,7 +43,7 @@ extension ScheduleDriver {
                     if let item = examine(pair.0, pair.1, plan) { batch.cases.append(item) }
                 }
             } then: { [self] in
-                handOver(batch)
+                keepGaps(of: batch)
             }
         }
     }
@@ -91,6 +91,25 @@ extension ScheduleDriver {
         }
     }
 
+    private func keepGaps(of batch: Batch) {
+        let missed: [MissedOccurrences] = batch.cases.compactMap(\.missed)
+        guard !missed.isEmpty else { return handOver(batch) }
+        let finish: ([Bool]) -> Void = { [self] outcomes in
+            precondition(outcomes.count == missed.count, "\(outcomes.count) outcomes of \(missed.count)")
+            var outcomes: ArraySlice<Bool> = outcomes[...]
+            var postponed: [DueLines.Entry] = []
+            batch.cases = batch.cases.filter { item in
+                guard item.missed != nil, outcomes.popFirst() == false else { return true }
+                postponed.append(item.entry)
+                return false
+            }
+            giveBack(postponed)
+            handOver(batch)
+        }
+        guard isRunning, let runner else { return finish(missed.map { _ in false }) }
+        runner.keep(missed, completion: finish)
+    }
+
     private func handOver(_ batch: Batch) {
         let occurrences = batch.cases.compactMap(\.occurrence)
         guard !occurrences.isEmpty else { return note(batch) }
@@ -111,8 +130,8 @@ extension ScheduleDriver {
         let now = clock.wall
         var outcomes = outcomes[...]
         var postponed: [DueLines.Entry] = []
-        batch.cases = batch.cases.filter { item in
-            guard let occurrence = item.occurrence, let outcome = outcomes.popFirst() else { return true }
+        batch.cases = batch.cases.compactMap { item in
+            guard let occurrence = item.occurrence, let outcome = outcomes.popFirst() else { return item }
             switch outcome {
             case .taken:
                 statistics.taken += 1
@@ -120,10 +139,11 @@ extension ScheduleDriver {
                 statistics.lag = max(.zero, now - (item.planned ?? now))
             case .refused: statistics.refused += 1
             case .later:
+                if let gap = item.gapAlone { return gap }
                 postponed.append(item.entry)
-                return false
+                return nil
             }
-            return true
+            return item
         }
         giveBack(postponed)
     }
@@ -147,8 +167,8 @@ extension ScheduleDriver {
     /// Tries again to note occurrences that were taken in. Whether the failed attempt has taken effect is not known, so the
     /// schedules are read again.
     private func noteAgain(_ batch: Batch, _ attempt: Int, _ error: StoreError) {
-        giveBack(batch.cases.filter { $0.occurrence == nil }.map(\.entry))
-        batch.cases.removeAll { $0.occurrence == nil }
+        giveBack(batch.cases.filter { !$0.hasEffect }.map(\.entry))
+        batch.cases.removeAll { !$0.hasEffect }
         guard !batch.cases.isEmpty else {
             batch.release()
             return batch.then()

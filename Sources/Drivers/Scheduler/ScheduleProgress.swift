@@ -37,6 +37,11 @@ struct ScheduleProgress: Sendable, Equatable {
         move(to: times.moment(at: position) ?? after, times)
     }
 
+    /// Decides that the times of a gap do not happen.
+    mutating func pass(_ gap: ScheduleGap, _ times: ScheduleTimes) {
+        if after < gap.last { move(to: gap.last, times) }
+    }
+
     /// Notes that a time has happened.
     mutating func finish(_ time: Timestamp, _ times: ScheduleTimes) {
         happened.insert(time, of: times)

@@ -50,6 +50,13 @@ public protocol ScheduleRunner: AnyObject {
         completion: @escaping (_ outcomes: [OccurrenceOutcome], _ release: @escaping () -> Void) -> Void
     )
 
+    /// Makes a durable record of gaps, before the occurrences behind them run. A crash can repeat that.
+    ///
+    /// - Parameters:
+    ///   - missed: the gaps, at most a few hundred.
+    ///   - completion: receives for each, in order, whether it is done with. The driver tries the others again soon.
+    func keep(_ missed: [MissedOccurrences], completion: @escaping ([Bool]) -> Void)
+
     /// Whether the schedules of an account stand still, because it is moving or because another cell hosts it.
     func isPaused(_ account: AccountID) -> Bool
 }

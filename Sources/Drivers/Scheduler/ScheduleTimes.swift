@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 import Schedules
 
@@ -138,14 +139,34 @@ struct ScheduleTimes {
         return latest
     }
 
-    /// The number of times from one time on and before another one that have not happened, counted up to 100.
-    func count(from first: Timestamp, before last: Timestamp, except happened: HappenedTimes) -> Int {
-        var count = 0
+    /// The times from one time on and before a later moment that have not happened.
+    func gap(from first: Timestamp, before end: Timestamp, except happened: HappenedTimes) -> ScheduleGap {
+        let last: Timestamp = latest(until: end + .milliseconds(-1), from: first, except: happened)
+        var gap: ScheduleGap = ScheduleGap(first: first, last: last, count: 0)
+        // After the clock was set back, times of the gap may have happened.
+        let isUnbroken: Bool = happened.stretches.last.map { $0.last < position(of: first) } ?? true
         var time: Timestamp? = first
-        while let present = time, present < last, count < 100 {
-            count += 1
-            time = next(after: present, except: happened)
+        for _ in 0..<ScheduleGap.mostSteps {
+            guard let present = time, present <= last else { return gap }
+            let run: (count: Int, end: Timestamp) = isUnbroken ? run(from: present, through: last) : (1, present)
+            gap.count += run.count
+            time = next(after: run.end, except: happened)
         }
-        return count
+        gap.isCut = time.map { $0 <= last } ?? false
+        return gap
+    }
+
+    /// Counts the times from `time` through a moment `end` that it chooses, in one step.
+    private func run(from time: Timestamp, through last: Timestamp) -> (count: Int, end: Timestamp) {
+        switch expression {
+        case .rate(let rate) where time >= anchor:
+            return (Int((last - time).milliseconds / rate.milliseconds) + 1, last)
+        case .cron(let cron):
+            let minute: Int = CivilTime(Timestamp(milliseconds: position(of: time))).minute
+            let end: Timestamp = min(last, time + .seconds(60 * (59 - minute)))
+            guard offset(at: end) == offset(at: time) else { return (1, time) }
+            return (cron.count(ofMinutes: minute..<minute + Int((end - time).milliseconds / 60_000) + 1), end)
+        case .rate, .at: return (1, time)
+        }
     }
 }

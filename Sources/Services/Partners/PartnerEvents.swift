@@ -39,6 +39,15 @@ package struct PartnerEvents {
         }
     }
 
+    /// EventBridge acknowledges and discards the events of a pending source (spec: control §4.11).
+    private func result(ofDropped result: PutEventsResult, _ request: PartnerRequest) -> PutEventsResult {
+        guard case .accepted(let id) = result, !link.router.isStrict else { return result }
+        let text: String =
+            "Event source \(request.key.name) is pending: account \(request.offer.customer) has not accepted it, or has "
+            + "deactivated it."
+        return .refused(code: EntryCode.invalidState, message: text + link.router.advice(onEvent: id))
+    }
+
     /// A customer that is throttled or unreachable fails only its own entries.
     private func send(
         _ entries: [PutEventsEntry],
@@ -72,23 +81,13 @@ package struct PartnerEvents {
         for (request, indices) in batches {
             link.sendEvents(request) { response in
                 if case .refused(EntryCode.notFound, _)? = response.results.first { sources.recheck(request.key) }
-                // EventBridge acknowledges and discards the events of a pending source (spec: control §4.11).
-                let isRefused: Bool = response.isDropped && !link.router.isStrict
                 for (index, result) in zip(indices, response.results) {
-                    results[index] = isRefused && !result.isRefused ? request.refusalAsPending : result
+                    results[index] = response.isDropped ? self.result(ofDropped: result, request) : result
                 }
                 missing -= 1
                 if missing == 0 { completion(results.compactMap(\.self)) }
             }
         }
-    }
-}
-
-extension PartnerRequest {
-    fileprivate var refusalAsPending: PutEventsResult {
-        let text: String =
-            "Event source \(key.name) is pending: account \(offer.customer) has not accepted it, or has deactivated it."
-        return .refused(code: EntryCode.invalidState, message: text)
     }
 }
 

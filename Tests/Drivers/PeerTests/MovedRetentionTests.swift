@@ -20,7 +20,17 @@ import Testing
         peers.crash(2)
         peers.cell(0).router.context.edgeRetentions.note(hours: 336, of: [c])
         let arns = [peers.bus(c).arn, "arn:aws:sqs:us-east-1:\(c):q", "arn:aws:lambda:us-east-1:\(c):function:f"]
-        for (index, arn) in arns.enumerated() { peers.putRule("r\(index)", on: peers.bus(a), of: 0, to: arn) }
+        for (index, arn) in arns.enumerated() {
+            // AWS's defaults, as Terraform sends them, count as unset.
+            let policy: JSONObject = ["MaximumEventAgeInSeconds": 86_400, "MaximumRetryAttempts": 185]
+            peers.putRule(
+                "r\(index)",
+                on: peers.bus(a),
+                of: 0,
+                to: arn,
+                index == 2 ? [:] : ["RetryPolicy": .object(policy)]
+            )
+        }
         peers.put("old", by: a, on: 0)
         peers.run(.seconds(30))
         pass(days: 2)

@@ -3,6 +3,7 @@ import EventModel
 import MemoryPorts
 import Queues
 import Router
+import SansIO
 import Simulation
 import StorePorts
 import Testing
@@ -52,8 +53,21 @@ import Testing
         #expect(scene.cell(0).router.statistics.putEventsRefused == 1)
     }
 
-    @Test func anUnknownBusAcceptsAndDrops() {
+    @Test(arguments: [false, true]) func anUnknownBusRefusesLikeAClosedOne(isReceiverStrict: Bool) {
         let scene = openScene()
+        scene.adjust = { $1.router.strictCompatibility = $0 == 1 && isReceiverStrict }
+        scene.restartAll()
+        let missing = put(scene, scene.bus(b, "orders"))
+        guard case .failure(.denied)? = missing else { return #expect(Bool(false), "\(String(describing: missing))") }
+        scene.cell(1).router.catalog.createBus(Bus(created: .zero), at: scene.bus(b, "orders")) { _ in }
+        scene.run(.seconds(1))
+        #expect(put(scene, scene.bus(b, "orders")) == missing)
+    }
+
+    @Test func anUnknownBusOfStrictCellsAcceptsAndDrops() {
+        let scene = openScene()
+        scene.router.strictCompatibility = true
+        scene.restartAll()
         guard case .success(let results)? = put(scene, scene.bus(b, "missing")), case .accepted = results[0] else {
             return #expect(Bool(false), "spec: patterns §1.9")
         }

@@ -76,10 +76,26 @@ import Testing
         guard case .accepted = answer[5] else { return #expect(Bool(false), "the source aws is allowed") }
     }
 
-    @Test func anEventToAnUnknownBusIsAcceptedCountedAndNoted() {
+    @Test(arguments: [false, true]) func aMissingBusOfAnotherAccountIsLikeAClosedOne(hasPolicy: Bool) throws {
         let scene = RouterScene()
-        guard case .success(let results)? = scene.put("s", bus: "nowhere"), case .accepted = results[0] else {
-            return #expect(Bool(false), "spec: patterns §1.9")
+        let bus = scene.bus("orders", of: RouterScene.b)
+        let missing = try #require(scene.put("s", bus: bus.arn))
+        #expect(scene.router.books.isEmpty)
+        scene.createBus(bus)
+        if hasPolicy { scene.allow("999988887777", on: bus) }
+        guard case .failure(.denied) = missing else { return #expect(Bool(false), "\(missing)") }
+        #expect(scene.put("s", bus: bus.arn) == missing)
+    }
+
+    @Test(arguments: [false, true]) func anEventToAnUnknownBusFailsUnlessTheCellIsStrict(isStrict: Bool) throws {
+        var settings = RouterSettings()
+        settings.strictCompatibility = isStrict
+        let scene = RouterScene(settings: settings)
+        switch try #require(scene.put("s", bus: "nowhere")).get()[0] {
+        case .accepted: #expect(isStrict, "spec: patterns §1.9")
+        case .refused(let code, let message):
+            #expect(!isStrict && code == "ResourceNotFoundException")
+            #expect(message.hasPrefix("Event bus nowhere does not exist."))
         }
         #expect(scene.router.statistics.unknownBus == 1)
         #expect(scene.notices.contains { if case .unknownBus = $0 { true } else { false } })

@@ -106,6 +106,39 @@ import Testing
         #expect(scene.minutes(of: "w") == [60, 120])
     }
 
+    @Test(arguments: [
+        ("rate(1 minute)", 1, 1), ("cron(* * * * ? *)", 1, 1), ("cron(0/15 * * * ? *)", 15, 15),
+        ("cron(0 * * * ? *)", 60, 60),
+    ])
+    func countsALongGapExactly(expression: String, first: Int, step: Int) {
+        let scene = ScheduleScene()
+        scene.create("s", expression)
+        scene.shard.advance(by: .seconds(1))
+        let end = 20 * 1_440 + 37
+        scene.restart(after: .seconds(60 * end))
+        let times = stride(from: first, through: end, by: step).dropLast().map {
+            ScheduleScene.beginning + .seconds(60 * $0)
+        }
+        #expect(scene.gaps.map { [$0.first, $0.last] } == [[times[0], times[times.count - 1]]])
+        #expect(scene.gaps.map(\.count) == [times.count] && scene.gaps.allSatisfy { !$0.isCut })
+    }
+
+    @Test func aGapIsRecordedOnceAndBeforeTheTimeBehindIt() {
+        let scene = ScheduleScene()
+        scene.create("hourly", "cron(0 * * * ? *)")
+        scene.keepsGaps = false
+        scene.restart(after: .seconds(5 * 3_600 + 60))
+        scene.advance(minutes: 1)
+        #expect(scene.records.isEmpty)
+        scene.keepsGaps = true
+        scene.outcome = { _ in .later("no room") }
+        scene.advance(minutes: 5)
+        scene.restart()
+        scene.outcome = { _ in .taken }
+        scene.advance(minutes: 5)
+        #expect(scene.gaps.map(\.count) == [4] && scene.minutes(of: "hourly") == [300])
+    }
+
     @Test(arguments: ScheduleSettings.Missed.allCases)
     func treatsMissedTimesAsConfigured(missed: ScheduleSettings.Missed) {
         var settings = ScheduleSettings()
@@ -127,6 +160,7 @@ import Testing
             #expect(scene.minutes(of: "hourly").isEmpty)
             #expect(statistics.skipped == 5)
         }
+        #expect(scene.gaps.map { UInt64($0.count) } == (missed == .all ? [] : [statistics.skipped]))
         #expect(scene.minutes(of: "once") == [120])
         #expect(statistics.late == UInt64(scene.records.count))
         #expect(scene.records.allSatisfy { $0.delay == (330 - $0.minute) * 60 })

@@ -33,6 +33,8 @@ final class ScheduleScene: ScheduleRunner {
     /// The number of occurrences in each call.
     private(set) var batches: [Int] = []
     private(set) var released = 0
+    private(set) var gaps: [ScheduleGap] = []
+    var keepsGaps = true
     var paused: Set<AccountID> = []
     /// What becomes of an occurrence.
     var outcome: (Occurrence) -> OccurrenceOutcome = { _ in .taken }
@@ -99,6 +101,11 @@ final class ScheduleScene: ScheduleRunner {
     }
 
     func advance(minutes: Int) { shard.advance(by: .seconds(60 * minutes)) }
+
+    func keep(_ missed: [MissedOccurrences], completion: @escaping ([Bool]) -> Void) {
+        if keepsGaps { gaps += missed.map(\.gap) }
+        shard.post { [keepsGaps] in completion(missed.map { _ in keepsGaps }) }
+    }
 
     func isPaused(_ account: AccountID) -> Bool { paused.contains(account) }
 

@@ -251,7 +251,7 @@ def put_events():
             {"Source": "aws.ec2", "DetailType": "d", "Detail": "{}"}, harness.entry(2, bus="nowhere"),
         ]
     )
-    results = [(e.get("ErrorCode"), e.get("ErrorMessage")) for e in answer["Entries"]]
+    *results, missing = [(e.get("ErrorCode"), e.get("ErrorMessage")) for e in answer["Entries"]]
     required = "Parameter {0} is not valid. Reason: {0} is a required argument."
     equal(
         results,
@@ -259,10 +259,11 @@ def put_events():
             (None, None), ("InvalidArgument", required.format("Source")),
             ("InvalidArgument", required.format("DetailType")), ("InvalidArgument", required.format("Detail")),
             ("MalformedDetail", "Detail is malformed."), ("MalformedDetail", "Detail is malformed."),
-            ("NotAuthorizedForSourceException", "Not authorized for the source."), (None, None),
+            ("NotAuthorizedForSourceException", "Not authorized for the source."),
         ],
     )
-    equal(answer["FailedEntryCount"], 6)
+    check(missing[0] == "ResourceNotFoundException" and missing[1].startswith("Event bus nowhere does not exist."), missing)
+    equal(answer["FailedEntryCount"], 7)
     check(all(("EventId" in e) == ("ErrorCode" not in e) for e in answer["Entries"]), answer)
     equal(harness.metrics()["busbar_events_unknown_bus_total"], 1)
     fails(

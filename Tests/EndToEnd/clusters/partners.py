@@ -82,14 +82,16 @@ large = {"text": '"' * 120_000}
 put(json.dumps(large))
 equal(next_event(east)["detail"], large)
 
-part("events of a pending source are dropped, counted and explained")
+part("events of a pending source are refused, counted and explained")
 customer.deactivate_event_source(Name=name)
-dropped = put()["EventId"]
+refusal = put()
+equal(refusal["ErrorCode"], "InvalidStateException")
+dropped = refusal["ErrorMessage"].split()[-1]
 for node in (west, east):
     equal(json.loads(node.run("explain", dropped, "--json"))["cause"]["kind"], "sourcePending")
 equal(east.metrics()['busbar_partner_events_total{outcome="dropped"}'], 1)
 drawing = east.run("map")
-check("✗ from partner" in drawing and "2 accepted, 1 dropped" in drawing, drawing)
+check("✗ from partner" in drawing and "2 accepted, 1 not taken" in drawing, drawing)
 customer.activate_event_source(Name=name)
 
 part("after a crash, events are archived, replayed, and forwarded to another cell")

@@ -241,6 +241,19 @@ def test_a_subscription_changes_its_receiver_after_a_failed_run(webhook):
     assert inventory(team) == {"queue sealed", "Connections mine", "Roles pack"}
 
 
+def test_a_paused_subscription_holds_its_events_until_it_is_resumed(node):
+    team, owner = open_central(node)
+    assert "has no subscription" in command(team, "pause", "billing", "--bus", CENTRAL, status=1)
+    create(team, "billing", "--queue", "orders")
+    command(team, "pause", "billing", "--bus", CENTRAL)
+    event = owner.put("shop", bus="central")
+    until("it waits", lambda: "paused   with 1 event in" in command(team, "show", rule_arn(B, "billing", "central")))
+    assert node.metrics()[f'busbar_deliveries_paused{{account="{A}",region="{harness.REGION}",bus="subscription-billing"}}'] == 1
+    assert "stays paused" in create(team, "billing", "--queue", "orders")
+    command(team, "resume", "billing", "--bus", CENTRAL)
+    assert arrived(team, "orders") == event
+
+
 def test_resources_of_others_are_neither_taken_over_nor_deleted(node):
     team, owner = open_central(node)
     team("events:PutRule", Name="manual", EventBusName=CENTRAL, EventPattern=SHOP)

@@ -169,7 +169,8 @@ a.await_depth("retry", 1)
 part("an event for a misspelled bus is not sent again as an excerpt, and the bus is created")
 a("events:CreateEventBus", Name="orders")
 a.rule("all", {"source": ["shop"]}, a.queue("all"), bus="orders")
-event = a.put("shop", bus="orderz")
+misspelled = {"EventBusName": "orderz", "Source": "shop", "DetailType": "t", "Detail": "{}"}
+event = a("events:PutEvents", Entries=[misspelled])["Entries"][0]["ErrorMessage"].split()[-1]
 explain(event, "busMissing")
 browser.see("It cannot be sent again from here")
 equal(texts(".diagnosis .actions .button"), ["Create the bus"])
@@ -200,7 +201,8 @@ part("a partner's source is accepted")
 source = "aws.partner/example.com/orders"
 b("events:CreatePartnerEventSource", Name=source, Account=A)
 for _ in ("without its bus", "deactivated"):
-    explain(b("events:PutPartnerEvents", Entries=[{"Source": source, "DetailType": "t", "Detail": "{}"}])["Entries"][0]["EventId"], "sourcePending")
+    [refusal] = b("events:PutPartnerEvents", Entries=[{"Source": source, "DetailType": "t", "Detail": "{}"}])["Entries"]
+    explain(refusal["ErrorMessage"].split()[-1], "sourcePending")
     press("Accept the source", "Accept source")
     browser.see("Accept the source: done")
     equal(a("events:DescribeEventSource", Name=source)["State"], "ACTIVE")

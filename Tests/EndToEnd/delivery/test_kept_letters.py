@@ -158,7 +158,7 @@ def test_letters_leave_only_when_another_cell_has_them(cluster):
     events = mistype(sender, "bus", "queue")
     queue = receiver.queue("orders")
     route(receiver.client("events"), B, "default", "orders", queue)
-    for arn, reason in ((bus_arn(B, "typo"), "does not exist"), (bus_arn(B, "default"), "not authorized"), (queue, "not authorized")):
+    for arn, reason in ((bus_arn(B, "typo"), "not authorized"), (bus_arn(B, "default"), "not authorized"), (queue, "not authorized")):
         assert reason in dlq(sender, "redrive", KEPT, "--to", arn, status=1)
     receiver("events:PutPermission", StatementId="a", Action="events:PutEvents", Principal=A)
     dlq(sender, "redrive", KEPT, "--rule", "bus", "--to", bus_arn(B, "default"))

@@ -198,7 +198,7 @@ def recreate_buses(operator, _):
     """In the order of Terraform, while other accounts forward to them."""
     operator.disturb()
     owners = {account: operator.world.client(account, "events") for account in (ACCOUNTS["west"], ACCOUNTS["east"], ROVER)}
-    # PutEvents to a missing bus succeeds and is dropped, as in EventBridge.
+    # A bus takes direct puts before it has its rule, and version 0.5.0 drops those for a missing bus.
     with operator.load.paused([operator.load.flow(flows.Put)]):
         for events in owners.values():
             events.remove_permission(EventBusName="in", RemoveAllPermissions=True)

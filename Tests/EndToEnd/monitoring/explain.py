@@ -95,7 +95,7 @@ equal(answer["buses"][0]["event"]["detail"], {"state": "shiped"}, "the history h
 part("3. the wrong bus: one that does not exist, and one without such a rule")
 events.create_event_bus(Name="sales")
 rule("sold", ORDERS, {"source": ["till"]}, bus="sales")
-[event] = put(events, entry(1, source="till", bus="sale"))
+event = events.put_events(Entries=[entry(1, source="till", bus="sale")])["Entries"][0]["ErrorMessage"].split()[-1]
 answer = story(event, "busMissing", "There is no bus", "sale")
 check("bus sales" in answer["cause"]["advice"], answer)
 [event] = put(events, entry(1, source="till"))

@@ -54,7 +54,7 @@ def relay_one(database: Any, events: Any, bus: str) -> bool:
             print(f"row {number} is refused: {refusal}", file=sys.stderr)
             database.execute("UPDATE outbox SET error = %s WHERE id = %s", [refusal, number])
         else:
-            # As at AWS, PutEvents accepts and drops the events for a bus that does not exist.
+            # AWS, and Busbar with strictCompatibility, accept and drop the events for a bus that does not exist.
             events.describe_event_bus(Name=bus)
             database.execute("DELETE FROM outbox WHERE id = %s", [number])
         return True

@@ -110,7 +110,12 @@ extension Occurrence {
     private var detail: JSONObject { delay == nil ? [:] : ["late-by-seconds": .integer(lateBy)] }
 
     /// The event of a scheduled rule, after what the store has before it (spec: patterns §8.4).
-    package func event(after head: [UInt8]) -> [UInt8] {
+    package func event(after head: [UInt8], standingFor gap: ScheduleGap? = nil) -> [UInt8] {
+        var detail: JSONObject = detail
+        detail["missed"] = gap.map { gap in
+            let (from, until) = (CivilTime(gap.first).iso8601, CivilTime(gap.last).iso8601)
+            return .object(["from": .string(from), "until": .string(until), "count": .integer(gap.count)])
+        }
         let envelope = EventEnvelope(
             id: eventID,
             detailType: "Scheduled Event",

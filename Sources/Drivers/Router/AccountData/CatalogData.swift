@@ -57,6 +57,10 @@ final class CatalogData: DurableService {
     /// Every release that moves accounts reads these pieces.
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {}
 
+    func minimumFormat(of account: AccountID) -> UInt8 {
+        context.catalog.state.pausedRules.accounts.contains(account) ? StoreMark.formatWithKeeping : 0
+    }
+
     private enum Entity {
         case revision(UInt64)
         case bus(BusAddress)

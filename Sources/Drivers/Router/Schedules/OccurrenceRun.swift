@@ -112,9 +112,7 @@ final class OccurrenceRun {
     private func put(_ occurrence: Occurrence, into batch: inout IntakeBatch) -> IntakeVerdict {
         let address = occurrence.address
         let bus = BusAddress(address)
-        guard let rule = try? context.catalog.state.existingRule(address.name, on: bus), rule.state != .disabled,
-            rule.schedule == occurrence.schedule.expression
-        else {
+        guard let rule = occurrence.rule(in: context.catalog.state) else {
             // The driver was not told of a change, because the node ended before.
             ruleSchedules.note([address])
             return .refused(.unknownBus)
@@ -155,8 +153,7 @@ final class OccurrenceRun {
         var wanted: [(target: ScheduledTarget, definition: JSONObject)] = []
         for index in indices {
             let address = occurrences[index].address
-            guard var definition = occurrences[index].schedule.members["Target"]?.object, definition["Arn"] != nil
-            else {
+            guard let definition = occurrences[index].deliveryFields else {
                 outcomes[index] = .refused("the schedule has no target")
                 continue
             }
@@ -165,9 +162,7 @@ final class OccurrenceRun {
                 outcomes[index] = .refused(fault.message)
                 continue
             }
-            found.append((index, definition["Input"]?.string))
-            definition = ScheduledTarget.deliveryFields(of: definition)
-            definition[ScheduleKey.field] = key?.json
+            found.append((index, occurrences[index].schedule.members["Target"]?.object?["Input"]?.string))
             let rule = TargetRevision.rule(ofGroup: address.group)
             wanted.append((ScheduledTarget(bus: BusAddress(address), rule: rule, definition: definition), definition))
         }

@@ -47,13 +47,14 @@ import Testing
         return "\(customer) \(listed?.object?["State"]?.string ?? "none") \(outcome)"
     }
 
-    private let pending = "PENDING PENDING dropped"
+    private let pending = "PENDING PENDING InvalidStateException"
     private let active = "ACTIVE ACTIVE accepted"
     private let absent = "none none ResourceNotFoundException"
     private let deleted = "DELETED none ResourceNotFoundException"
 
     @Test func thePartnerSeesItsCallsInCloudWatch() {
         call("CreatePartnerEventSource")
+        call("CreateEventBus")
         _ = put(entry(), entry(), entry(detail: "{"))
         scene.parts.partners.registry = PartnerRegistry()
         _ = put(entry())

@@ -1,8 +1,10 @@
 import EventModel
+import MemoryPorts
 import Queues
 import Router
 import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 @Suite struct SubscriberHealthTests {
@@ -44,6 +46,79 @@ import Testing
         scene.peers.run(.seconds(20))
         #expect(try scene.health() == [])
         #expect(try notices(scene, of: scene.subscriber).map { $0["detail-type"] } == ["Target Recovered"])
+    }
+
+    @Test(arguments: [SubscriptionScene.Placement.oneCell, .twoCells])
+    func aLetterInTheSubscribersOwnQueueIsAnnouncedOnce(placement: SubscriptionScene.Placement) throws {
+        let scene = SubscriptionScene(placement)
+        listen(scene, as: scene.subscriber)
+        let queue = "arn:aws:sqs:us-east-1:\(scene.subscriber):dead"
+        let policy = SubscriptionScene.policy(
+            "'Effect':'Allow','Principal':{'Service':'events.amazonaws.com'},'Action':'sqs:SendMessage','Resource':'*'"
+        )
+        scene.must("sqs:CreateQueue", "'QueueName':'dead','Attributes':{'Policy':\(policy)}")
+        scene.must("events:PutTargets", scene.target(nil, ",'DeadLetterConfig':{'Arn':'\(queue)'}"))
+        scene.permitRole(scene.inbox + "x")
+        scene.publish("1")
+        scene.permitRole(scene.inbox)
+        scene.publish("2")
+        scene.peers.run(.seconds(4_500))
+        let told = try notices(scene, of: scene.subscriber)
+        #expect(told.map { $0["detail-type"] } == ["Letters Kept"])
+        #expect(told.first?["detail"]?.object?["queues"] == .array([.string(queue)]))
+    }
+
+    @Test func aRestoredOwnerEndsTheFailureThatItHasForgotten() throws {
+        let scene = SubscriptionScene(.twoCells)
+        listen(scene, as: scene.subscriber)
+        let cell = scene.cell(of: scene.owner)
+        scene.permitRole(scene.inbox + "x")
+        scene.publish("1")
+        scene.peers.run(.seconds(40))
+        scene.must("inspect:PurgeDeadLetters", "'queue':'kept:bus/central'", by: scene.owner)
+        scene.peers.run(.seconds(900))
+        #expect(try scene.health().first?["state"] == "failing")
+
+        let store = scene.peers.machines[cell].store
+        store.configuration(prefix: "target-health/", within: .nodeWithoutLimit) { result in
+            let rows = (try? result.get()) ?? []
+            #expect(rows.count == 1)
+            store.configure(rows.map { ConfigurationChange(key: $0.key, value: nil) }) { _ in }
+        }
+        scene.peers.run(.milliseconds(100))
+        scene.peers.crash(cell)
+        scene.peers.run(.seconds(900))
+        scene.peers.restart(cell)
+        #expect(try scene.health().first?["state"] == "failing", "the report stays while the owner is away")
+        scene.peers.run(.seconds(480))
+        #expect(try scene.health() == [])
+        #expect(try notices(scene, of: scene.subscriber).last?["detail-type"] == "Target Recovered")
+    }
+
+    @Test(arguments: SubscriptionScene.Placement.allCases)
+    func aPausedSubscriptionHoldsItsEventsQuietly(placement: SubscriptionScene.Placement) throws {
+        let scene = SubscriptionScene(placement)
+        for account in [scene.owner, scene.subscriber] { listen(scene, as: account) }
+        let rule = "'ResourceARN':'\(scene.peers.bus(scene.subscriber, "inbox").ruleARN("all"))'"
+        scene.must("events:TagResource", "\(rule),'Tags':[{'Key':'busbar:paused','Value':'true'}]")
+        for number in 1...5 { scene.publish("\(number)") }
+        scene.peers.run(.seconds(120))
+        scene.peers.restartAll()
+        scene.peers.run(.seconds(120))
+        #expect(scene.received == [])
+        #expect(try scene.described()["paused"] == 5 && scene.described()["waiting"] == 0)
+        for account in [scene.owner, scene.subscriber] {
+            #expect(try scene.health(of: account) == [] && notices(scene, of: account) == [])
+        }
+        scene.must("events:UntagResource", "\(rule),'TagKeys':['busbar:paused']")
+        #expect(scene.received.sorted() == ["1", "2", "3", "4", "5"])
+    }
+
+    @Test func nobodyPausesARuleWhoseBacklogIsInAnotherAccount() {
+        let scene = SubscriptionScene(.oneCell)
+        let fields = "'ResourceARN':'\(scene.rule)','Tags':[{'Key':'busbar:paused','Value':'true'}]"
+        #expect(scene.text("events:TagResource", fields).hasPrefix("AccessDeniedException"))
+        #expect(scene.text("events:TagResource", fields, by: scene.owner).hasPrefix("ValidationException"))
     }
 
     @Test func aReportWaitsForACellThatIsAway() throws {
