@@ -286,7 +286,7 @@ final class AccountDeparture {
     }
 
     private func hear(_ answer: MoveAnswer, to sent: MoveDeparture.Sent) {
-        if answer.status == .refused { fault = fault ?? answer.text }
+        if answer.status == .refused { fault = fault ?? AccountMoves.explained(answer.text) }
         // The receiver cannot remove its copy now. It tries again by itself, and the account need not wait for that.
         if answer.status == .busy, sent == .cancel, !answer.text.isEmpty { return lose(sent, answer.text) }
         let step = state.heard(answer.status, to: sent)

@@ -30,6 +30,7 @@ extension AccountMoves {
             bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes + usage.keptBytes))
         )
         for service in router.durableServices.all { service.addRequirements(of: account, to: &offer) }
+        offer.services[Self.releaseEntry] = 1
         let format: UInt8 = router.durableServices.all.map { $0.minimumFormat(of: account) }.max() ?? 0
         if format > StoreMark.oldestMemberFormat { offer.services[Self.formatEntry] = format }
         return offer
@@ -140,8 +141,9 @@ extension AccountMoves {
                 }
                 if reply.status == 200, let found = JSONObject(untrusted: reply.body) {
                     let texts = { (name: String) in found[name]?.array?.compactMap(\.string) ?? [] }
+                    let obstacles: [String] = texts("obstacles").map(Self.explained)
                     return completion(
-                        MoveFindings(obstacles: texts("obstacles"), gaps: texts("gaps"), warnings: texts("warnings"))
+                        MoveFindings(obstacles: obstacles, gaps: texts("gaps"), warnings: texts("warnings"))
                     )
                 }
                 refuse("cell \(cell) responds with status \(reply.status)")
@@ -221,19 +223,31 @@ extension AccountMoves {
     /// Completes with why this cell cannot store rows with a ``ConfigurationChange/minimumFormat``; nil if it can.
     private func refusal(ofFormat format: UInt8, completion: @escaping (String?) -> Void) {
         guard format > StoreMark.oldestMemberFormat else { return completion(nil) }
-        let advice: String = "the account has data of a later version than the cell runs. Upgrade all its members first"
-        guard format <= StoreMark.newestFormat else { return completion(advice) }
+        guard format <= StoreMark.newestFormat else { return completion(Self.formatAdvice) }
         // Removing a row that never exists changes nothing, but the store checks the format.
         var probe: ConfigurationChange = ConfigurationChange(key: Self.formatEntry, value: nil)
         probe.minimumFormat = format
         context.store.configure([probe]) { result in
             guard case .failure(let error) = result else { return completion(nil) }
-            completion(error.message == StoreError.upgradeRequired ? advice : "the cell's store fails: \(error.reason)")
+            let isOfFormat: Bool = error.message == StoreError.upgradeRequired
+            completion(isOfFormat ? Self.formatAdvice : "the cell's store fails: \(error.reason)")
         }
     }
 
     /// Stands among the services of an offer, with the log format that the account's rows need. Version 0.5.0 refuses the name.
     private static let formatEntry: String = "store-format"
+    private static let formatAdvice: String =
+        "the account has data of a later version than the cell runs. Upgrade all its members first"
+    /// Every offer names this service of version 0.5.0, so that an older cell refuses the account, whose rows it could misread.
+    private static let releaseEntry: String = "missing-periods"
+
+    /// The refusal of another cell, with the cause in place of a service that stands for a version.
+    static func explained(_ refusal: String) -> String {
+        if refusal.contains("lacks the service \(formatEntry),") { return formatAdvice }
+        guard refusal.contains("lacks the service \(releaseEntry),") else { return refusal }
+        let oldest: String = PeerReleases.oldest
+        return "the cell runs a release before \(oldest). Upgrade it to \(oldest) or later first"
+    }
 
     /// Disk space beyond the size of the account.
     private static let spareBytes: UInt64 = 64 << 20

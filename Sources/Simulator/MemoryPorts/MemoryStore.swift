@@ -438,6 +438,9 @@ public final class MemoryStore: StorePort {
         let needsSpace = changes.contains { $0.value != nil }
         let isStalled = faults.stalledConfiguration.map { key in changes.contains { $0.key.hasPrefix(key) } } ?? false
         run(.durable, needsSpace: needsSpace, isStalled: isStalled, completion) { () throws(StoreError) in
+            guard changes.allSatisfy({ $0.minimumFormat <= faults.commonFormat }) else {
+                throw StoreError(.failed, StoreError.upgradeRequired)
+            }
             try state.configure(changes)
         }
     }

@@ -20,6 +20,8 @@ public struct MemoryStoreFaults: Sendable, Equatable {
     public var stalledConfiguration: String?
     /// What each page of an archive tells of damaged places.
     public var archiveDamage: [String] = []
+    /// The newest log format that all members of the cell read. A change that needs a later one is refused.
+    public var commonFormat: UInt8 = .max
 
     /// Creates faults that are all off.
     public init() {}

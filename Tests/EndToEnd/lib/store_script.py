@@ -30,10 +30,15 @@ import kept_store  # noqa: E402
 from harness import A  # noqa: E402
 
 
+def issue(nodes):
+    """Makes certificates for nodes such as `home/home-1=ACCOUNT`."""
+    make = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../certs/make-cluster-certs")
+    subprocess.run([make, cluster.CERTS, *nodes], check=True, stdout=subprocess.DEVNULL)
+
+
 def make_node(accounts=(A,), **extra):
     """A node whose store has the default settings."""
-    make = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../certs/make-cluster-certs")
-    subprocess.run([make, cluster.CERTS, f"home/home-1={','.join(accounts)}"], check=True, stdout=subprocess.DEVNULL)
+    issue([f"home/home-1={','.join(accounts)}"])
     node = cluster.Node("home", "home-1", list(accounts), extra={"store": {}, **extra})
     # A kept store could not be opened again with a random key.
     node.has_root_key = False

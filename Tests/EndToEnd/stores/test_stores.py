@@ -90,6 +90,12 @@ def test_the_kits_and_backups_of_a_release_are_recovered(workspace, version, sou
     workspace.script("release_store.py", BUSBAR_RELEASE=version, BUSBAR_RECOVER=source)
 
 
+@pytest.mark.long
+@pytest.mark.needs("networks")
+def test_an_old_cell_whose_members_are_upgraded_together_has_all_its_data(workspace):
+    workspace.script("whole_cell_store.py")
+
+
 def test_a_store_of_format2_opens_whole(workspace):
     workspace.script("identity_store.py")
 
