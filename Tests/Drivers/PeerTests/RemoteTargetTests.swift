@@ -70,6 +70,25 @@ import Testing
         #expect(report.figures["redriven", default: 0] > 100)
     }
 
+    @Test func messagesOfOtherCellsFollowTheRulesOfSendMessage() throws {
+        let scene = twoCells()
+        let arn = openQueue("q.fifo", of: b, on: 1, in: scene)
+        let (queues, key) = (scene.cell(1).router.queues, QueueKey(region: "us-east-1", account: b, name: "q.fifo"))
+        queues.update(key, attributes: [("ContentBasedDeduplication", "true")]) { _ in }
+        scene.run(.milliseconds(50))
+        let verdicts = ["\"\u{FFFF}\"", "\"\u{FFFF}\"", "\u{FFFF}"].enumerated().map { index, body in
+            let message = TargetMessage(payload: ArraySlice(body.utf8), groupID: "g")
+            return verdict(on: entry(message, to: arn, event: UInt64(index + 1)), in: scene)
+        }
+        #expect(verdicts == ["accepted", "accepted", "malformed"])
+        var bodies: [[UInt8]]?
+        queues.look(into: key, after: nil, limit: 9, bytes: 9_999) {
+            bodies = try? $0.get().compactMap(\.content?.body)
+        }
+        scene.run(.milliseconds(50))
+        #expect(bodies == [Array(#""\uffff""#.utf8)])
+    }
+
     @Test func theCheckerFindsWhatIsNotKept() {
         let report = SimulationRun(SimulationOptions(seed: 1, nodes: 3, duration: .seconds(130), faults: [])) { world in
             let workload = RemoteTargetWorkload(world, cells: 2)

@@ -211,8 +211,11 @@ export async function deadLettersPage(view) {
       isOwn ? !isSubscription(one.queue) && describe(one.queue).name === queue : one.queue === queue,
     );
   const { name, account } = describe(queue);
+  const way = queue.startsWith("kept:queue/")
+    ? "Messages that have expired in their queue. A redrive puts them back."
+    : "A redrive sends each letter to its own target again.";
   const subtitle = isOwn
-    ? "A redrive sends each letter to its own target again."
+    ? way
     : `Events that did not get from the bus of ${account} to your account. A redrive sends them again.`;
   return [
     heading(isOwn ? queue : `Subscription ${name}`, subtitle, controls, link("#/dead-letters", "Dead letters")),
