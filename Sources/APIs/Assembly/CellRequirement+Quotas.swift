@@ -51,15 +51,20 @@ extension CellRequirement {
     /// The cell must go on keeping an account's letters, and must not delete those that it brings sooner than here.
     static func keptLetters(_ router: EventRouter) -> CellRequirement {
         let settings: KeptLetterSettings = router.context.settings.keptLetters
-        let days: Int = Int(settings.retention.components.seconds / 86_400)
+        let days: Int = settings.retention.map { Int($0.components.seconds / 86_400) } ?? .max
         let limits: [String: Int] = ["retentionDays": days, "accountMegabytes": (settings.accountBytes ?? .max) >> 20]
         return CellRequirement("keptLetters") { [unowned router] (account: AccountID) -> [String] in
             let needs: [String] = router.keptLetters.isEnabled(for: account) ? ["enabled=1"] : []
             let bytes: Int = router.ledger[account].keptBytes
             guard bytes > 0 else { return needs }
-            return needs + ["retentionDays=\(days)", "accountMegabytes=\((bytes - 1) >> 20 + 1)"]
+            let retention: Duration? = router.keptLetters.retention(of: account)
+            let neededDays: Int = retention.map { Int(($0.components.seconds + 86_399) / 86_400) } ?? .max
+            return needs + ["retentionDays=\(neededDays)", "accountMegabytes=\((bytes - 1) >> 20 + 1)"]
         } gap: { _, need in
             if need == "enabled=1" { return settings.isEnabled ? nil : "`keptLetters.enabled` is false" }
+            if need == "retentionDays=\(Int.max)", days < .max {
+                return "`keptLetters.retentionDays` is \(days), and the account's letters have no retention"
+            }
             return shortfall(of: need, in: "keptLetters") { limits[$0] }
         }
     }

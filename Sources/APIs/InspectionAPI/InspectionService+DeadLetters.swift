@@ -145,9 +145,9 @@ extension InspectionService {
         request.owner = queue.account
         request.before = try input.cursor("end") ?? router.deadLetters.end
         request.after = try input.cursor("after")
-        request.choice.reason = input.string("reason", length: 0...256)
-        request.choice.target = input.string("target", length: 1...1_600)
-        request.choice.rule = input.string("rule", length: 1...1_600)
+        request.choice.reasons = input.filter("reason", of: call, length: 0...256)
+        request.choice.targets = input.filter("target", of: call, length: 1...1_600)
+        request.choice.rules = input.filter("rule", of: call, length: 1...1_600)
         request.choice.before = input.time("before")
         let from: Timestamp? = input.time("from")
         let ids: [String]? = input.strings("ids", length: 1...LetterChoice.mostIDs)
@@ -275,5 +275,13 @@ extension LetterRequest.Action {
         case .redrive, .send: ["ReceiveMessage", "DeleteMessage"]
         case .purge: ["DeleteMessage"]
         }
+    }
+}
+
+extension ConstraintChecker {
+    /// Reads a filter of letters, which is one text or a list.
+    fileprivate mutating func filter(_ name: String, of call: APICall, length: ClosedRange<Int>) -> [String]? {
+        guard call.input[name]?.array != nil else { return string(name, length: length).map { [$0] } }
+        return strings(name, length: 1...LetterChoice.mostIDs, element: length)
     }
 }

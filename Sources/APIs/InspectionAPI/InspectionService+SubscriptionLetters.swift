@@ -145,7 +145,7 @@ extension InspectionService {
     {
         let account: AccountID = asked.call.caller.account
         var request: LetterRequest = try request(to: action, of: Self.keptQueue(of: asked.address.bus), asked.call)
-        request.choice.rule = asked.resource.arn
+        request.choice.rules = [asked.resource.arn]
         request.choice.busOwner = account
         let reader: PayloadReader = PayloadReader(
             account: account,

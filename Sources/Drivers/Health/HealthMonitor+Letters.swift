@@ -74,7 +74,7 @@ extension HealthMonitor {
             if size == 0 {
                 apply(LetterCensus.Count(), to: census, in: health)
                 health.censuses[census.queue] = nil
-            } else if size != census.expected || census.lost > 0, !health.isCounting {
+            } else if size != census.expected || census.lost > 0 || census.isStale, !health.isCounting {
                 begin(census, in: health)
             }
         }
@@ -99,8 +99,9 @@ extension HealthMonitor {
         guard rest <= .zero else { return review(health.account, within: max(rest, HealthPace.soon)) }
         let count: LetterCensus.Count = LetterCensus.Count()
         census.count = count
+        census.isStale = false
         health.isCounting = true
-        // Each page of the whole queue would read a page of every subscriber.
+        // The order does not matter here, and the partitions are read faster one by one.
         let parts: [QueueKey] = census.queue.isKept ? context.queues.keptPartitions(of: census.queue) : [census.queue]
         read(parts[...], after: nil, into: count, for: health) { [self] isComplete in
             census.count = nil
@@ -132,7 +133,7 @@ extension HealthMonitor {
         guard let queue = parts.first else { return completion(true) }
         let goOn: ([QueuedMessage]) -> Void = { [self] messages in
             context.clock.yield(for: owner, as: "health") { [self] in
-                for message in messages { count.add(message, of: health.account, in: state) }
+                for message in messages { count.add(message, of: health.account, in: context) }
                 let rest: ArraySlice<QueueKey> = messages.isEmpty ? parts.dropFirst() : parts
                 read(rest, after: messages.last?.key, into: count, for: health, completion: completion)
             }

@@ -125,6 +125,11 @@ extension HealthMonitor: DeliveryObserver {
         if areKept { noteChange(ofLettersIn: queue.keptQueue, lost: 0) }
     }
 
+    package func noteRenaming(ofLettersIn queue: QueueKey) {
+        accounts[queue.account]?.censuses[queue]?.isStale = true
+        review(queue.account, within: HealthPace.soon)
+    }
+
     package func lastFailure(of revision: TargetRevision) -> DeliveryFailure? {
         self[TargetName(revision)]?.condition.outage?.failure
     }

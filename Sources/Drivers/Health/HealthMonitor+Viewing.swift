@@ -64,7 +64,7 @@ extension HealthMonitor {
     }
 
     private func retention(of queue: QueueKey) -> Duration? {
-        queue.isKept ? context.settings.keptLetters.retention : context.queues.expiry.deletionAge(in: queue)
+        queue.isKept ? router.keptLetters.retention(of: queue.account) : context.queues.expiry.deletionAge(in: queue)
     }
 
     private func waitingRevisions(of entry: HealthEntry) -> [UInt64] {

@@ -35,12 +35,12 @@ final class LetterCensus {
 
         subscript(key: ResourceKey) -> Found? { places[key].map { found[$0] } }
 
-        func add(_ message: QueuedMessage, of account: AccountID, in state: CatalogState) {
+        func add(_ message: QueuedMessage, of account: AccountID, in context: RouterContext) {
             messages += 1
             bytes += message.content?.body.count ?? 0
-            guard let letter = StoredLetter(message), let name = TargetName(letter, of: account, in: state) else {
-                return
-            }
+            guard var letter = StoredLetter(message) else { return }
+            letter.followRenaming(in: context.catalog) { context.work(of: account) }
+            guard let name = TargetName(letter, of: account, in: context.catalog.state) else { return }
             let key: ResourceKey = name.key
             if places[key] == nil {
                 guard found.count < 3 * HealthPace.maximumRecords else { return }
@@ -73,6 +73,8 @@ final class LetterCensus {
     var expected: UInt64
     /// The letters that have expired or were evicted since the last count.
     var lost: UInt64 = 0
+    /// Whether letters may have passed to other targets since the last count began.
+    var isStale: Bool = false
     /// The pass in progress.
     var count: Count?
     /// No pass begins before this time, by the steady clock.

@@ -8,6 +8,8 @@ package struct KeptQueue: Sendable, Equatable {
     package let key: QueueKey
     package let number: UInt64
     package let size: QueueSize
+    /// For a partition, when its subscription was found withdrawn or cancelled, by the wall clock.
+    package var withdrawnAt: Timestamp?
 }
 
 /// Kept queues hold the dead letters that no other queue takes. They have an index of their own, so no operation of SQS, no target and
@@ -97,7 +99,10 @@ extension QueueDriver {
             mayRepeat: mayRepeat,
             durable: settling.isEmpty && finishing.isEmpty
         )
-        store.send(send) { completion($0.map { _ in }) }
+        store.send(send) { [keys = send.messages.map { $0.key }] result in
+            state.gaps.noteWrite(of: keys)
+            completion(result.map { _ in })
+        }
     }
 
     private static let moving: StoreError = StoreError(.conflict, "the account is moving")
@@ -107,9 +112,11 @@ extension QueueDriver {
     func installKept(_ state: QueueState) {
         kept[state.queue.key.account, default: [:]][state.queue.key] = state
         if let receiver = state.queue.key.receiver {
-            keptReceivers[state.queue.key.whole, default: []].insert(receiver)
+            keptReceivers[state.queue.key.whole, default: [:]][receiver] = state
         }
         queuesByNumber[state.queue.number] = state
+        // No limit refuses a kept queue. Those of deleted resources leave less memory for new resources instead.
+        onRecord(state.queue.key.configurationKey, state.queue.configuration.count, state.queue.key.account)
         if let size = unclaimedSizes?[state.queue.number] { note(size, of: state) }
     }
 
@@ -118,16 +125,17 @@ extension QueueDriver {
         kept[key.account]?[key] = nil
         if kept[key.account]?.isEmpty == true { kept[key.account] = nil }
         if let receiver = key.receiver {
-            keptReceivers[key.whole]?.remove(receiver)
+            keptReceivers[key.whole]?[receiver] = nil
             if keptReceivers[key.whole]?.isEmpty == true { keptReceivers[key.whole] = nil }
         }
         queuesByNumber[state.queue.number] = nil
+        onRecord(key.configurationKey, 0, key.account)
         note(.zero, of: state)
     }
 }
 
 extension KeptQueue {
     fileprivate init(_ state: QueueState) {
-        self.init(key: state.queue.key, number: state.queue.number, size: state.size)
+        self.init(key: state.queue.key, number: state.queue.number, size: state.size, withdrawnAt: state.withdrawnAt)
     }
 }

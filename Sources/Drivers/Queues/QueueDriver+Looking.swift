@@ -13,13 +13,27 @@ public struct QueuedMessage: Sendable, Equatable {
     public var isReceived: Bool
     /// Id, body and attributes; nil when they cannot be read.
     public var content: QueueMessageContent?
+    /// The subscriber whose partition of a kept queue has the message.
+    package var receiver: AccountID?
 
-    package init(key: MessageKey, sentAt: Timestamp, isReceived: Bool, content: QueueMessageContent?) {
+    package init(
+        key: MessageKey,
+        sentAt: Timestamp,
+        isReceived: Bool,
+        content: QueueMessageContent?,
+        receiver: AccountID? = nil
+    ) {
+        self.receiver = receiver
         self.key = key
         self.sentAt = sentAt
         self.isReceived = isReceived
         self.content = content
     }
+}
+
+extension [QueuedMessage] {
+    /// The subscribers of the messages that are in partitions.
+    package var receivers: [MessageKey: AccountID] { reduce(into: [:]) { $0[$1.key] = $1.receiver } }
 }
 
 /// Messages as operators see them: without receiving or hiding them. A kept queue can be named here too.
@@ -86,10 +100,10 @@ extension QueueDriver {
         if needsKey, let fault = keyFault(key) { return completion(.failure(.key(fault))) }
         let finish: StoreCompletion<[QueuedMessage]> = { result in completion(result.mapError { .store($0) }) }
         if states.count == 1 { return read(states[0], after: after, limit: limit, bytes: bytes, completion: finish) }
-        let page: MergedPage = MergedPage(after: after, limit: limit, bytes: bytes) { [self] state, cursor, done in
-            read(state, after: cursor, limit: limit, bytes: bytes, completion: done)
-        }
-        page.fill(from: states.filter { $0.size.count > 0 }[...], completion: finish)
+        let filled: [QueueState] = states.filter { $0.size.count > 0 }
+        MergedPage(of: filled, after: after, limit: limit, bytes: bytes) { [self] state, cursor, count, done in
+            read(state, after: cursor, limit: count, bytes: bytes, completion: done)
+        }.fill(completion: finish)
     }
 
     private func read(
@@ -102,6 +116,7 @@ extension QueueDriver {
         state.usage.memory.reserveRead(Int(bytes)) { [store, clock] reservation in
             store.messages(queue: state.queue.number, after: after, limit: limit, within: reservation) { result in
                 let now = clock.now
+                let receiver: AccountID? = state.queue.key.receiver
                 completion(
                     result.map { messages in
                         messages.map { message in
@@ -109,7 +124,8 @@ extension QueueDriver {
                                 key: message.key,
                                 sentAt: clock.wallTime(of: message.sentAt),
                                 isReceived: message.receiveCount > 0 && message.visibleAt > now,
-                                content: state.content(of: message.content)
+                                content: state.content(of: message.content),
+                                receiver: receiver
                             )
                         }
                     }
@@ -130,19 +146,26 @@ extension QueueDriver {
     }
 
     /// Removes messages that no consumer has received; completes with the number of those that were still there.
+    ///
+    /// `receivers` has the subscriber of each message that is in a partition.
     public func remove(
         _ keys: [MessageKey],
         from key: QueueKey,
-        for receiver: AccountID? = nil,
+        receivers: [MessageKey: AccountID] = [:],
         completion: @escaping (Result<Int, QueueFault>) -> Void
     ) {
-        let states: [QueueState] = partitions(of: key, for: receiver)
-        guard !states.isEmpty else { return completion(.failure(.noSuchQueue)) }
+        let whole: QueueState? = stateIncludingKept(key)
+        guard whole != nil || keptReceivers[key] != nil else { return completion(.failure(.noSuchQueue)) }
         guard !paused.contains(key.account) else { return completion(.failure(.busy)) }
-        let filled: [QueueState] = states.prefix(1) + states.dropFirst().filter { $0.size.count > 0 }
+        let parts: [(state: QueueState, keys: [MessageKey])] = Dictionary(grouping: keys) { receivers[$0] }
+            .compactMap { receiver, keys in
+                (receiver.map { keptReceivers[key]?[$0] } ?? whole).map { (state: $0, keys: keys) }
+            }
+            .sorted { $0.state.queue.number < $1.state.queue.number }
         var outcome: Result<Int, QueueFault> = .success(0)
-        var pending: Int = filled.count
-        for state in filled {
+        var pending: Int = parts.count
+        if parts.isEmpty { completion(outcome) }
+        for (state, keys) in parts {
             store.delete(queue: state.queue.number, keys: keys) { [self] result in
                 switch result {
                 case .failure(let error): outcome = .failure(.store(error))

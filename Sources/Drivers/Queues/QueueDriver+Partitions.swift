@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 import StorePorts
 
 /// The kept letters of each subscriber are stored apart, so that they are counted and evicted apart. Readers get one queue.
@@ -7,9 +8,27 @@ extension QueueDriver {
     /// accounts are left out. Empty if there is no such queue.
     func partitions(of key: QueueKey, for receiver: AccountID? = nil) -> [QueueState] {
         guard let receivers = keptReceivers[key] else { return stateIncludingKept(key).map { [$0] } ?? [] }
-        let chosen: [AccountID] = receiver.map { [$0] } ?? receivers.sorted()
-        return ([key] + chosen.map(key.partition(for:))).compactMap(stateIncludingKept)
+        let chosen: [QueueState] =
+            receiver.map { receivers[$0].map { [$0] } ?? [] } ?? receivers.sorted { $0.key < $1.key }.map { $0.value }
+        return (stateIncludingKept(key).map { [$0] } ?? []) + chosen
     }
+
+    /// Stores since when the subscription of a partition is withdrawn or cancelled; nil says that it is in force.
+    package func setWithdrawal(_ time: Timestamp?, of key: QueueKey, completion: @escaping StoreCompletion<Void>) {
+        changes.run(for: key.account.number) { [self] end in
+            guard let state = kept[key.account]?[key], !paused.contains(key.account) else {
+                return end { completion(.success(())) }
+            }
+            var queue: Queue = state.queue
+            queue.tags = time.map { [Tag(key: QueueState.withdrawalTag, value: "\($0.milliseconds)")] } ?? []
+            store.configure([queue.creation]) { [tags = queue.tags] result in
+                if case .success = result { state.queue.tags = tags }
+                end { completion(result) }
+            }
+        }
+    }
+
+    package func hasPartitions(_ key: QueueKey) -> Bool { keptReceivers[key] != nil }
 
     /// The stored parts of a kept queue, including empty ones.
     package func keptPartitions(of key: QueueKey) -> [QueueKey] { partitions(of: key).map { $0.queue.key } }
@@ -21,6 +40,16 @@ extension QueueDriver {
             let whole: QueueKey = stored.key.whole
             guard seen.insert(whole).inserted else { return nil }
             return size(of: whole).map { KeptQueue(key: whole, number: stored.number, size: $0) }
+        }
+    }
+}
+
+extension QueueState {
+    fileprivate static let withdrawalTag: String = "busbar:withdrawn-at"
+
+    var withdrawnAt: Timestamp? {
+        queue.tags.first { $0.key == Self.withdrawalTag }.flatMap { Int64($0.value) }.map {
+            Timestamp(milliseconds: $0)
         }
     }
 }

@@ -20,7 +20,7 @@ public final class QueueDriver {
     /// The kept queues, which of the other indexes only ``queuesByNumber`` has.
     var kept: [AccountID: [QueueKey: QueueState]] = [:]
     /// The accounts that have a partition of each kept queue.
-    var keptReceivers: [QueueKey: Set<AccountID>] = [:]
+    var keptReceivers: [QueueKey: [AccountID: QueueState]] = [:]
     var queuesByNumber: [UInt64: QueueState] = [:]
     /// The numbers of all queues; in order once the catalog is loaded.
     var numbers: [UInt64] = []
@@ -270,6 +270,8 @@ final class QueueState {
     /// An upper bound of the messages in flight: expired timeouts are not seen, so the messages are counted again at the limit.
     var inFlight: Int
     var purgedAt: Timestamp?
+    /// For the parts of a kept queue.
+    var gaps: KeyGaps = KeyGaps()
     /// The keys of received messages, by their keys in the cell from which the queue has moved.
     var movedKeys: [MessageKey: MessageKey] = [:]
     /// The receives of a FIFO queue that clients may repeat.

@@ -201,6 +201,7 @@ public final class EventRouter {
     ) {
         catalog.putTargets(targets, rule: name, on: address, by: subscriber) { [self] result in
             self.targets.retireUnused()
+            noteTargetChange(on: address)
             completion(result)
         }
     }
@@ -231,7 +232,13 @@ public final class EventRouter {
     ) {
         catalog.removeTargets(ids, rule: name, on: address, isForced: isForced) { [self] result in
             targets.retireUnused()
+            noteTargetChange(on: address)
             completion(result)
         }
+    }
+
+    private func noteTargetChange(on bus: BusAddress) {
+        let queue: QueueKey = QueueKey(keeping: .bus(bus.name), region: bus.region, account: bus.account)
+        if queues.hasPartitions(queue) { context.observer?.noteRenaming(ofLettersIn: queue) }
     }
 }

@@ -279,3 +279,10 @@ public struct CatalogState {
         return entry
     }
 }
+
+extension CatalogState {
+    /// The rules of a bus that have a target with an ARN, in the order of their names.
+    package func rules(withTarget arn: String, on bus: BusAddress) -> [Rule] {
+        entries[bus].map { entry in (entry.namesByTarget[arn] ?? []).compactMap { entry.rules[$0] } } ?? []
+    }
+}

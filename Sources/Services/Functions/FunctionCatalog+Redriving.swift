@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import Queues
 import Router
@@ -10,10 +11,19 @@ extension FunctionCatalog {
         guard let reference = ARN(letter.target).flatMap(FunctionReference.init), catalog.state.contains(reference)
         else { return .failure(LetterFault(text: missing)) }
         let kind: ResultKind? = letter.targetID.flatMap { ResultKind(rawValue: $0) }
-        if let kind, queues.settings(of: reference)?.destination(kind) == nil {
-            return .failure(LetterFault(text: "the function has no \(kind.rawValue) now: give it one"))
+        var destination: LetterHandover.Destination?
+        if let kind {
+            guard let settings = queues.settings(of: reference), let arn = settings.destination(kind) else {
+                return .failure(LetterFault(text: "the function has no \(kind.rawValue) now: give it one"))
+            }
+            let event: CausedEvents = CausedEvents(
+                sources: [ResultEvent.source],
+                detailTypes: [ResultEvent.detailType(isSuccess: kind == .success)],
+                isFromRule: false
+            )
+            destination = (arn, settings.version.role, BusAddress(arn: arn) == nil ? nil : event)
         }
-        let handover: LetterHandover = LetterHandover { finish in
+        var handover: LetterHandover = LetterHandover { finish in
             store(letter, as: kind, for: reference) { result in
                 switch result {
                 case .success: finish(.taken)
@@ -24,6 +34,7 @@ extension FunctionCatalog {
                 }
             }
         }
+        handover.destination = destination
         return .success(handover)
     }
 

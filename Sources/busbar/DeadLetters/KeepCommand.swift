@@ -10,7 +10,8 @@ extension DeadLetterCommand {
         }
 
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Show or choose whether your account keeps the letters that no dead-letter queue takes.",
+            abstract:
+                "Show or choose whether your account keeps the letters that no dead-letter queue takes, and for how long.",
             discussion: scope.help(
                 """
                 It needs --profile or --endpoint, and holds for all regions. Existing letters stay until they expire or \
@@ -21,12 +22,25 @@ extension DeadLetterCommand {
 
         @Argument(help: "The new state.")
         var state: Choice?
+        @Option(help: "Delete kept letters at this age, such as 12h or 30d, existing ones too. `none` lets them stay.")
+        var retention: String?
         @Flag(help: "Print a JSON object.")
         var json: Bool = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
 
         var needsNode: Bool { false }
+
+        func validate() throws {
+            guard let retention, retentionSeconds == nil else { return }
+            throw ValidationError("--retention takes an age such as 12h or 30d, or `none`, and not '\(retention)'.")
+        }
+
+        /// Zero stands for none, so an age of zero is refused.
+        private var retentionSeconds: Int64? {
+            if retention == "none" { return 0 }
+            return retention.flatMap { ShortText.duration($0)?.components.seconds }.flatMap { $0 > 0 ? $0 : nil }
+        }
 
         func run() async throws {
             guard var calls = try tenant.calls(beside: node) else {
@@ -36,7 +50,11 @@ extension DeadLetterCommand {
             }
             var input: JSONObject = [:]
             input["enabled"] = state.map { .bool($0 == .on) }
-            let keeping: JSONObject = try calls.call(state == nil ? "GetLetterKeeping" : "SetLetterKeeping", input)
+            input["retentionSeconds"] = retentionSeconds.map { .integer($0) }
+            let keeping: JSONObject = try calls.call(
+                input.members.isEmpty ? "GetLetterKeeping" : "SetLetterKeeping",
+                input
+            )
             for line in json ? [JSONValue.object(keeping).text] : Self.lines(keeping) { print(line) }
             if state == .on, keeping["enabled"] != true { throw ExitCode(1) }
         }
@@ -49,14 +67,20 @@ extension DeadLetterCommand {
                 case "strictCompatibility"?: "off: the node runs with strictCompatibility"
                 default: "off: the operator has turned it off"
                 }
-            let days: Int = (keeping["retentionSeconds"]?.integer ?? 0) / 86_400
+            let retention: String = keeping["retentionSeconds"]?.integer.map(text(ofSeconds:)) ?? "none"
             let limit: String =
-                keeping["limitBytes"]?.integer.map { "\($0 >> 20) MB, or less if the disk fills" }
-                ?? "a share of the free disk"
+                keeping["limitBytes"]?.integer.map { "\($0 >> 20) MB; the oldest letters are deleted beyond it" }
+                ?? "the account's storage"
             return [
-                "keeping    \(state)", "retention  \(ShortText.count(days, "day"))",
+                "keeping    \(state)", "retention  \(retention)",
                 "in use     \(ShortText.count(keeping["bytes"]?.integer ?? 0, "byte"))", "limit      \(limit)",
             ]
+        }
+
+        private static func text(ofSeconds seconds: Int) -> String {
+            let units: [(size: Int, name: String)] = [(86_400, "day"), (3_600, "hour"), (60, "minute")]
+            let unit: (size: Int, name: String) = units.first { seconds.isMultiple(of: $0.size) } ?? (1, "second")
+            return ShortText.count(seconds / unit.size, unit.name)
         }
     }
 }

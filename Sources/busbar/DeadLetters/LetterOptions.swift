@@ -12,12 +12,17 @@ struct LetterOptions: ParsableArguments {
     var event: [String] = []
     @Option(help: "Only the letter with this ID, which `busbar dlq peek` shows. Repeat it for several.")
     var id: [String] = []
-    @Option(help: "Only letters with this error code, for example NO_PERMISSIONS, in any letter case.")
-    var reason: String?
-    @Option(help: "Only letters for this target: its ARN, a name in it, or a queue's URL.")
-    var target: String?
-    @Option(help: "Only letters of this rule, schedule, function or MQTT source: its ARN, or its name.")
-    var rule: String?
+    @Option(
+        help:
+            "Only letters with this error code, for example NO_PERMISSIONS, in any letter case. Repeat it for several."
+    )
+    var reason: [String] = []
+    @Option(help: "Only letters for this target: its ARN, its name, or a queue's URL. Repeat it for several.")
+    var target: [String] = []
+    @Option(
+        help: "Only letters of this rule, schedule, function or MQTT source: its ARN or name. Repeat it for several."
+    )
+    var rule: [String] = []
     @Option(help: "Only letters that are older than this, such as 30m, 12h or 7d.")
     var olderThan: String?
     @Option(help: "Only letters that are at most this old.")
@@ -50,7 +55,9 @@ struct LetterOptions: ParsableArguments {
 
     func input(now: Timestamp) throws -> LetterInput {
         try .with {
-            ($0.reason, $0.target, $0.rule) = (reason, target, rule)
+            $0.reason = LetterFilter(reason)
+            $0.target = LetterFilter(target)
+            $0.rule = LetterFilter(rule)
             $0.ids = Self.list(id)
             $0.eventIds = Self.list(event)
             $0.from = start(now: now).map { Int($0.milliseconds) }
@@ -63,7 +70,7 @@ struct LetterOptions: ParsableArguments {
         let missing: [String] = (event + id).filter { !sum.found.contains($0.lowercased()) }
         guard !missing.isEmpty else { return }
         let hasFilters: Bool =
-            [reason, target, rule, olderThan, newerThan].contains { $0 != nil } || (from ?? before) != nil
+            !(reason + target + rule).isEmpty || (olderThan ?? newerThan) != nil || (from ?? before) != nil
         let letter: String =
             hasFilters ? "No letter that you may read and that the other filters select" : "No letter that you may read"
         for one in missing { StandardStreams.say("\(letter) has the \(id.isEmpty ? "event" : "ID") \(one).") }

@@ -33,7 +33,7 @@ struct LetterWalk {
             }
             queue = name
             choice = try options.input(now: .system)
-            choice.target = choice.target.map(arn(ifURL:))
+            choice.target = LetterFilter(options.target.map(arn(ifURL:)))
             choice.end = try LetterWalk(client, queue: name, end: nil).page("count", after: nil)["end"]?.string
             return
         }
@@ -41,7 +41,7 @@ struct LetterWalk {
         queue = try Self.queue(name, in: answer)
         choice = try options.input(now: .system)
         choice.end = answer.end
-        choice.target = choice.target.map(arn(ifURL:))
+        choice.target = LetterFilter(options.target.map(arn(ifURL:)))
         let kept: [String] = answer.keptQueues.map(\.queue)
         // The node cannot tell an emptied queue from a mistyped name.
         if isKept, !kept.isEmpty, !answer.isKeptCut, !kept.contains(queue) {
@@ -115,14 +115,15 @@ struct LetterWalk {
 
     /// Call it when no letter was found: it names the error codes that occur, if that of `--reason` is not among them.
     func warnOfAbsentReason() throws {
-        guard let reason: String = choice.reason else { return }
+        guard let reasons: [String] = choice.reason?.values else { return }
         var all: LetterWalk = self
         all.choice.reason = nil
         let groups: [JSONObject]
         // A tenant may be allowed to read letters, but not to count them.
         do { groups = try all.sum("count", most: 1_000).groups } catch is SignedCalls.Failure { return }
         let codes: [String] = Set(groups.compactMap { $0["reason"]?.string }).sorted()
-        guard !codes.isEmpty, !codes.contains(where: { $0.lowercased() == reason.lowercased() }) else { return }
+        let known: Set<String> = Set(codes.map { $0.lowercased() })
+        guard !codes.isEmpty, let reason = reasons.first(where: { !known.contains($0.lowercased()) }) else { return }
         let hint: String = Suggestion.closest(to: reason, among: codes).map { "; did you mean \($0)?" } ?? ""
         let listed: String = codes.prefix(20).joined(separator: ", ")
         StandardStreams.say("warning: no letter has the reason \(reason). They have \(listed)\(hint)")

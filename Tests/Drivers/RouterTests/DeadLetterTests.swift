@@ -194,11 +194,11 @@ import Testing
         scene.put("shop")
         scene.shard.advance(by: .seconds(100))
         var choice = LetterChoice()
-        choice.target = "elsewhere"
+        choice.targets = ["elsewhere"]
         #expect(try page(.count, choice: choice).groups.map(\.target) == [arn("elsewhere")])
-        choice.reason = "NO_PERMISSIONS"
+        choice.reasons = ["NO_PERMISSIONS"]
         #expect(try page(.purge, choice: choice).done == 0)
-        choice.reason = "NO_RESOURCE"
+        choice.reasons = ["NO_RESOURCE"]
         choice.before = scene.router.now + .seconds(-50)
         #expect(try page(.purge, choice: choice).done == 1)
         #expect(messages("dead") == 1)

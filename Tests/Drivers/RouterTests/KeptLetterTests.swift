@@ -122,7 +122,7 @@ import Testing
     }
 
     @Test func lettersExpireAndTheirQueueComesBack() throws {
-        #expect(KeptLetterSettings().retention == .seconds(14 * 86_400))
+        #expect(KeptLetterSettings().retention == nil)
         scene.settings.router.keptLetters.retention = .seconds(3_600)
         scene.restart()
         route()

@@ -40,6 +40,13 @@ extension ServiceFixture {
         return "\(client.host.router.viewer(for: reader).seesEvents(of: nil))"
     }
 
+    static let letterRetentions = Self(evidence: "864000") { client in
+        let letters = client.host.router.keptLetters
+        try client.host.wait { letters.setRetention(seconds: 864_000, of: client.account, completion: $0) }.get()
+    } read: {
+        "\($0.host.router.keptLetters.retention(of: $0.account)?.components.seconds ?? 0)"
+    }
+
     static let keepOptOuts = Self(evidence: "false") { client in
         try client.host.wait { client.host.router.keptLetters.setOptOut(true, of: client.account, completion: $0) }
             .get()

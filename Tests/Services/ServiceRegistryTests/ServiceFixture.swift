@@ -34,6 +34,7 @@ struct ServiceFixture: Sendable {
         "mqtt-source": brokerSources, "mqtt-subscriptions": brokerSources,
         "service-event-grants": serviceEventGrants, "calls": calls,
         "kept-letters": keptLetters, "keep-opt-out": keepOptOuts,
+        "letter-retention": letterRetentions,
         "deleted-bus-policy": deletedBusPolicies,
         "edge-retentions": edgeRetentions, "former-targets": formerTargets,
 

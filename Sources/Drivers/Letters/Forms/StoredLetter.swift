@@ -46,6 +46,8 @@ public struct StoredLetter: Sendable {
     /// What the target would have got.
     public var body: [UInt8]
     package var kept: KeptDelivery?
+    /// The subscriber among whose kept letters it is.
+    package let receiver: AccountID?
     /// The occurrence of a schedule whose payload the letter has; nil for the letter of a rule.
     package let execution: (id: String, time: Timestamp, delay: Duration?)?
 
@@ -73,6 +75,7 @@ public struct StoredLetter: Sendable {
         guard !rule.isEmpty, !target.isEmpty else { return nil }
         attributeCode = code
         self.content = content
+        receiver = message.receiver
         kind = Kind(rule: rule)
         if time != nil, let failure = content.keptDelivery.flatMap({ KeptFailure($0) }) {
             (target, code) = (failure.target, failure.code)
@@ -104,6 +107,7 @@ public struct StoredLetter: Sendable {
         (code, attributeCode) = (Self.expiredCode, Self.expiredCode)
         self.message = QuotingText(plain: "No consumer deleted the message within four days.")
         execution = nil
+        receiver = nil
         event = EnvelopeFacts(content.body) == nil ? nil : content.body
     }
 

@@ -2,8 +2,8 @@
 public struct KeptLetterSettings: Sendable, Equatable {
     /// Whether new letters are kept. `strictCompatibility` also turns this off.
     public var isEnabled: Bool = true
-    /// How long a letter is kept after its delivery was given up.
-    public var retention: Duration = .seconds(14 * 86_400)
+    /// How long a letter is kept after its delivery was given up; nil for no limit.
+    public var retention: Duration?
     /// The bytes of one account beyond which its oldest letters are evicted; nil if none are.
     public var accountBytes: Int?
 

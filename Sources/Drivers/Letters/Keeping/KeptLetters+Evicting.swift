@@ -10,7 +10,8 @@ import StorePorts
 extension KeptLetters {
     /// The partitions of an owner whose subscriptions were withdrawn or cancelled.
     struct Withdrawals {
-        let partitions: Set<QueueKey>
+        /// Nil if this node could not tell.
+        let partitions: Set<QueueKey>?
         let reviewedAt: Timestamp
     }
 
@@ -24,14 +25,17 @@ extension KeptLetters {
 
     /// The partitions with the letters of subscriptions that were withdrawn or cancelled. They may be evicted at any time.
     package func withdrawnPartitions(of owner: AccountID) -> [KeptQueue] {
-        if withdrawals[owner].map({ host.clock.now - $0.reviewedAt >= Self.reviewInterval }) ?? true {
-            let filled: [KeptQueue] = host.queues.keptQueues(of: owner).filter {
-                $0.size.count > 0 && $0.key.receiver != nil
-            }
-            let found: Set<QueueKey>? = host.withdrawn(among: Set(filled.map { $0.key }), of: owner)
-            withdrawals[owner] = Withdrawals(partitions: found ?? [], reviewedAt: host.clock.now)
-        }
+        reviewWithdrawals(of: owner)
         return (withdrawals[owner]?.partitions ?? []).compactMap(host.queues.keptQueue).sorted { $0.number < $1.number }
+    }
+
+    func reviewWithdrawals(of owner: AccountID) {
+        if let latest = withdrawals[owner], host.clock.now - latest.reviewedAt < Self.reviewInterval { return }
+        let filled: [KeptQueue] = host.queues.keptQueues(of: owner).filter {
+            $0.size.count > 0 && $0.key.receiver != nil
+        }
+        let found: Set<QueueKey>? = filled.isEmpty ? [] : host.withdrawn(among: Set(filled.map { $0.key }), of: owner)
+        withdrawals[owner] = Withdrawals(partitions: found, reviewedAt: host.clock.now)
     }
 
     /// The partitions with the letters of one subscriber on the buses of an owner.

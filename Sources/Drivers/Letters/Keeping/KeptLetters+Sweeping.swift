@@ -24,6 +24,7 @@ extension KeptLetters {
     private func sweep() {
         emptySince = emptySince.filter { host.queues.key(of: $0.key) != nil }
         host.queues.accountsWithKeptQueues[...].forEachInTurn { [self] account, nextAccount in
+            reviewWithdrawals(of: account)
             host.queues.keptQueues(of: account)[...].forEachInTurn { [self] queue, next in
                 sweep(queue.key) { [host] in host.clock.yield(for: .account(account)) { next(.success(())) } }
             } completion: { [self] (result: Result<Void, Never>) in
@@ -42,7 +43,7 @@ extension KeptLetters {
         emptySince[queue.number] = queue.size.count == 0 ? emptySince[queue.number] ?? now : nil
         let isUnused: Bool = emptySince[queue.number].map { now - $0 >= Self.emptyQueueLifetime } ?? false
         guard isUnused || host.keyRing.isErased(KeyedResource(key)), isIdle(key) else {
-            return expire(queue, then: then)
+            return expire(queue) { [self] in noteWithdrawal(of: queue, then: then) }
         }
         remove(key) { [self] isGone in
             if isGone { logDeletion("kept letters were erased with their key", count: queue.size.count, from: key) }
@@ -52,8 +53,8 @@ extension KeptLetters {
 
     func expire(_ queue: KeptQueue, then: @escaping () -> Void) {
         let now: Timestamp = host.clock.now
-        let retention: Duration = host.lifetime(settings.retention, of: queue.key.account)
-        let bound: Timestamp = now + (.zero - retention)
+        // Without a limit, this only finds the time of the oldest letter.
+        let bound: Timestamp = maximumAge(in: queue).map { now + (.zero - $0) } ?? .zero
         host.store.expireMessages(queue: queue.number, sentBefore: bound, now: now) { [self] result in
             switch result {
             case .failure(let error): host.noteFailure(error)

@@ -27,6 +27,7 @@ package final class KeptLetters {
     package let isEnabled: Bool
     package var statistics: KeptLetterStatistics = KeptLetterStatistics()
     let optOuts: ResourceTable<KeepOptOut>
+    let retentions: ResourceTable<LetterRetention>
     package let missing: MissingEvents
     /// The partitions whose subscriptions have ended, by their owner, as of the latest review.
     var withdrawals: [AccountID: Withdrawals] = [:]
@@ -45,11 +46,12 @@ package final class KeptLetters {
         self.settings = settings
         isEnabled = settings.isEnabled && !isStrict
         optOuts = ResourceTable(host.resourceStorage, quota: 1)
+        retentions = ResourceTable(host.resourceStorage, quota: 1)
         missing = MissingEvents(host)
     }
 
     /// The tables of this module's account data.
-    package var tables: [any DurableService] { [optOuts, missing.table] }
+    package var tables: [any DurableService] { [optOuts, retentions, missing.table] }
 
     /// Whether new letters of an account are kept.
     package func isEnabled(for account: AccountID) -> Bool { isEnabled && !hasOptedOut(account) }

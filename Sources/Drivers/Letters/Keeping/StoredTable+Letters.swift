@@ -1,5 +1,7 @@
 import ServiceKit
 
 extension StoredTable {
-    package static let ofLetters: [StoredTable] = [StoredTable(KeepOptOut.self), StoredTable(MissingPeriods.self)]
+    package static let ofLetters: [StoredTable] = [
+        StoredTable(KeepOptOut.self), StoredTable(LetterRetention.self), StoredTable(MissingPeriods.self),
+    ]
 }

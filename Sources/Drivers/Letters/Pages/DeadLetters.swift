@@ -104,14 +104,12 @@ public final class DeadLetters {
     }
 
     /// Does something with the next letters of a queue. `refusal` says why the caller may not send a letter its way.
-    /// `withholds` tells which letters it may not read, and `detour` replaces the way to their targets. `adopt` may assign a letter
-    /// to another rule before it is chosen.
+    /// `withholds` tells which letters it may not read, and `detour` replaces the way to their targets.
     package func page(
         _ request: LetterRequest,
         refusal: @escaping (LetterRoute) -> String? = { _ in nil },
         withholds: @escaping (StoredLetter) -> Bool = { _ in false },
         detour: LetterHandover.Plan? = nil,
-        adopt: @escaping (inout StoredLetter) -> Void = { _ in },
         completion: @escaping (Result<LetterPage, LetterFault>) -> Void
     ) {
         precondition(request.action != .send || detour != nil, "letters need a destination")
@@ -146,7 +144,7 @@ public final class DeadLetters {
                 )
                 run.withholds = withholds
                 run.detour = detour.map { plan in { plan($0, budget) } }
-                run.start(with: messages, end: end, adopt: adopt, completion: finish)
+                run.start(with: messages, end: end, completion: finish)
             }
         }
     }

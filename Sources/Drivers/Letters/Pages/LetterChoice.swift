@@ -5,12 +5,12 @@ import SansIO
 
 /// Chooses dead letters. A member that is nil chooses all.
 public struct LetterChoice: Sendable {
-    /// The `ERROR_CODE`, in any letter case.
-    public var reason: String?
-    /// The target: its ARN, or a name in it.
-    public var target: String?
-    /// The rule or schedule: its ARN, or a name in it.
-    public var rule: String?
+    /// The `ERROR_CODE` is one of these, in any letter case.
+    public var reasons: [String]?
+    /// The target is one of these: ARNs or names.
+    public var targets: [String]?
+    /// The rule, schedule, function or MQTT source is one of these: ARNs or names.
+    public var rules: [String]?
     /// Only letters that were written at this time or later, by the wall clock.
     package var from: Timestamp?
     /// Only letters that were written before this time, by the wall clock.
@@ -21,11 +21,11 @@ public struct LetterChoice: Sendable {
     /// In lower case.
     private var eventIDs: Set<TextKey>?
 
-    /// The most IDs of letters, and of events, in one choice.
+    /// The most entries of each list in a choice.
     package static let mostIDs: Int = 100
 
     var isOfAll: Bool {
-        reason == nil && target == nil && rule == nil && from == nil && before == nil && busOwner == nil && !isByID
+        reasons == nil && targets == nil && rules == nil && from == nil && before == nil && busOwner == nil && !isByID
     }
 
     var isByID: Bool { ids != nil || eventIDs != nil }
@@ -39,6 +39,9 @@ public struct LetterChoice: Sendable {
     package mutating func select(ids: [String]?, eventIDs: [String]?, from: Timestamp?) throws(LetterFault) {
         for case let list? in [ids, eventIDs] where !(1...Self.mostIDs).contains(list.count) {
             throw LetterFault(text: "A list of IDs must have 1 to \(Self.mostIDs) entries.")
+        }
+        for case let list? in [reasons, targets, rules] where !(1...Self.mostIDs).contains(list.count) {
+            throw LetterFault(text: "A filter must have 1 to \(Self.mostIDs) values.")
         }
         if eventIDs?.contains(where: { !(1...EventHeading.longest).contains($0.utf8.count) }) == true {
             throw LetterFault(text: "The ID of an event has 1 to \(EventHeading.longest) bytes.")
@@ -72,20 +75,32 @@ public struct LetterChoice: Sendable {
     func includes(_ letter: StoredLetter) -> Bool {
         if let ids, !ids.contains(letter.content.id) { return false }
         if let from, letter.sentAt < from { return false }
-        if let reason, !Self.isCode(letter.code, reason), !Self.isCode(letter.attributeCode, reason) { return false }
-        if let target, !Self.isNamed(letter.target, target) { return false }
-        if let rule, !Self.isNamed(letter.rule, rule) { return false }
+        if let reasons,
+            !reasons.contains(where: { Self.isCode(letter.code, $0) || Self.isCode(letter.attributeCode, $0) })
+        {
+            return false
+        }
+        if let targets, !Self.names(of: letter.target).contains(where: targets.contains) { return false }
+        if let rules, !Self.names(of: letter.rule).contains(where: rules.contains) { return false }
         if let busOwner, BusAddress(arn: letter.target)?.account != busOwner { return false }
         return before.map { letter.sentAt < $0 } ?? true
     }
 
-    private static func isNamed(_ arn: String, _ name: String) -> Bool {
-        if arn == name { return true }
-        guard let parsed = ARN(arn) else { return false }
-        let resource: String = parsed.resource
-        // The forms that `busbar dlq list` prints, such as BUS/RULE and sqs:QUEUE.
-        let path: Substring = resource.split(maxSplits: 1) { $0 == "/" || $0 == ":" }.last ?? ""
-        if name == path || name == "\(parsed.service):\(path)" { return true }
-        return resource == name || resource.split(whereSeparator: { $0 == "/" || $0 == ":" }).contains { $0 == name }
+    /// The texts that select a resource: its ARN, its own name, and the forms that `busbar dlq list` prints, such as BUS/RULE and
+    /// sqs:QUEUE. The name of its bus or group, its type and its qualifier do not.
+    package static func names(of arn: String) -> [String] {
+        guard let parsed = ARN(arn) else { return [arn] }
+        let parts: [Substring] = parsed.resource.split(maxSplits: 1) { $0 == "/" || $0 == ":" }
+        let path: Substring = parts.last ?? ""
+        var names: [Substring?] = [arn[...], parsed.resource[...], path, "\(parsed.service):\(path)"]
+        switch parts.count == 2 ? parts[0] : "" {
+        case "rule":
+            names += [path.split(separator: "/").last, path.contains("/") ? nil : "\(BusAddress.defaultName)/\(path)"]
+        case "schedule": names.append(path.split(separator: "/").last)
+        case "api-destination": names.append(path.split(separator: "/").first)
+        case "function", "log-group": names.append(path.split(separator: ":").first)
+        default: break
+        }
+        return names.compactMap { $0.map(String.init) }
     }
 }

@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import SansIO
 
@@ -15,6 +16,11 @@ package struct LetterHandover {
     /// Checks a letter without changing anything. The letters of a page share the budget.
     package typealias Plan = (StoredLetter, WorkBudget) -> Result<LetterHandover, LetterFault>
 
+    /// Where the content ends up, with the role that sends it, and the event that a bus gets.
+    package typealias Destination = (arn: String, role: String, event: CausedEvents?)
+
+    /// Nil if the content goes to the letter's target.
+    package var destination: Destination?
     /// Whether the next letter waits for the outcome of this one.
     let isOrdered: Bool
     let run: (@escaping (Outcome) -> Void) -> Void

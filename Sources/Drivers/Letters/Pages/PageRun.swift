@@ -24,6 +24,7 @@ final class PageRun {
     private let remoteQueues: (any RemoteLetterQueues)?
     private var page: LetterPage = LetterPage()
     private var handovers: [Handed] = []
+    private var receivers: [MessageKey: AccountID] = [:]
     private var purged: [MessageKey] = []
 
     init(
@@ -41,16 +42,16 @@ final class PageRun {
     func start(
         with messages: [QueuedMessage],
         end: MessageKey?,
-        adopt: (inout StoredLetter) -> Void,
         completion: @escaping LetterPage.Completion
     ) {
         let letters: [(MessageKey, StoredLetter?)] = messages.map { message in
             guard var letter = StoredLetter(message), isOwn(letter) else {
                 return (message.key, request.queue.expiredFrom.flatMap { StoredLetter(message, expiredIn: $0) })
             }
-            adopt(&letter)
+            letter.followRenaming(in: host.catalog) { host.work(of: request.queue.account) }
             return (message.key, letter)
         }
+        receivers = messages.receivers
         page.cursor = request.after
         page.isLast = letters.isEmpty
         page.end = end
@@ -168,7 +169,7 @@ final class PageRun {
             )
         }
         if let remoteQueues { return remoteQueues.remove(keys, from: request.queue, completion: finish) }
-        host.queues.remove(keys, from: request.queue, for: request.choice.busOwner) { [host, request] result in
+        host.queues.remove(keys, from: request.queue, receivers: receivers) { [host, request] result in
             host.noteChange(ofLettersIn: request.queue, lost: 0)
             if request.action != .redrive, case .success = result { host.noteRemoval(of: keys, from: request.queue) }
             finish(result.mapError { LetterFault($0, request.queue) })

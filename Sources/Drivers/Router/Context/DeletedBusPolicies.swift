@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import Queues
 import SansIO
 import ServiceKit
 import StorePorts
@@ -36,14 +37,14 @@ final class DeletedBusPolicies {
 
     let table: ResourceTable<DeletedBusPolicy>
     private let clock: any ClockPort
-    private let lifetime: Duration
+    private let queues: QueueDriver
     private let suspensions: Suspensions
 
-    init(_ storage: ResourceStorage, suspensions: Suspensions, letterRetention: Duration) {
+    init(_ storage: ResourceStorage, suspensions: Suspensions, queues: QueueDriver) {
         self.suspensions = suspensions
         table = ResourceTable(storage, quota: .max)
         clock = storage.clock
-        lifetime = max(letterRetention, Self.longestQueueRetention) + Self.deliveryTime
+        self.queues = queues
         table.onAccountChange = { [weak self] in self?.removeIfExpired($0) }
     }
 
@@ -92,7 +93,13 @@ final class DeletedBusPolicies {
     }
 
     private func isExpired(_ row: DeletedBusPolicy, of account: AccountID) -> Bool {
-        clock.wall - row.deleted > suspensions.extending(lifetime, of: account)
+        let lifetime: Duration = suspensions.extending(Self.longestQueueRetention + Self.deliveryTime, of: account)
+        let overdue: Duration = clock.wall - row.deleted - lifetime
+        guard overdue > .zero else { return false }
+        // Any kept letter from before then may have an event of the bus.
+        return !queues.keptQueues(of: account).contains { queue in
+            queue.size.count > 0 && (queue.size.oldest.map { clock.now - $0 >= overdue } ?? true)
+        }
     }
 
     /// An expired row has no effect, so after a failure it can wait for the next start or deletion.

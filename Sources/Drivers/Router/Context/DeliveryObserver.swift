@@ -15,6 +15,8 @@ package protocol DeliveryObserver: AnyObject {
     func noteChange(ofLettersIn queue: QueueKey, lost: UInt64)
     /// Messages have left a queue at the end of its retention.
     func noteExpiry(of count: UInt64, in queue: QueueKey, areKept: Bool)
+    /// The subscriptions of a bus have changed, so letters in its kept queue may belong to other rules now.
+    func noteRenaming(ofLettersIn queue: QueueKey)
     /// Nil unless the target fails, or has not caught up since.
     func lastFailure(of revision: TargetRevision) -> DeliveryFailure?
 }

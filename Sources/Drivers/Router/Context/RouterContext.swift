@@ -36,7 +36,7 @@ package final class RouterContext {
     private(set) lazy var deletedBuses: DeletedBusPolicies = DeletedBusPolicies(
         resourceStorage,
         suspensions: suspensions,
-        letterRetention: settings.keptLetters.retention
+        queues: queues
     )
     private(set) lazy var suspensions: Suspensions = Suspensions(resourceStorage, catalog: catalog, clock: clock)
     /// The state and the organization of each account.

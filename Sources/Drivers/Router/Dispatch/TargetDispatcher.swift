@@ -198,7 +198,7 @@ extension TargetDispatcher: DeliveryDispatcher {
                 return watched(.all(attempts.count, .failed(failure)))
             }
             let patient = context.edgeSetup(of: target.target.account)?.deferringRefusals(of: attempts, watched)
-            return target.attempt(attempts, report: deferringRefusals(patient ?? watched))
+            return attempt(attempts, at: target, report: deferringRefusals(patient ?? watched))
         }
         let text = "The target's definition is no longer in the catalog."
         report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", text))))

@@ -37,6 +37,9 @@ extension TargetRedrive {
             letter.kept.map { $0.targetID == target.id } ?? (target.arn == letter.target)
         }
         guard let found else { return refuse("the rule does not have the target any more") }
+        if isOfAnotherAccount(found, of: rule, on: bus, than: letter) {
+            return refuse("the letter was for another account than the one that has the target now")
+        }
         guard !state.paused.contains(bus.account) else {
             return refuse(context.suspensionNotice(of: bus.account) ?? "the account of the rule is moving")
         }
@@ -58,6 +61,15 @@ extension TargetRedrive {
             return refuse("an earlier version wrote the letter without its event: send the payload yourself")
         }
         return .success(.event(event, target: found.key, bus: bus))
+    }
+
+    /// An owner may correct the account of its own target. The name of a subscription passes no letters on to its next holder.
+    private func isOfAnotherAccount(_ target: Target, of rule: Rule, on bus: BusAddress, than letter: StoredLetter)
+        -> Bool
+    {
+        guard AccountID(owning: target.arn) != AccountID(owning: letter.target) else { return false }
+        return letter.receiver != nil || letter.subscriber != nil || target.subscription != nil
+            || rule.createdBy != bus.account
     }
 
     /// Why a kept letter of a deleted bus cannot return to a new bus of that name: it would leave its key.

@@ -31,7 +31,9 @@ struct DeadLetterEndpoints {
         page.before = (router.deadLetters.isRemote(queue) ? input.remoteEnd : input.end).flatMap {
             MessageKey(text: $0)
         }
-        (page.choice.reason, page.choice.target, page.choice.rule) = (input.reason, input.target, input.rule)
+        page.choice.reasons = input.reason?.values
+        page.choice.targets = input.target?.values
+        page.choice.rules = input.rule?.values
         page.choice.before = input.before.map { Timestamp(milliseconds: Int64($0)) }
         let from: Timestamp? = input.from.map { Timestamp(milliseconds: Int64($0)) }
         do throws(LetterFault) { try page.choice.select(ids: input.ids, eventIDs: input.eventIds, from: from) } catch {

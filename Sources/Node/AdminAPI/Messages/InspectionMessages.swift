@@ -76,7 +76,8 @@ package struct TailView: AdminView {
 }
 
 package struct LetterInput: AdminBody {
-    package var account, action, queue, reason, target, rule, after, end, remoteEnd: String?
+    package var account, action, queue, after, end, remoteEnd: String?
+    package var reason, target, rule: LetterFilter?
     package var to, source, detailType, messageGroup: String?
     package var from, before, limit: Int?
     package var ids, eventIds: [String]?
@@ -113,4 +114,27 @@ package struct LetterQueues: JSONFields {
     /// The kept queues that have letters.
     package var keptQueues: [Queue]
     package var isKeptCut: Bool
+}
+
+/// The values of a filter of letters. Its JSON is one text or a list.
+package struct LetterFilter: Decodable, Sendable, RawRepresentable {
+    package let values: [String]
+
+    /// Nil without values.
+    package init?(_ values: [String]) {
+        guard !values.isEmpty else { return nil }
+        self.values = values
+    }
+
+    package init?(rawValue: JSONValue) {
+        let entries: [JSONValue] = rawValue.array ?? [rawValue]
+        values = entries.compactMap { $0.string }
+        guard values.count == entries.count else { return nil }
+    }
+
+    package init(from decoder: any Decoder) throws {
+        do { values = [try String(from: decoder)] } catch { values = try [String](from: decoder) }
+    }
+
+    package var rawValue: JSONValue { values.count == 1 ? .string(values[0]) : .array(values.map(JSONValue.string)) }
 }

@@ -121,8 +121,10 @@ package struct SettingsChange: Sendable {
             harms.append(Harm(setting: setting, kind: .loss, isWithdrawal: false, text: "`\(setting)` \(text)"))
         }
         let keeping: [CellUse.Account] = use.accounts.filter { $0.keptBytes > 0 }
-        if after.keptLetters.retention < before.keptLetters.retention, !keeping.isEmpty {
-            let days: Int64 = after.keptLetters.retention.components.seconds / 86_400
+        if let retention = after.keptLetters.retention, before.keptLetters.retention.map({ retention < $0 }) ?? true,
+            !keeping.isEmpty
+        {
+            let days: Int64 = retention.components.seconds / 86_400
             add(
                 "keptLetters.retentionDays",
                 "would delete the kept letters of \(Self.naming(keeping)) that are older than \(days) d"

@@ -41,7 +41,7 @@ extension EventStory.TargetPart {
     /// Whether the delivery is over, but the history does not say how it ended.
     fileprivate var lacksEnd: Bool { outcome == .unknown || (outcome == .dropped && notes.last == Self.presumedExpiry) }
 
-    fileprivate mutating func noteKept(in queue: QueueKey, until end: Timestamp) {
+    fileprivate mutating func noteKept(in queue: QueueKey, until end: Timestamp?) {
         outcome = .deadLettered
         notes.removeAll { $0 == Self.presumedExpiry }
         placed = PlacedMessage(queue: queue.description, keptUntil: end)
@@ -179,8 +179,8 @@ struct MessageCheck {
                 story.arrivals[place.arrival].rules[place.rule].targets[place.target].placed?.expiredTo =
                     place.queue.description
             } else if place.queue.isKept, case .success(let letter?) = result {
-                let retention: Duration = router.context.settings.keptLetters.retention
-                let end: Timestamp = letter.sentAt + router.context.lifetime(retention, of: place.queue.account)
+                let part: QueueKey = letter.receiver.map(place.queue.partition(for:)) ?? place.queue
+                let end: Timestamp? = router.keptLetters.end(ofLetterFrom: letter.sentAt, in: part)
                 story.arrivals[place.arrival].rules[place.rule].targets[place.target].noteKept(
                     in: place.queue,
                     until: end

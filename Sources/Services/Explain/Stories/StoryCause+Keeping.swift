@@ -31,6 +31,8 @@ extension StoryCause {
         }
         if let end = letter.keptUntil {
             cause.diagnosis += " The event is kept in \(prose: place) until \(EventStory.text(end))."
+        } else if letter.isThere == true {
+            cause.diagnosis += " The event is kept in \(prose: place)."
         } else {
             cause.diagnosis += " The event was kept in \(prose: place)."
         }

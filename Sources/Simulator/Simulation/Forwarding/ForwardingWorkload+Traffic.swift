@@ -150,7 +150,7 @@ extension ForwardingWorkload {
                 }
                 noteLetter(content, key: letter.key, event, site)
             }
-            node.router.queues.remove(letters.map(\.key), from: queue) { _ in }
+            node.router.queues.remove(letters.map(\.key), from: queue, receivers: letters.receivers) { _ in }
         }
     }
 

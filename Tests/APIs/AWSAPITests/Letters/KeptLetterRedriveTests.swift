@@ -45,12 +45,27 @@ import Testing
         #expect(invocation.contains("[7, 8]") && invocation.contains("f:live"))
     }
 
+    @Test func anAccountSetsAndRemovesARetention() throws {
+        scene.failRule()
+        for wrong in [-1, 59, 3_651 * 86_400] {
+            #expect(base.error("inspect:SetLetterKeeping", "'retentionSeconds':\(wrong)").contains("must be from"))
+        }
+        let state = base.root("inspect:SetLetterKeeping", "'retentionSeconds':600")
+        #expect(state["retentionSeconds"] == 600 && state["ownRetentionSeconds"] == 600 && state["enabled"] == true)
+        #expect(base.root("inspect:SetLetterKeeping", "'retentionSeconds':0")["retentionSeconds"] == nil)
+        scene.keys.pass(seconds: 700)
+        #expect(scene.letters().count == 1)
+        base.root("inspect:SetLetterKeeping", "'retentionSeconds':600")
+        scene.keys.pass(seconds: 70)
+        #expect(scene.letters() == [])
+    }
+
     @Test func anAccountOptsOutAndIn() throws {
         scene.failRule()
-        #expect(base.error("inspect:SetLetterKeeping", "").contains("true or false"))
+        #expect(base.error("inspect:SetLetterKeeping", "").contains("Give enabled"))
         let state = base.root("inspect:SetLetterKeeping", "'enabled':false")
         #expect(state["enabled"] == false && state["disabledBy"] == "account" && state["bytes"] != 0)
-        #expect(state["retentionSeconds"]?.integer == 14 * 86_400 && state == base.root("inspect:GetLetterKeeping", ""))
+        #expect(state["retentionSeconds"] == nil && state == base.root("inspect:GetLetterKeeping", ""))
         scene.failRule()
         #expect(scene.refusal("RedriveDeadLetters").contains("no dead-letter queue") && scene.letters().count == 1)
         #expect(base.root("inspect:SetLetterKeeping", "'enabled':true")["enabled"] == true)

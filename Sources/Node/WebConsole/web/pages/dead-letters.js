@@ -53,14 +53,29 @@ async function keeping({ reload }) {
       request: () => change,
       done: reload,
     });
+  const ownDays = state.ownRetentionSeconds === undefined ? "" : String(Math.ceil(state.ownRetentionSeconds / 86400));
+  const setRetention = () =>
+    formDialog("Retention of kept letters", {
+      label: "Set retention",
+      fields: [
+        h("p", "", "Letters are deleted at this age, existing ones too. Leave it empty to let them stay."),
+        field("Days", input("days", ownDays, { type: "number", min: "1", max: "3650" })),
+      ],
+      service: "inspect",
+      request: ({ days }) => ({ ...change, input: { retentionSeconds: Number(days) * 86400 } }),
+      done: reload,
+    });
   return padded(
     facts({
       Keeping: state.enabled ? "On" : reasonsNotToKeep[state.disabledBy],
-      Retention: duration(state.retentionSeconds),
+      Retention: state.retentionSeconds === undefined ? "None" : duration(state.retentionSeconds),
       "In use": bytes(state.bytes),
-      Limit: state.limitBytes === undefined ? "A share of the free disk" : bytes(state.limitBytes),
+      Limit: state.limitBytes === undefined ? "The account's storage" : bytes(state.limitBytes),
     }),
-    actions(state.optedOut ? button("Keep letters", optIn) : destructive("Stop keeping", loss, change, reload)),
+    actions(
+      button("Set retention…", setRetention),
+      state.optedOut ? button("Keep letters", optIn) : destructive("Stop keeping", loss, change, reload),
+    ),
   );
 }
 
