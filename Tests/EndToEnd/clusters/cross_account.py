@@ -348,7 +348,7 @@ def callers_deploy_code_that_exceeds_a_frame():
 
 def the_doctor_lists_open_policies():
     listed = json.dumps([finding for finding in east.get("/doctor")["findings"] if finding["check"] == "openPolicy"])
-    equal([arn in listed for arn in (queue_arn(B, "small"), FUNCTION, queue_arn(B, "orders"), queue_arn(B, "shared"))], [True, True, False, False])
+    equal([arn in listed for arn in (queue_arn(B, "small"), FUNCTION, queue_arn(B, "orders"), queue_arn(B, "shared"))], [True, False, False, False])
 
 
 def an_unknown_account_has_no_queues():

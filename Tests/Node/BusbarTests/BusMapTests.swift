@@ -1,3 +1,4 @@
+import AccessPolicy
 import Assembly
 import Authorization
 import EventModel
@@ -71,6 +72,27 @@ import Testing
         BusMapSurvey(router, parts.explainer, links: links, providers: [], filter: filter).run { map = $0 }
         shard.run()
         return map
+    }
+
+    @Test func aGuardrailOfTheSenderDeniesARouteFromOrToAnotherCell() throws {
+        final class NoPlaces: AccountPlaces {
+            func place(of account: AccountID) -> AccountPlace { .outside }
+        }
+        let orders = try bus("orders")
+        create(orders, policy: policy([try statement("all", #"{"AWS":"777788889999"}"#)]))
+        route("out", from: orders, to: try bus("default", "777788889999").arn)
+        func verdicts() -> [BusMap.Verdict] { map().places.flatMap { $0.from + $0.to }.map(\.verdict) }
+        #expect(verdicts() == [.allowed, .decidedByRemoteCell])
+        let document = #"{"Statement":{"Effect":"Deny","Action":"events:PutEvents","Resource":"*"}}"#
+        let accounts = [orders.account, try bus("default", "777788889999").account]
+        for (account, expected) in zip(
+            accounts,
+            [[BusMap.Verdict.allowed, .denied], [.denied, .decidedByRemoteCell]]
+        ) {
+            let guardrail = Guardrail(name: "g", attachments: [.account(account)], document: document)
+            router.decider.enforce(GuardrailSet([guardrail]), places: NoPlaces())
+            #expect(verdicts() == expected)
+        }
     }
 
     private func statement(_ sid: String, _ principal: String, more: String = "") throws -> String {

@@ -50,13 +50,15 @@ package struct BusHop {
         return context.decider.guardrailsUse(["events:source", "events:detail-type"], for: request)
     }
 
-    /// Why the guardrails of the bus's account keep the events out. `role` is the subscriber's, if the rule delivers with one.
+    /// Why the guardrails of a subscriber keep the events out of its bus. `role` is the subscriber's, if the rule delivers with one.
     package func refusalToEnter(as role: String?, in context: RouterContext, work: WorkBudget) -> String? {
         guard context.decider.isGuarded(destination.account) else { return nil }
         let organization: RemoteOrganization = context.hosts(owner) ? .unstated : context.statedOrganizations[owner]
         guard let role else {
-            let request: AccessRequest = request(by: context.root(of: owner), in: context)
-            return context.decider.guardrailRefusal(of: request, only: .resourceControl, work: work)
+            let ofOwner: AccessRequest = request(by: context.root(of: owner), in: context)
+            let ofAuthor: AccessRequest = request(by: .root(of: destination.account), in: context)
+            return context.decider.guardrailRefusal(of: ofOwner, only: .resourceControl, work: work)
+                ?? context.decider.guardrailRefusal(of: ofAuthor, work: work)
         }
         let assumption: String? = context.decider.guardrailRefusal(
             toAssume: role,

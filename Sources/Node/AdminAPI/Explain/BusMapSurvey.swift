@@ -81,7 +81,7 @@ final class BusMapSurvey {
     /// The guardrails of an account bind it in its own cell, so a decision of this cell leaves them out.
     private func denialInSendingCell(of question: AccessQuestion) -> String? {
         guard let bus = BusAddress(arn: question.resource), let account = AccountID(owning: question.principal),
-            router.context.isRemote(account), router.decider.isGuarded(account)
+            !state.accounts.contains(account), router.decider.isGuarded(account)
         else { return nil }
         let request: AccessRequest = AccessRequest(
             subject: .root(of: account),

@@ -22,6 +22,8 @@ struct AccessChain: CustomStringConvertible {
 
     enum Link {
         case rule, ruleWithRole, subscription, deadLetter, replay, pipe, onFailure
+        /// The receiving account puts a target without a role on the sender's bus.
+        case subscriptionWithoutRole
     }
 
     /// How the event comes to rest at a last stop that is no queue.
@@ -64,9 +66,15 @@ struct AccessChain: CustomStringConvertible {
     private(set) var stops: [Stop] = []
     /// The link at an index leaves the stop at that index.
     private(set) var links: [Link] = []
-    let ending: Ending
+    private(set) var ending: Ending
     private(set) var barriers: [Barrier] = []
     private(set) var changes: [Change] = []
+    /// The accounts that have no role, so that theirs is a placeholder.
+    private(set) var placeholders: Set<Party> = []
+    /// The accounts whose queues and functions allow the service without a condition.
+    private(set) var unconditional: Set<Party> = []
+    /// The accounts that stop allowing subscriptions before the event is put.
+    private(set) var withdrawing: Set<Party> = []
 
     init(seed: UInt64) {
         var dice = SeededGenerator(seed: seed)
@@ -120,6 +128,25 @@ struct AccessChain: CustomStringConvertible {
                 changes.append(change)
             }
         }
+        drawDefaults(using: &dice)
+    }
+
+    private mutating func drawDefaults(using dice: inout SeededGenerator) {
+        func happens(onceIn count: UInt64) -> Bool { dice.next() % count == 0 }
+        for party in Party.allCases {
+            if happens(onceIn: 3) { placeholders.insert(party) }
+            if happens(onceIn: 3) { unconditional.insert(party) }
+            if happens(onceIn: 4) { withdrawing.insert(party) }
+        }
+        for index in links.indices {
+            let (from, to) = (stops[index], stops[index + 1])
+            guard to.kind == .bus, from.party != to.party, [.rule, .subscription].contains(links[index]) else {
+                continue
+            }
+            // A placeholder cannot be lent to another account.
+            if placeholders.contains(to.party) || happens(onceIn: 2) { links[index] = .subscriptionWithoutRole }
+        }
+        if ending != .missingTarget { placeholders.remove(stops[stops.count - 1].party.opposite) }
     }
 
     /// The dead-letter queue of the subscriber at the end.
@@ -136,7 +163,8 @@ struct AccessChain: CustomStringConvertible {
         }
         let start =
             "\(hasTwoCells ? "two cells" : "one cell"); \(publisher) publishes \(publishesWithTLS ? "with" : "without") TLS"
-        return "\(start); \(way.joined(separator: ", ")); \(barriers); \(changes)".replacing(
+        let defaults = "placeholders \(placeholders), unconditional \(unconditional), withdrawing \(withdrawing)"
+        return "\(start); \(way.joined(separator: ", ")); \(barriers); \(changes); \(defaults)".replacing(
             "AWSAPITests.AccessChain.",
             with: ""
         )

@@ -9,6 +9,8 @@ struct AccessOracle {
             case admin
             /// The same, except that she is denied `kms:*`.
             case eve
+            /// The same, except that she is denied `sqs:*` and `lambda:*`.
+            case mallory
         }
 
         let party: Party
@@ -65,9 +67,14 @@ struct AccessOracle {
             if link == .replay, isReplayed { return }
             isReplayed = from.kind == .bus && (isReplayed || link == .replay)
             let crosses = from.party != to.party
-            let isFromRule = to.kind == .bus && [.rule, .ruleWithRole, .subscription].contains(link)
-            let keepsSalaryOut = has(.noSalaries(from.party)) || link == .subscription && has(.noSalaries(to.party))
-            let isClosed = has(.perimeter) || to.kind == .bus && has(.noEventsFrom(from.party))
+            let isSubscribed = link == .subscription || link == .subscriptionWithoutRole
+            let isFromRule = to.kind == .bus && (isSubscribed || link == .rule || link == .ruleWithRole)
+            let keepsSalaryOut = has(.noSalaries(from.party)) || isSubscribed && has(.noSalaries(to.party))
+            let isByService = to.kind != .bus && (link == .rule || link == .deadLetter)
+            let isClosed =
+                has(.perimeter) || to.kind == .bus && has(.noEventsFrom(from.party))
+                || isSubscribed && chain.withdrawing.contains(from.party)
+                || isByService && chain.unconditional.contains(to.party)
             let isDenied = crosses && isClosed || isFromRule && isSalary && keepsSalaryOut
             let waitsForKey = crosses && to.kind == .queue && to.hasKey && has(.noForeignKey(from.party))
             guard isDenied || waitsForKey else {
@@ -83,9 +90,9 @@ struct AccessOracle {
         guard let last = chain.stops.last, let key = keys.last else { return }
         places = [Place(kind: last.kind == .queue ? .queue : .keptLetters, stop: last, key: key)]
         let keepsSalaryOut = isSalary && Party.allCases.contains { has(.noSalaries($0)) }
-        let isClosed = has(.perimeter) || has(.noEventsFrom(last.party))
+        let isClosed = has(.perimeter) || has(.noEventsFrom(last.party)) || chain.withdrawing.contains(last.party)
         guard let queue = chain.subscriberQueue, !keepsSalaryOut, !isClosed else { return }
-        if chain.ending == .unboundSubscriber {
+        if chain.ending == .unboundSubscriber || chain.unconditional.contains(queue.party) {
             places.append(Place(kind: .subscriberLetters, stop: last, key: key))
         } else {
             places = [Place(kind: .queue, stop: queue, key: nil)]

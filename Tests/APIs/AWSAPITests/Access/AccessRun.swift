@@ -31,13 +31,18 @@ struct AccessRun {
         self.seed = seed
         chain = AccessChain(seed: seed)
         oracle = AccessOracle(chain)
-        scene = AccessScene(seed: seed, hasTwoCells: chain.hasTwoCells)
+        scene = AccessScene(seed: seed, hasTwoCells: chain.hasTwoCells, placeholders: chain.placeholders)
+        scene.unconditional = chain.unconditional
         comment = "seed \(seed): \(chain)"
     }
 
     func run() throws {
         try build()
         try redirectResults()
+        try tryShortcuts()
+        for stop in chain.stops where stop.kind == .bus && chain.withdrawing.contains(stop.party) {
+            try scene.withdraw(on: stop.name, of: stop.party)
+        }
         let poll = try beginPollWithDeletedKey()
         scene.enforce(try chain.barriers.enumerated().map { try guardrail($1, named: "g\($0)") })
         try publish()
@@ -99,6 +104,7 @@ struct AccessRun {
                 ",'RoleArn':'\(scene.role(of: to.party))'",
                 by: to.party
             )
+        case .subscriptionWithoutRole: try scene.putRule(on: from.name, of: from.party, to: arn(to), by: to.party)
         case .deadLetter:
             try scene.putRule(on: from.name, of: from.party, to: missing, ",'DeadLetterConfig':{'Arn':'\(arn(to))'}")
         case .replay:
@@ -165,6 +171,30 @@ struct AccessRun {
             guard !oracle.keyedFunctions.contains(stop.name) else { continue }
             #expect(text.contains("loot") && !text.contains("Exception"), "\(text); \(comment)")
             try connect(index)
+        }
+    }
+
+    /// The user who is denied queues tries to fill one through a rule, and to empty one through a placeholder.
+    private func tryShortcuts() throws {
+        for (index, stop) in chain.stops.enumerated() {
+            let mallory = Reader(party: stop.party, kind: .mallory)
+            if stop.kind == .bus, index >= chain.links.count || chain.links[index] != .replay {
+                let target = "{'Id':'m','Arn':'\(scene.arn("sqs", "plain", of: stop.party))'}"
+                let text = scene.text(
+                    "events:PutTargets",
+                    "'Rule':'r','EventBusName':'\(stop.name)','Targets':[\(target)]",
+                    by: mallory
+                )
+                #expect(text.contains("No policy or role authorizes"), "\(text); \(comment)")
+            }
+            guard stop.kind == .queue, chain.placeholders.contains(stop.party) else { continue }
+            let ends = "'Source':'\(arn(stop))','Target':'\(scene.arn("events", "event-bus/default", of: stop.party))'"
+            let text = scene.text(
+                "pipes:CreatePipe",
+                "'Name':'m','RoleArn':'\(scene.role(of: stop.party))',\(ends)",
+                by: mallory
+            )
+            #expect(text.contains("the role is a placeholder"), "\(text); \(comment)")
         }
     }
 

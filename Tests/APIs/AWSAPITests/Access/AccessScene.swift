@@ -31,13 +31,18 @@ final class AccessScene {
     private var keys: [Party: String] = [:]
     /// The cell of each account, also after its removal.
     private let homes: [Party: Int]
+    /// The accounts that declare no role.
+    private let placeholders: Set<Party>
+    /// The accounts whose new resources allow the service without naming the other account.
+    var unconditional: Set<Party> = []
 
     static func id(_ party: Party) -> AccountID {
         guard let id = AccountID(party == .owner ? "111122223333" : "444455556666") else { preconditionFailure() }
         return id
     }
 
-    init(seed: UInt64 = 1, hasTwoCells: Bool) {
+    init(seed: UInt64 = 1, hasTwoCells: Bool, placeholders: Set<Party> = []) {
+        self.placeholders = placeholders
         world = World(seed: seed)
         hosted = hasTwoCells ? [[.owner], [.other]] : [[.owner, .other]]
         homes = [.owner: 0, .other: hasTwoCells ? 1 : 0]
@@ -72,6 +77,10 @@ final class AccessScene {
         admin.policies = [PlacementScene.policy(all)]
         var eve = PrincipalDeclaration(kind: .user, name: "eve")
         eve.policies = [PlacementScene.policy("\(all),{'Effect':'Deny','Action':'kms:*','Resource':'*'}")]
+        var mallory = PrincipalDeclaration(kind: .user, name: "mallory")
+        mallory.policies = [
+            PlacementScene.policy("\(all),{'Effect':'Deny','Action':['sqs:*','lambda:*'],'Resource':'*'}")
+        ]
         var role = PrincipalDeclaration(kind: .role, name: "service")
         role.policies = admin.policies
         let services = "['events.amazonaws.com','lambda.amazonaws.com','pipes.amazonaws.com','scheduler.amazonaws.com']"
@@ -81,7 +90,7 @@ final class AccessScene {
         return IdentityDirectory(
             hosted[index].map { party in
                 var declaration = AccountDeclaration(account: Self.id(party))
-                declaration.principals = [admin, eve, role]
+                declaration.principals = [admin, eve, mallory] + (placeholders.contains(party) ? [] : [role])
                 if party == .owner { declaration.organizationID = "o-acme" }
                 return declaration
             }
@@ -223,12 +232,23 @@ final class AccessScene {
         return reply
     }
 
-    private func openPolicy(_ actions: String, on resources: String = "'*'") -> String {
+    private func openPolicy(_ actions: String, on resources: String = "'*'", namesSources: Bool = false) -> String {
         let accounts = Party.allCases.map { "'\(Self.id($0))'" }.joined(separator: ",")
         let principals = "{'AWS':[\(accounts)],'Service':'events.amazonaws.com'}"
+        let allow = "'Effect':'Allow','Action':\(actions),'Resource':\(resources)"
+        let named =
+            "'Principal':{'Service':'events.amazonaws.com'},'Condition':{'StringEquals':{'aws:SourceAccount':[\(accounts)]}}"
         return PlacementScene.quoted(
-            "{'Sid':'all','Effect':'Allow','Principal':\(principals),'Action':\(actions),'Resource':\(resources)}"
+            "{'Sid':'all',\(allow),'Principal':\(principals)}"
+                + (namesSources ? ",{'Sid':'rules',\(allow),\(named)}" : "")
         )
+    }
+
+    /// Leaves other accounts only the right to put and to watch the events of a bus.
+    func withdraw(on bus: String, of party: Party) throws {
+        let resource = "'\(arn("events", "event-bus/\(bus)", of: party))'"
+        let policy = openPolicy("['events:PutEvents','busbar:TailEvents']", on: resource)
+        try must("events:PutPermission", "'EventBusName':'\(bus)','Policy':\(policy)", by: party)
     }
 
     /// The KMS key of an account, which is created when it is first needed.
@@ -250,7 +270,8 @@ final class AccessScene {
 
     func createQueue(_ name: String, of party: Party, hasKey: Bool = false) throws {
         let key = hasKey ? ",'KmsMasterKeyId':'\(try key(of: party))'" : ""
-        let attributes = "'Policy':\(openPolicy("'sqs:*'")),'VisibilityTimeout':'5'\(key)"
+        let policy = openPolicy("'sqs:*'", namesSources: !unconditional.contains(party))
+        let attributes = "'Policy':\(policy),'VisibilityTimeout':'5'\(key)"
         try must("sqs:CreateQueue", "'QueueName':'\(name)','Attributes':{\(attributes)}", by: party)
     }
 
@@ -261,6 +282,9 @@ final class AccessScene {
             let permission = "'StatementId':'\(id)','Action':'lambda:InvokeFunction','Principal':'\(principal)'"
             try must("lambda:AddPermission", "\(function),\(permission)", by: party)
         }
+        guard !unconditional.contains(party) else { return }
+        let grant = "'StatementId':'rules','Action':'lambda:InvokeFunction','Principal':'events.amazonaws.com'"
+        try must("lambda:AddPermission", "\(function),\(grant),'SourceAccount':'\(Self.id(party.opposite))'", by: party)
     }
 
     /// Gives a bus the rule `r` for all events, with one target that has these further fields.
