@@ -70,6 +70,12 @@ struct MemoryStoreState {
     /// Changes that are not on disk.
     var unsynchronised: Int { notes.count }
 
+    fileprivate var payloadBytes: Int {
+        let fresh: Int = intake.first(.max).reduce(0) { $0 + $1.value.event.count }
+        let waiting: Int = parked.values.flatMap { $0.rows.first(.max) }.reduce(0) { $0 + $1.value.event.count }
+        return fresh + waiting + messageBytes.values.reduce(0, +)
+    }
+
     mutating func synchronise() {
         notes.removeAll(keepingCapacity: notes.capacity <= 4096)
     }
@@ -418,4 +424,9 @@ struct EntryKey: Comparable {
     init(_ key: String) { bytes = Array(key.utf8) }
 
     static func < (left: EntryKey, right: EntryKey) -> Bool { left.bytes.lexicographicallyPrecedes(right.bytes) }
+}
+
+extension MemoryStore {
+    /// The bytes of all events and messages. It reads every event, so it suits only small stores.
+    package var payloadBytes: Int { state.payloadBytes }
 }
