@@ -232,7 +232,7 @@ final class KeepingScene {
     func redrive(as account: AccountID) -> [String] {
         let listed = output("inspect:ListDeadLetterQueues", "", by: account)
         let queues = ["queues", "keptQueues"].flatMap { listed?[$0]?.array ?? [] }.compactMap {
-            $0.object?["name"]?.string
+            $0.object?["queue"]?.string
         }
         var calls = queues.map { ("inspect:RedriveDeadLetters", "'queue':'\($0)'") }
         for subscription in subscriptions where subscription.subscriber == account {
