@@ -25,6 +25,12 @@ public final class AccountLedger {
         set { node.hasSeveralAccounts = newValue }
     }
 
+    /// The number of accounts that have a reserve on the disk.
+    package var hostedAccounts: Int {
+        get { node.hostedAccounts }
+        set { node.hostedAccounts = newValue }
+    }
+
     /// Bytes of the kept letters of all accounts.
     package var keptBytes: Int { node.keptBytes }
 
@@ -40,7 +46,7 @@ public final class AccountLedger {
         set { node.onExcess = newValue }
     }
 
-    /// Is asked before an account is refused storage. It returns true if it has begun to free what is missing.
+    /// Is asked before an account or a subscriber is refused storage. It returns true if it has begun to free what is missing.
     package var makeRoom: (StorageShortage) -> Bool {
         get { node.makeRoom }
         set { node.makeRoom = newValue }

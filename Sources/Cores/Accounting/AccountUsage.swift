@@ -12,11 +12,22 @@ public final class AccountUsage {
     public let account: AccountID
     /// Bytes of messages in the account's queues and of events for targets of its rules, also while they are being written, and
     /// of its schedules.
-    public private(set) var storedBytes = 0
+    public internal(set) var storedBytes = 0
     /// Bytes that the account's archives take on disk, as of the last look.
-    public var archivedBytes = 0
-    /// Bytes of the account's kept letters. They give way to other data, so every share counts them as free.
-    package private(set) var keptBytes: Int = 0
+    public var archivedBytes = 0 {
+        didSet { node.usedBytes += archivedBytes - oldValue }
+    }
+    /// Bytes of the account's kept letters.
+    package internal(set) var keptBytes: Int = 0
+    /// The part of ``keptBytes`` that counts for no quota and no share.
+    package internal(set) var exemptBytes: Int = 0
+    /// The part of ``storedBytes`` and ``keptBytes`` that is in the shares of subscribers.
+    package internal(set) var subscriberBytes: Int = 0
+    /// The kept letters among them.
+    var subscriberLetterBytes: Int = 0
+    /// The first megabyte of each share.
+    var smallShareBytes: Int = 0
+    var subscriberShares: [AccountID: SubscriberShare] = [:]
     /// Bytes of events and messages that are being written to the disk, and of events that wait in memory for queues and buses
     /// of this cell.
     public private(set) var unwrittenBytes = 0
@@ -44,8 +55,6 @@ public final class AccountUsage {
     private var calls: Pacer?
     private var bytes: Pacer?
 
-    /// An account may always store this much, however full the disk is.
-    static let leastStoredBytes = 64 << 20
     /// The puts that may wait for a crowded shard, in equal parts for the waiting accounts.
     private static let waitingPutsOfCrowd: Int = 4_096
     /// A client with a small pool of connections becomes slower by itself, which costs less than to refuse it.
@@ -69,10 +78,11 @@ public final class AccountUsage {
         if pacer == nil { pacer = Pacer(rate: rate, now: now) } else { pacer?.change(rate: rate, now: now) }
     }
 
-    func refuse(_ quota: Quota, _ limit: Int, isShare: Bool = false) -> QuotaExcess {
+    func refuse(_ quota: Quota, _ limit: Int, isShare: Bool = false, hint: String? = nil, cause: String? = nil) -> QuotaExcess {
         if refusals.isEmpty { node.refused.append(account) }
         refusals[quota, default: 0] += 1
-        let excess = QuotaExcess(account: account, quota: quota, limit: limit, isShare: isShare)
+        var excess = QuotaExcess(account: account, quota: quota, limit: limit, isShare: isShare)
+        excess.cause = cause ?? hint.map { "\(excess) \($0)" }
         node.onExcess(excess)
         return excess
     }
@@ -100,52 +110,13 @@ public final class AccountUsage {
     }
 }
 
-/// Storage.
+/// Writes.
 extension AccountUsage {
-    /// Notes that the account stores more bytes, or fewer.
-    public func store(_ change: Int) { storedBytes += change }
-
-    /// Notes that the account has more bytes of kept letters, or fewer.
-    package func keep(_ change: Int) {
-        keptBytes += change
-        node.keptBytes += change
-    }
-
     /// Notes that more bytes are on their way to the disk, or fewer.
     public func write(_ change: Int) {
         unwrittenBytes += change
         node.unwrittenBytes += change
         if change < 0 { endedWrites += 1 }
-    }
-
-    /// Why the account may not store so many bytes more; nil when it may, or when other data makes room for them.
-    public func excess(storing more: Int) -> QuotaExcess? {
-        guard more > 0 else { return nil }
-        let wanted: Int = storedBytes + more
-        guard wanted > Self.leastStoredBytes || quotas[.storedMegabytes] != nil, let limit = storageLimit,
-            wanted > limit, !node.makeRoom(StorageShortage(account: account, bytes: wanted - limit, limit: limit))
-        else { return nil }
-        return refuse(.storedMegabytes, limit >> 20, isShare: quotas[.storedMegabytes] == nil)
-    }
-
-    /// The most bytes that the account may store now; nil if only the disk limits it.
-    package var storageLimit: Int? {
-        if let megabytes = quotas[.storedMegabytes] { return megabytes << 20 }
-        guard node.isShared(by: account), let free = node.freeBytes else { return nil }
-        return max(Self.leastStoredBytes, (storedBytes + free + node.keptBytes) / 2)
-    }
-
-    /// Why the account may not add to its archives; nil when it may. Archives do not count for what it may store otherwise, so
-    /// that a full archive never keeps a bus from taking events.
-    public func excessForArchive() -> QuotaExcess? {
-        if let megabytes = quotas[.archivedMegabytes] {
-            return archivedBytes < megabytes << 20 ? nil : refuse(.archivedMegabytes, megabytes)
-        }
-        guard archivedBytes > Self.leastStoredBytes, node.isShared(by: account), let free = node.freeBytes else {
-            return nil
-        }
-        let share = max(Self.leastStoredBytes, (archivedBytes + free + node.keptBytes) / 2)
-        return archivedBytes < share ? nil : refuse(.archivedMegabytes, share >> 20, isShare: true)
     }
 
     /// Whether much of what may be on its way to the disk is the account's: an eighth, and with a small quota a half, but at most 1 MB.

@@ -11,7 +11,7 @@ public struct NodeCapacity {
     public var callsUnderWay = 20_000
     /// Connections.
     public var connections = 10_000
-    /// Bytes that the disk still takes; nil when unknown. Asked at most once in a second.
+    /// Bytes that the disk still takes; nil when unknown. Asked once in a second, and after each further megabyte.
     public var freeBytes: () -> UInt64? = { nil }
 
     /// Creates the default capacity.
@@ -27,6 +27,14 @@ final class NodeUsage {
     var hasSeveralAccounts = false
     var unwrittenBytes = 0
     var keptBytes: Int = 0
+    var exemptBytes: Int = 0
+    /// The stored, kept and archived bytes of all accounts.
+    var usedBytes: Int = 0
+    var hostedAccounts: Int = 1 {
+        didSet { knownReserve = 0 }
+    }
+    /// The reserve of each account at the latest look. An account with less needs no further one.
+    private(set) var knownReserve: Int = 0
     var queues = 0
     var callsUnderWay = 0
     var connections = 0
@@ -40,10 +48,14 @@ final class NodeUsage {
     private var latest: (account: AccountID, time: Timestamp)?
     /// When the account before it was active last.
     private var former: Timestamp?
-    private var disk: (freeBytes: Int?, readAt: Timestamp)?
+    private var disk: (freeBytes: Int?, readAt: Timestamp, usedBytes: Int)?
 
     /// An account without a call or event of another cell for this time is not active.
     static let activeTime = Duration.seconds(600)
+    /// The free space is read again once the accounts store so much more.
+    private static let growthBetweenReadings: Int = 1 << 20
+    /// How far a limit may be exceeded during an eviction, but at most by that limit.
+    private static let maximumOverdraft: Int = 64 << 20
 
     init(clock: any ClockPort) {
         self.clock = clock
@@ -72,9 +84,27 @@ final class NodeUsage {
     /// Bytes that the disk still takes, at most a second old.
     var freeBytes: Int? {
         let now = clock.now
-        if let disk, disk.readAt <= now, now - disk.readAt < .seconds(1) { return disk.freeBytes }
-        let free = capacity.freeBytes().map { Int(clamping: $0) }
-        disk = (free, now)
+        if let disk, disk.readAt <= now, now - disk.readAt < .seconds(1),
+            usedBytes - disk.usedBytes < Self.growthBetweenReadings
+        {
+            return disk.freeBytes
+        }
+        // Sums of it must not overflow.
+        let free = capacity.freeBytes().map { Int(min($0, 1 << 60)) }
+        disk = (free, now, usedBytes)
         return free
+    }
+
+    /// Nil if the free space is unknown.
+    var room: DiskRoom? {
+        let room: DiskRoom? = freeBytes.map { DiskRoom(free: $0, used: usedBytes, accounts: max(1, hostedAccounts)) }
+        knownReserve = room?.reserve ?? 0
+        return room
+    }
+
+    /// Begins to evict what somebody lacks, and returns whether so many bytes may be stored meanwhile.
+    func relieves(_ shortage: StorageShortage, storing more: Int) -> Bool {
+        makeRoom(shortage) && shortage.bytes <= min(shortage.limit, Self.maximumOverdraft)
+            && (!shortage.isOfDisk || more <= room?.unreserved ?? .max)
     }
 }

@@ -2,7 +2,7 @@ import EventModel
 
 /// Something that an account may use only so much of. The names are the keys of the configuration.
 public enum Quota: String, CaseIterable, Sendable {
-    /// Megabytes of the messages in the account's queues and of the events that wait for targets of its rules.
+    /// Megabytes of the messages in the account's queues, of its kept letters and of the events that wait for its targets.
     case storedMegabytes
     /// Megabytes that the account's archives take on disk.
     case archivedMegabytes
@@ -41,6 +41,8 @@ public struct QuotaExcess: Error, Equatable, Sendable, CustomStringConvertible {
     public var limit: Int
     /// Whether this is the account's share while others use the node, and not a quota of its own.
     public var isShare: Bool
+    /// The text for a client, where the name of the quota would not tell what to do.
+    package var cause: String?
 
     /// Creates the reason of a refusal.
     public init(account: AccountID, quota: Quota, limit: Int, isShare: Bool = false) {
@@ -52,6 +54,7 @@ public struct QuotaExcess: Error, Equatable, Sendable, CustomStringConvertible {
 
     /// The text for a client.
     public var description: String {
+        if let cause { return cause }
         let kind = isShare ? "share while other accounts use this node" : "quota"
         return "Account \(account) has reached its \(kind): \(quota.rawValue) is \(limit)."
     }

@@ -100,8 +100,13 @@ public struct QueueSend: Sendable, Equatable {
     public var durable: Bool
     /// A hint that consumers keep up with the queue, so that a store can avoid work for the long term. It changes no result.
     package var isShortLived: Bool = false
+    /// Whether the messages replace others that are deleted next. A full disk then takes them into its reserve.
+    package var usesReserve: Bool = false
     /// A configuration row for the same atomic write. Only for durable sends.
     package var row: Row?
+
+    /// Whether a full disk refuses the send.
+    package var needsSpace: Bool { durable && !usesReserve }
 
     /// A configuration row whose key has never been used.
     package struct Row: Sendable, Equatable {

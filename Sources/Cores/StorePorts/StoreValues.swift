@@ -205,12 +205,28 @@ public struct ConfigurationChange: Sendable, Equatable {
     public var expectedRevision: UInt64?
     /// The log format that all members of a cell must read, for a row that an earlier release must not skip.
     public var minimumFormat: UInt8 = 0
+    /// Whether the change helps to free space, as a retention does. A full disk then takes the whole write into its reserve.
+    package var usesReserve: Bool = false
 
     /// Creates a change.
     public init(key: String, value: [UInt8]?, expectedRevision: UInt64? = nil) {
         self.key = key
         self.value = value
         self.expectedRevision = expectedRevision
+    }
+}
+
+extension [ConfigurationChange] {
+    /// Whether a full disk refuses the write.
+    package var needsSpace: Bool { contains { $0.value != nil } && !contains { $0.usesReserve } }
+
+    /// The same changes with ``ConfigurationChange/usesReserve``.
+    package var usingReserve: [ConfigurationChange] {
+        map { change in
+            var change: ConfigurationChange = change
+            change.usesReserve = true
+            return change
+        }
     }
 }
 

@@ -25,6 +25,12 @@ public protocol DeliveryDispatcher: AnyObject {
     /// The other account that a target leads to, if all its targets share one part of the memory.
     func subscriber(of target: UInt64) -> AccountID?
 
+    /// The share of a subscriber that the deliveries of a target count for, instead of their account's quota.
+    func share(of target: UInt64) -> SubscriberShare?
+
+    /// Hears that the retry queue of a target has begun to hold deliveries, or is empty again.
+    func note(isBehind: Bool, target: UInt64)
+
     /// Whether a target's retry queue is left alone for now.
     func isPaused(_ target: UInt64) -> Bool
 
@@ -103,6 +109,12 @@ extension DeliveryDispatcher {
 
     /// Nil.
     public func subscriber(of target: UInt64) -> AccountID? { nil }
+
+    /// Nil.
+    public func share(of target: UInt64) -> SubscriberShare? { nil }
+
+    /// Does nothing.
+    public func note(isBehind: Bool, target: UInt64) {}
 
     /// No account.
     public func usage(of target: UInt64) -> AccountUsage? { nil }

@@ -153,11 +153,9 @@ extension DeliveryDriver {
     /// Takes the oldest deliveries out of a queue that holds too many and makes room that way. Waits for its turn while the
     /// queue is read, lest a delivery be dropped and attempted at a time.
     func trim(_ queue: TargetQueue) {
-        guard !isStopped, let limits = dispatcher.backlogLimits(of: queue.target), limits.overflow == .dropOldest,
+        guard !isStopped, let excess = excess(of: queue)?.size,
             queue.backlog.mayEvict(now: clock.now, longest: settings.letterRetryDelay)
         else { return }
-        let excess = limits.excess(of: queue.staying)
-        guard excess != .zero else { return }
         guard !isOverloaded else { return postponeTrim(of: queue) }
         let late = queue.backlog.late
         let bytes = beginReading(queue, bytes: settings.drainBytes)
@@ -177,8 +175,9 @@ extension DeliveryDriver {
                 return scheduleDrain(of: queue, at: clock.now + settings.storeRetryDelay)
             }
             // What was under way may have arrived since the store was asked.
-            let excess = limits.excess(of: queue.staying)
-            var rest = excess
+            let present: (size: BacklogSize, reason: String)? = self.excess(of: queue)
+            let isEviction: Bool = queue.evictionLevel != nil
+            var rest: BacklogSize = present?.size ?? .zero
             let gone = old.prefix { delivery in
                 defer { rest -= [delivery].size }
                 return rest != .zero
@@ -188,9 +187,23 @@ extension DeliveryDriver {
                 return goOn(queue)
             }
             queue.backlog.take(gone.size, isLeaving: true)
-            let text = limits.description(beyondBy: excess)
-            bury(gone.map { overflow(DeliveryAttempt(parked: $0), text) }, on: queue)
+            if queue.unevictedBytes == 0 { queue.evictionLevel = nil }
+            var letters: [DeadLetter] = gone.map { overflow(DeliveryAttempt(parked: $0), present?.reason ?? "") }
+            for index in letters.indices { letters[index].isEvicted = isEviction }
+            bury(letters, on: queue)
         }
+    }
+
+    /// What has to leave a retry queue, and why; nil if nothing. Ends an eviction that has reached its level.
+    private func excess(of queue: TargetQueue) -> (size: BacklogSize, reason: String)? {
+        if queue.unevictedBytes > 0 {
+            let reason: String = "The storage was full, and the rule's tag busbar:when-full evicts the oldest events."
+            return (BacklogSize(count: 0, bytes: queue.unevictedBytes), reason)
+        }
+        queue.evictionLevel = nil
+        guard let limits = dispatcher.backlogLimits(of: queue.target), limits.overflow == .dropOldest else { return nil }
+        let excess: BacklogSize = limits.excess(of: queue.staying)
+        return excess == .zero ? nil : (excess, limits.description(beyondBy: excess))
     }
 
     private func postponeTrim(of queue: TargetQueue) {

@@ -127,13 +127,25 @@ extension DeliveryDriver {
 
     /// Parks deliveries; while the store refuses, they wait in memory and their intake records stay.
     func park(_ deliveries: [ParkedDelivery], on queue: TargetQueue) {
-        let deliveries = queue.order.map { filed(deliveries, on: queue, $0) } ?? deliveries
-        queue.backlog.send(deliveries.size)
-        // The operations of other accounts come in between, however much waits for a target that fails.
-        for part in deliveries.parts(of: settings.turnBytes) { tryPark(part, on: queue) }
+        park(filed: queue.order.map { filed(deliveries, on: queue, $0) } ?? deliveries, on: queue, then: nil)
     }
 
-    private func tryPark(_ deliveries: [ParkedDelivery], on queue: TargetQueue) {
+    /// Calls `then` when the store has taken all of them.
+    func park(filed deliveries: [ParkedDelivery], on queue: TargetQueue, then: (() -> Void)?) {
+        queue.backlog.send(deliveries.size)
+        reviewLag(of: queue)
+        // The operations of other accounts come in between, however much waits for a target that fails.
+        let parts: [[ParkedDelivery]] = deliveries.parts(of: settings.turnBytes)
+        var missing: Int = parts.count
+        for part in parts {
+            tryPark(part, on: queue) {
+                missing -= 1
+                if missing == 0 { then?() }
+            }
+        }
+    }
+
+    private func tryPark(_ deliveries: [ParkedDelivery], on queue: TargetQueue, then: @escaping () -> Void) {
         let bytes: Int = Int(deliveries.size.bytes)
         countParking(bytes, for: queue.line)
         store.park(deliveries) { [self] result in
@@ -144,22 +156,23 @@ extension DeliveryDriver {
                 if let suspicion = queue.suspicion { noteParked(deliveries, on: queue, suspicion) }
                 let due = queue.order == nil ? deliveries.lazy.map(\.due).min() : nil
                 scheduleDrain(of: queue, at: due ?? clock.now)
+                then()
             case .failure(let error):
                 dispatcher.record(.storeFailed(error), target: queue.target)
                 queue.order?.refusedWrites.total += 1
                 queue.order?.refusedWrites.open += 1
                 guard error.code != .closed else { return }
-                parkAgainLater(deliveries, on: queue)
+                parkAgainLater(deliveries, on: queue, then: then)
             }
         }
     }
 
-    private func parkAgainLater(_ deliveries: [ParkedDelivery], on queue: TargetQueue) {
+    private func parkAgainLater(_ deliveries: [ParkedDelivery], on queue: TargetQueue, then: @escaping () -> Void) {
         _ = clock.schedule(after: settings.storeRetryDelay, for: queue.line.owner) { [weak self] in
             guard let self else { return }
-            guard mayPark(for: queue.line) else { return parkAgainLater(deliveries, on: queue) }
+            guard mayPark(for: queue.line) else { return parkAgainLater(deliveries, on: queue, then: then) }
             queue.order?.refusedWrites.open -= 1
-            tryPark(deliveries, on: queue)
+            tryPark(deliveries, on: queue, then: then)
         }
     }
 }

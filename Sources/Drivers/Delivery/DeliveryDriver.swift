@@ -68,6 +68,7 @@ public final class DeliveryDriver {
                 for backlog in backlogs where !ignored.contains(backlog.target) {
                     let queue = queue(backlog.target)
                     queue.backlog.recover(backlog.size)
+                    reviewLag(of: queue)
                     queue.order?.forgetScan()
                     // Why the deliveries have failed is not known any more, and such a target has few slots.
                     if queue.health.isGentle { queue.suspicion = Suspicion() }
@@ -211,6 +212,7 @@ public final class DeliveryDriver {
         let queue = TargetQueue(target: target, line: line, isLocal: dispatcher.isLocal(target), health: health)
         if dispatcher.isOrdered(target) { queue.order = KeyLanes(laneBudget) }
         queue.subscriber = dispatcher.subscriber(of: target)
+        queue.share = dispatcher.share(of: target)
         queues[target] = queue
         latest = queue
         return queue
@@ -355,6 +357,7 @@ public final class DeliveryDriver {
     func noteProgress(_ queue: TargetQueue) {
         // A batch costs time of its own, so a free place waits a moment for others while deliveries are under way.
         if queue.fresh.count > 0 { markDirty(queue, isUrgent: queue.inFlight == 0) }
+        if queue.behindSince != nil { reviewLag(of: queue) }
         if queue.isIdle { dispatcher.record(.drained, target: queue.target) }
     }
 

@@ -49,6 +49,12 @@ final class TargetQueue: TurnTaker {
     var outboundBytes: Int = 0
     /// See ``DeliveryDispatcher/subscriber(of:)``.
     var subscriber: AccountID?
+    /// See ``DeliveryDispatcher/share(of:)``.
+    var share: SubscriberShare?
+    /// Since when the retry queue has deliveries without a break.
+    var behindSince: Timestamp?
+    /// The oldest deliveries are deleted until the retry queue has at most so many bytes.
+    var evictionLevel: UInt64?
     /// The deliveries that have succeeded since the queue was created.
     var deliveredCount: UInt64 = 0
     /// True when the target is known to be back, until it fails again.
@@ -75,6 +81,12 @@ final class TargetQueue: TurnTaker {
         return rest
     }
 
+    /// What the retry queue has beyond ``evictionLevel``, apart from what is on its way out.
+    var unevictedBytes: UInt64 {
+        guard let level = evictionLevel else { return 0 }
+        return backlog.size.bytes - min(backlog.size.bytes, backlog.leaving.bytes + level)
+    }
+
     /// Attempts and dead letters under way, from memory and from the retry queue.
     var inFlight: Int { Int(clamping: (fresh.attempted + fresh.leaving + backlog.underWay).count) }
 
@@ -90,7 +102,10 @@ final class TargetQueue: TurnTaker {
         // written twice. Other cells may be slow without that.
         let unwritten = Int(backlog.arriving.bytes) + (isLocal ? max(fresh, Int(size.count) << 10) : 0)
         line.freshBytes += fresh - counted.fresh
-        if stored != counted.stored { line.usage?.store(stored - counted.stored) }
+        if stored != counted.stored {
+            line.usage?.store(stored - counted.stored)
+            share?.add(stored - counted.stored)
+        }
         if unwritten != counted.unwritten { line.usage?.write(unwritten - counted.unwritten) }
         counted = (fresh, stored, unwritten)
     }

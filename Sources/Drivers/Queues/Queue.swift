@@ -20,6 +20,8 @@ public struct Queue: Sendable, Equatable {
     public var tags: [Tag]
     /// The queue's numbers in the cells from which it has moved, the latest last.
     var formerNumbers: [UInt64]
+    /// The bytes of a kept queue that count for no quota; nil for all.
+    var exemptBytes: Int?
 
     init(
         key: QueueKey,
@@ -51,6 +53,7 @@ extension Queue {
             "tags": .object(JSONObject(tags)),
         ]
         if !formerNumbers.isEmpty { members["formerNumbers"] = .array(formerNumbers.map { .string("\($0)") }) }
+        members["exemptBytes"] = exemptBytes.map { .integer($0) }
         return JSONValue.object(members).bytes
     }
 
@@ -78,6 +81,7 @@ extension Queue {
             tags: tags.map { Tag(key: $0.key, value: $0.value) },
             formerNumbers: object["formerNumbers"]?.array?.compactMap { UInt64($0.string ?? "") } ?? []
         )
+        exemptBytes = object["exemptBytes"]?.integer
     }
 
     private static func pairs(_ value: JSONValue?) -> [(key: String, value: String)]? {

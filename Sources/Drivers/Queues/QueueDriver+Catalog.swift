@@ -67,7 +67,8 @@ extension QueueDriver {
         attributes changed: [QueueAttributeChange],
         completion: @escaping (Result<Void, QueueFault>) -> Void
     ) {
-        modify(key, completion) { [self] queue in
+        let setsRetention: Bool = changed.contains { $0.name == "MessageRetentionPeriod" }
+        modify(key, usesReserve: setsRetention, completion) { [self] queue in
             for attribute in changed {
                 queue.attributes[attribute.name] = attribute.value
             }
@@ -142,7 +143,7 @@ extension QueueDriver {
                     ConfigurationChange(key: "\(Self.removalPrefix)\($0.queue.number)", value: Array("{}".utf8)),
                 ]
             }
-            store.configure(entries) { [self] result in
+            store.configure(entries.usingReserve) { [self] result in
                 if case .failure(let error) = result { return done(.failure(.store(error))) }
                 for state in removed { uninstall(state) }
                 // The kept queue comes second, so that no expired message arrives after its purge.
@@ -220,6 +221,7 @@ extension QueueDriver {
 
     private func modify(
         _ key: QueueKey,
+        usesReserve: Bool = false,
         _ completion: @escaping (Result<Void, QueueFault>) -> Void,
         _ edit: @escaping (inout Queue) -> Void
     ) {
@@ -230,7 +232,8 @@ extension QueueDriver {
             guard queue.tags.count <= max(quotas.tagsPerResource, state.queue.tags.count) else {
                 return done(.failure(.tooManyTags(limit: quotas.tagsPerResource)))
             }
-            let entry = ConfigurationChange(key: key.configurationKey, value: queue.configuration)
+            var entry = ConfigurationChange(key: key.configurationKey, value: queue.configuration)
+            entry.usesReserve = usesReserve
             let bytes = entry.value?.count ?? 0
             if let text = refuseRecord(entry.key, bytes, key.account) { return done(.failure(.tooLarge(text))) }
             store.configure([entry]) { [self] result in

@@ -54,12 +54,15 @@ extension QueueDriver {
                 return end { completion(.failure(Self.moving)) }
             }
             let renamed: [Queue] = states.map { state in
-                makeKeptQueue(state.queue.key.receiver.map(new.partition(for:)) ?? new, number: state.queue.number)
+                let name: QueueKey = state.queue.key.receiver.map(new.partition(for:)) ?? new
+                var queue: Queue = makeKeptQueue(name, number: state.queue.number)
+                queue.exemptBytes = state.queue.exemptBytes
+                return queue
             }
             let removals: [ConfigurationChange] = states.map {
                 ConfigurationChange(key: $0.queue.key.configurationKey, value: nil)
             }
-            store.configure(removals + renamed.map { $0.creation }) { [self] result in
+            store.configure((removals + renamed.map { $0.creation }).usingReserve) { [self] result in
                 if case .success = result {
                     for (state, queue) in zip(states, renamed) {
                         let size: QueueSize = state.size
@@ -75,7 +78,9 @@ extension QueueDriver {
 
     private func makeKeptQueue(_ key: QueueKey, number: UInt64) -> Queue {
         let now: Timestamp = clock.wall
-        return Queue(key: key, number: number, createdAt: now, modifiedAt: now, attributes: QueueAttributes(), tags: [])
+        var queue: Queue = Queue(key: key, number: number, createdAt: now, modifiedAt: now, attributes: QueueAttributes(), tags: [])
+        queue.exemptBytes = 0
+        return queue
     }
 
     /// Writes letters to a kept queue, and ends their deliveries in the same write. Letters without stored deliveries wait for an fsync.
@@ -90,6 +95,7 @@ extension QueueDriver {
         guard let state = kept[key.account]?[key], !paused.contains(key.account) else {
             return completion(.failure(Self.moving))
         }
+        endExemption(of: state)
         let now: Timestamp = clock.now
         let send: QueueSend = QueueSend(
             queue: state.queue.number,

@@ -278,12 +278,13 @@ extension QueueDriver {
             return done(excess.description)
         }
         usage.store(added)
-        let send = QueueSend(
+        var send = QueueSend(
             queue: group.destination.queue.number,
             messages: group.messages,
             mayRepeat: true,
             durable: true
         )
+        send.usesReserve = true
         store.send(send) { [self] result in
             usage.store(-added)
             wake(group.destination)

@@ -49,7 +49,7 @@ extension QueueDriver {
     func note(_ size: QueueSize, of state: QueueState) {
         defer { state.size = size }
         let growth: Int = Int(size.bytes) - Int(state.size.bytes)
-        guard !state.isKept else { return state.usage.keep(growth) }
+        guard !state.isKept else { return count(letters: Int(size.bytes), in: state) }
         state.usage.store(growth)
         total -= BacklogSize(count: state.size.count, bytes: state.size.bytes)
         total += BacklogSize(count: size.count, bytes: size.bytes)

@@ -251,6 +251,8 @@ final class QueueState {
     var queue: Queue
     let arn: String
     let isKept: Bool
+    /// Whether a write of ``Queue/exemptBytes`` waits for its turn.
+    var isSavingExemption: Bool = false
     /// Increases whenever a message may have become available; a receive that saw an older value must look again.
     var version: UInt64 = 0
     /// Waiting receives, longest wait first.

@@ -234,12 +234,14 @@ public final class Catalog {
     ///   - account: the account whose buses or rules change; nil for changes by the node itself.
     ///   - editor: the account that makes the change, if it may be a subscriber.
     ///   - isMove: whether the change belongs to the move of an account.
+    ///   - usesReserve: whether the change helps to free space, so that a full disk takes it.
     ///   - mutation: computes the deltas, or throws.
     ///   - completion: receives the outcome once the change is durable and in effect.
     public func perform<Value>(
         for account: AccountID? = nil,
         by editor: AccountID? = nil,
         isMove: Bool = false,
+        usesReserve: Bool = false,
         _ mutation: @escaping Mutation<Value>,
         completion: @escaping (Result<Value, CatalogError>) -> Void
     ) {
@@ -260,7 +262,7 @@ public final class Catalog {
             guard isMove || !outcome.deltas.contains(where: { $0.changes(state.moving) }) else {
                 return end { completion(.failure(.store(StoreError(.conflict, "the account is moving")))) }
             }
-            store.configure(write.changes) { [self] result in
+            store.configure(usesReserve ? write.changes.usingReserve : write.changes) { [self] result in
                 end { [self] in
                     if case .success = result {
                         write.chargeCompiling(from: state, budget, to: charge)

@@ -59,7 +59,7 @@ package final class ResourceStorage {
 
 /// A validated change of one row.
 package struct PreparedWrite {
-    let change: ConfigurationChange
+    var change: ConfigurationChange
     /// Updates the table in memory.
     let apply: () -> Void
 

@@ -63,8 +63,10 @@ package final class ResourceTable<Record: ResourceRecord> {
     }
 
     /// Creates or replaces a resource. `change` gets the current record after all earlier changes of the account have ended.
+    /// With `usesReserve`, a full disk takes the change, because it helps to free space.
     package func put<Failure: ResourceFailure>(
         _ key: ResourceKey,
+        usesReserve: Bool = false,
         _ change: @escaping (Record?) throws(Failure) -> Record,
         completion: @escaping (Result<Record, Failure>) -> Void
     ) {
@@ -76,7 +78,9 @@ package final class ResourceTable<Record: ResourceRecord> {
                 end { completion(result.map { record }.mapError(Failure.init)) }
             }
             do throws(ResourceError) {
-                storage.commit([try prepare(record, at: key)], of: key.account, completion: finish)
+                var write: PreparedWrite = try prepare(record, at: key)
+                write.change.usesReserve = usesReserve
+                storage.commit([write], of: key.account, completion: finish)
             } catch {
                 finish(.failure(error))
             }

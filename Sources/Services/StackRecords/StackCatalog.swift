@@ -125,7 +125,7 @@ package final class StackCatalog {
             return nil
         }
         // What other bodies have overdrawn may have come within the quota since.
-        let overdraft: Int = min(others + record.overdraftBytes, usage.storedBytes + growth - (excess.limit << 20))
+        let overdraft: Int = min(others + record.overdraftBytes, usage.ownBytes + growth - (excess.limit << 20))
         return size <= record.assuredBytes && overdraft <= StackRecord.maximumOverdraftBytes ? nil : excess
     }
 

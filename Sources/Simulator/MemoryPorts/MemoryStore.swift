@@ -271,7 +271,7 @@ public final class MemoryStore: StorePort {
         let kind = send.durable ? MemoryStoreKind.durable : .lazy
         var repeated: [RepeatedMessage] = []
         let finish: StoreCompletion<Void> = { result in completion(result.map { repeated }) }
-        replace(send.settling, send.finishing, kind, needsSpace: send.durable, finish) {
+        replace(send.settling, send.finishing, kind, needsSpace: send.needsSpace, finish) {
             onSend?(send)
             repeated = state.send(send)
         }
@@ -435,7 +435,7 @@ public final class MemoryStore: StorePort {
 
     /// Applies configuration changes, all or none.
     public func configure(_ changes: [ConfigurationChange], completion: @escaping StoreCompletion<Void>) {
-        let needsSpace = changes.contains { $0.value != nil }
+        let needsSpace = changes.needsSpace
         let isStalled = faults.stalledConfiguration.map { key in changes.contains { $0.key.hasPrefix(key) } } ?? false
         run(.durable, needsSpace: needsSpace, isStalled: isStalled, completion) { () throws(StoreError) in
             guard changes.allSatisfy({ $0.minimumFormat <= faults.commonFormat }) else {

@@ -1,6 +1,6 @@
 /// The faults of a memory store, which a test can change at any time.
 public struct MemoryStoreFaults: Sendable, Equatable {
-    /// Appends, durable sends and configuration writes fail with `full`.
+    /// Appends, durable sends and configuration writes fail with `full`, unless they may use the reserve.
     public var isFull = false
     /// What the statistics give as free space; nil for unknown.
     public var freeBytes: UInt64?

@@ -4,7 +4,8 @@ import StorePorts
 extension RocksEngine {
     /// Adds blocks to an archive, and removes the deliveries that they replace.
     func archive(_ write: ArchiveWrite, _ blocks: [PackedBlock]) throws(StoreError) {
-        try requireSpace()
+        // Deliveries only move, so they may use the reserve.
+        if write.durable { try requireSpace() }
         let key = ArchiveDayRow.Key(archive: write.archive, day: write.day)
         var day = try archiveDay(key) ?? ArchiveDayRow()
         for block in blocks {

@@ -27,7 +27,7 @@ extension RocksEngine {
 
     /// Applies all changes, or none if an expected revision does not match.
     func configure(_ changes: [ConfigurationChange], in directory: String) throws(StoreError) {
-        if changes.contains(where: { $0.value != nil }) { try requireSpace() }
+        if changes.needsSpace { try requireSpace() }
         let format = changes.lazy.map(\.minimumFormat).max() ?? 0
         try requireFormat(format)
         if changes.contains(where: { $0.value != nil }) { try StoreFormat.raise(in: directory, for: format) }

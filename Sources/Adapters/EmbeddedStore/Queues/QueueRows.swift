@@ -135,7 +135,7 @@ extension RocksEngine {
 
     /// With `eventEnds`, the messages may stay in memory.
     func send(_ send: QueueSend, eventEnds: [EventEnd]? = nil) throws(StoreError) -> [RepeatedMessage] {
-        if send.durable { try requireSpace() }
+        if send.needsSpace { try requireSpace() }
         let messages = send.messages
         do throws(StoreError) { try findNewest(of: send.queue) } catch { try tolerate(error) }
         if let eventEnds, keepResident(send, eventEnds: eventEnds) { return [] }

@@ -61,6 +61,7 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
+            usesReserve: true,
             { [self] state throws(CatalogError) in
                 var archive = try state.existingArchive(address)
                 _ = try state.existingBus(archive.bus)
@@ -79,6 +80,7 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
+            usesReserve: true,
             { state throws(CatalogError) in
                 let archive = try state.existingArchive(address)
                 var deltas = [

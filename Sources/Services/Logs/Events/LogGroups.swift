@@ -161,7 +161,7 @@ package final class LogGroups {
     }
 
     package func setRetention(of key: ResourceKey, to days: Int?, completion: @escaping Completion) {
-        table.put(key) { current throws(LogFault) in
+        table.put(key, usesReserve: true) { current throws(LogFault) in
             guard var group = current else { throw .resource(.notFound(key)) }
             group.retentionDays = days
             return group
