@@ -122,14 +122,6 @@ groups:
           summary: 'A bus''s delivery backlog is growing.'
           description: 'Find the slow or failing target with `busbar top`.'
           page: docs/operations/monitoring.md#see-what-happens-now
-      - alert: BusbarArchivesStopped
-        expr: 'busbar_archives_stopped_seconds > 0'
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: 'Archives are dropping new events because the disk is nearly full.'
-          description: 'Free disk space.'
-          page: docs/guides/archives.md#when-the-disk-is-nearly-full
       - alert: BusbarReplayFailed
         expr: 'increase(busbar_replays_failed_total[10m]) > 0 or (busbar_replays_failed_total > 0 unless busbar_replays_failed_total == last_over_time(busbar_replays_failed_total[1h] offset 10m))'
         for: 0m

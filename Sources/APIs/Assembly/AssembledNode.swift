@@ -84,7 +84,7 @@ package final class AssembledNode {
         let echoes = EchoMemory(clock: router.clock) { [brokers] in brokers.grant(of: $0, to: $1) != nil }
         brokerSources = BrokerSourceCatalog(router, links: brokers, echoes: echoes)
         brokerDestinations = DestinationCatalog(router, links: brokers, echoes: echoes)
-        logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)
+        logs = LogCatalog(router)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         stacks = StackCatalog(router)
         health = HealthMonitor(router, pollers: pollers)

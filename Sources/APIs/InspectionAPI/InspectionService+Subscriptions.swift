@@ -145,7 +145,7 @@ extension InspectionService {
     private func addBacklog(of target: Target, to output: inout JSONObject) {
         guard let prepared = router.targets.ruleTarget(target.key) else { return }
         output["whenFull"] = .string(router.targets.whenFull(of: prepared).rawValue)
-        output["laggingSince"] = router.targets.laggards.laggingSince(target.key).map {
+        output["laggingSince"] = router.targets.delivery.laggingSince(target.key).map {
             .integer(router.clock.wallTime(of: $0).milliseconds)
         }
         guard let receiver = AccountID(owning: target.arn) else { return }

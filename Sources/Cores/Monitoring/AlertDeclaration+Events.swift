@@ -51,15 +51,6 @@ extension AlertDeclaration {
             page: "operations/monitoring.md#see-what-happens-now"
         ),
         .init(
-            "BusbarArchivesStopped",
-            .critical,
-            when: "busbar_archives_stopped_seconds > 0",
-            for: "1m",
-            "Archives are dropping new events because the disk is nearly full.",
-            "Free disk space.",
-            page: "guides/archives.md#when-the-disk-is-nearly-full"
-        ),
-        .init(
             "BusbarReplayFailed",
             .warning,
             when: rise(of: "busbar_replays_failed_total"),

@@ -8,13 +8,6 @@ extension SeriesDeclaration {
         .init("busbar_archives", .gauge, "Archives."),
         .init("busbar_archived_events", .gauge, "Events in archives."),
         .init("busbar_archived_bytes", .gauge, unit: .bytes, "Compressed size of all archives."),
-        .init("busbar_archive_lost_events_total", .counter, "Events not archived for lack of disk space or quota."),
-        .init(
-            "busbar_archives_stopped_seconds",
-            .gauge,
-            unit: .seconds,
-            "How long a nearly full disk has stopped archiving, or 0."
-        ),
         .init("busbar_replays_active", .gauge, "Replays in progress."),
         .init("busbar_replayed_events_total", .counter, "Replayed events."),
         .init("busbar_replay_refused_events_total", .counter, "Replayed events that were denied or unreadable."),

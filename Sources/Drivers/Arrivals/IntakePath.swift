@@ -39,6 +39,9 @@ package final class IntakePath {
     /// Whether an ordered rule sends the events.
     package var isOrdered: Bool = false
 
+    /// Whether the events can wait, and so leave a part of the storage to live ones.
+    package var leavesRoom: Bool = false
+
     /// The destination, once it was found.
     package var place: IntakePlace?
     /// Why the key of the destination cannot be used, once the destination was found.
@@ -49,6 +52,8 @@ package final class IntakePath {
     package var usage: AccountUsage?
     /// Bytes that count for the account while the events are written, because the deliveries do not count yet.
     private var arriving = (stored: 0, unwritten: 0)
+    /// The part of them that counts for subscribers. Adjacent events with the same shares have one element.
+    private var arrivingInShares: [(shares: [SubscriberShare], bytes: Int)] = []
     /// The hops of the last event that was allowed to go to the destination.
     package var admittedHops: [String]?
     /// Whether the policies must be asked about each event.
@@ -95,18 +100,29 @@ package final class IntakePath {
 
     /// Counts an event with so many targets for the account, until ``endArrival()``. Returns why the account may not store it.
     ///
-    /// An event that the account's own rule sends counts already, so only further copies need room.
-    package func beginArrival(of bytes: Int, targets: Int) -> QuotaExcess? {
+    /// An event that the account's own rule sends counts already, so only further copies need room. `shares` has an element
+    /// for each target of a subscriber, and the caller has found room in them.
+    package func beginArrival(of bytes: Int, targets: Int, shares: [SubscriberShare]) -> QuotaExcess? {
         guard let usage else { return nil }
         let added = bytes * (forwarder == destination.account ? targets - 1 : targets)
-        if let excess = usage.excess(storing: added) { return excess }
+        if let excess = usage.excess(storing: added - bytes * shares.count) { return excess }
         if forwarder == nil, let excess = usage.excess(writing: bytes) { return excess }
         usage.store(added)
+        if !shares.isEmpty { count(bytes, in: shares) }
         // Each further target becomes a delivery in memory, which counts as 1 KB at least.
         let unwritten = bytes + (targets - 1) << 10
         usage.write(unwritten)
         arriving = (arriving.stored + added, arriving.unwritten + unwritten)
         return nil
+    }
+
+    private func count(_ bytes: Int, in shares: [SubscriberShare]) {
+        for share in shares { share.add(bytes) }
+        if arrivingInShares.last?.shares.elementsEqual(shares, by: ===) == true {
+            arrivingInShares[arrivingInShares.count - 1].bytes += bytes
+        } else {
+            arrivingInShares.append((shares, bytes))
+        }
     }
 
     /// Whether forwarded events must wait before they become several deliveries each. Buses that forward to each other multiply
@@ -121,6 +137,9 @@ package final class IntakePath {
         usage?.store(-arriving.stored)
         usage?.write(-arriving.unwritten)
         arriving = (0, 0)
+        guard !arrivingInShares.isEmpty else { return }
+        for (shares, bytes) in arrivingInShares { for share in shares { share.add(-bytes) } }
+        arrivingInShares = []
     }
 
     /// Whether a caller of this cell puts the events.

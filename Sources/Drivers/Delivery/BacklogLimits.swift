@@ -26,9 +26,6 @@ public struct BacklogLimits: Sendable, Equatable {
     /// more than ``DeliverySettings/drainBytes`` of them are under way at a time.
     public var drainRate: Double?
 
-    /// Why deliveries overflow, if that is not the queue's own limit.
-    package var cause: String?
-
     /// No limit.
     public init() {}
 
@@ -54,6 +51,6 @@ public struct BacklogLimits: Sendable, Equatable {
     func description(beyondBy excess: BacklogSize) -> String {
         let count: UInt64? = excess.count > 0 ? maximumDeliveries : nil
         let limit: String = count.map { "\($0) deliveries" } ?? "\(maximumBytes ?? 0) bytes in deliveries"
-        return cause ?? "The queue of the target holds \(limit), the most that it may."
+        return "The queue of the target holds \(limit), the most that it may."
     }
 }

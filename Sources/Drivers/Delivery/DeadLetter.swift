@@ -21,7 +21,7 @@ public struct DeadLetter: Sendable, Equatable {
     /// Whether a full queue evicts it.
     package var isOverflow: Bool = false
     /// Whether it is deleted to make room, because its owner has chosen that. It goes to no queue, and is not kept.
-    package var isEvicted: Bool = false
+    var isEvicted: Bool = false
 }
 
 extension DeadLetter {

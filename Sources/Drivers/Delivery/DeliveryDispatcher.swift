@@ -72,6 +72,9 @@ public protocol DeliveryDispatcher: AnyObject {
         completion: @escaping ([DeadLetterOutcome]) -> Void
     )
 
+    /// Takes note of deliveries that are deleted to make room, and returns an outcome for each in order.
+    func evict(_ letters: [DeadLetter], target: UInt64) -> [DeadLetterOutcome]
+
     /// Hears of what happened, for books, metrics and logs.
     func record(_ fact: DeliveryFact, target: UInt64)
 
@@ -115,6 +118,9 @@ extension DeliveryDispatcher {
 
     /// Does nothing.
     public func note(isBehind: Bool, target: UInt64) {}
+
+    /// Lets them go.
+    public func evict(_ letters: [DeadLetter], target: UInt64) -> [DeadLetterOutcome] { letters.map { _ in .noQueue } }
 
     /// No account.
     public func usage(of target: UInt64) -> AccountUsage? { nil }

@@ -35,6 +35,7 @@ extension DeliveryDriver {
         }
         inTurn(of: queue, as: "dead letters") { dispatcher in
             guard let dispatcher else { return finish(letters.map { _ in .retryLater("the node is stopping") }) }
+            if letters.first?.isEvicted == true { return finish(dispatcher.evict(letters, target: queue.target)) }
             dispatcher.deadLetter(letters, target: queue.target, completion: finish)
         }
     }
@@ -53,7 +54,7 @@ extension DeliveryDriver {
 
     private func record(_ outcomes: [DeadLetterOutcome], of letters: [DeadLetter], target: UInt64, isOverflow: Bool) {
         let gone: Int = outcomes.count { $0.isFinal }
-        if isOverflow, gone > 0 { dispatcher.record(.overflowed(count: gone), target: target) }
+        if isOverflow, gone > 0, letters.first?.isEvicted == false { dispatcher.record(.overflowed(count: gone), target: target) }
         // A sweep has a batch of its own.
         let isExpiry: Bool = letters.first?.isSwept == true && !dispatcher.hasDeadLetterQueue(target)
         var kept: Int = 0

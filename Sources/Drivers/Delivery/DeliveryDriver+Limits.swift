@@ -232,13 +232,6 @@ extension DeliveryDriver {
         return letter
     }
 
-    /// Evicts what a queue holds beyond limits that have just become lower. That begins in a later turn.
-    package func applyLimits(to target: UInt64) {
-        guard let queue = queues[target] else { return }
-        markDirty(queue)
-        _ = clock.schedule(after: .zero, for: queue.line.owner) { [weak self] in self?.trim(queue) }
-    }
-
     /// Lets targets that are held back after failures be attempted at once, as when it is known that they are back.
     ///
     /// - Parameter targets: their keys, in the order in which they are to be attempted.

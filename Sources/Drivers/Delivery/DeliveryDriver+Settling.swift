@@ -57,7 +57,6 @@ extension DeliveryDriver {
         if aftermath.delivered > 0 {
             queue.pace.note(aftermath.delivered, now: now)
             queue.lastSuccessBegan = batch.began
-            queue.deliveredCount &+= UInt64(aftermath.delivered)
         }
         verdict.troubles = failures.ofTarget + failures.unexplained
         verdict.excused = failures.excused

@@ -26,9 +26,6 @@ extension DeliveryDriver {
     /// Whether the retry queue of a target has deliveries.
     package func hasRetries(_ target: UInt64) -> Bool { queues[target]?.backlog.size.count ?? 0 > 0 }
 
-    /// A counter of a target's successful deliveries. It begins anew after the target has been idle for a while.
-    package func deliveredCount(of target: UInt64) -> UInt64 { queues[target]?.deliveredCount ?? 0 }
-
     /// When the oldest event was accepted whose first attempt waits in memory; nil when none waits there.
     public func oldestInMemory(_ target: UInt64) -> Timestamp? { queues[target]?.fresh.next?.acceptedAt }
 }

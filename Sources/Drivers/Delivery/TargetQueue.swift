@@ -55,8 +55,6 @@ final class TargetQueue: TurnTaker {
     var behindSince: Timestamp?
     /// The oldest deliveries are deleted until the retry queue has at most so many bytes.
     var evictionLevel: UInt64?
-    /// The deliveries that have succeeded since the queue was created.
-    var deliveredCount: UInt64 = 0
     /// True when the target is known to be back, until it fails again.
     var isBack = false
     /// When the target may be tried, if it has to wait for others that fail too.

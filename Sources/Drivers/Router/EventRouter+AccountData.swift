@@ -60,7 +60,6 @@ extension EventRouter {
 
     func accountChanged(_ account: AccountID) {
         context.accounts.review(account)
-        targets.laggards.wake()
         for service in durableServices.all { service.accountChanged(account) }
         for observer in accountObservers { observer(account) }
     }

@@ -115,7 +115,6 @@ extension EventRouter {
             }
             targets.retireUnused()
             context.isServing = true
-            targets.laggards.wake()
             for service in durableServices.all { service.start() }
             encryption.resume()
             completion(.success(report))

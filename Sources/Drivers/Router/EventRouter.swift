@@ -161,6 +161,7 @@ public final class EventRouter {
     public func host(_ accounts: Set<AccountID>) {
         let former = catalog.state.accounts
         let added = catalog.host(accounts)
+        context.ledger.hostedAccounts = accounts.count
         let changed = former.symmetricDifference(catalog.state.accounts)
         for account in changed.sorted() {
             context.accounts.review(account)
@@ -214,8 +215,10 @@ public final class EventRouter {
         completion: @escaping (Result<Void, CatalogError>) -> Void
     ) {
         catalog.changeTags(of: resource, set: set, remove: remove) { [self] result in
-            if case .rule(let name, let bus) = resource, (set.map(\.key) + remove).contains(WhenFull.tag) {
-                targets.noteChoice(forRule: name, on: bus)
+            if case .rule(let name, let bus) = resource, (set.map(\.key) + remove).contains(WhenFull.tag),
+                let rule = catalog.state.rule(name, on: bus)
+            {
+                targets.room.evictions.noteChoice(of: rule)
             }
             targets.retireUnused()
             completion(result)

@@ -50,11 +50,13 @@ extension Catalog {
         _ name: String,
         on address: BusAddress,
         by editor: AccountID? = nil,
+        usesReserve: Bool = false,
         change: @escaping (Rule) throws(CatalogError) -> Rule,
         completion: @escaping (Result<Rule, CatalogError>) -> Void
     ) {
         perform(
             for: address.account,
+            usesReserve: usesReserve,
             { [self] state throws(CatalogError) in
                 let present = try state.existingRule(name, on: address)
                 try present.checkOwner()
@@ -199,6 +201,7 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
+            usesReserve: true,
             { state throws(CatalogError) in
                 var rule = try state.existingRule(name, on: address)
                 try rule.checkOwner(isForced: isForced)

@@ -2,9 +2,9 @@ import EventModel
 
 /// What happens when the backlog of a rule's target would keep its bus from taking events (decision 97).
 package enum WhenFull: String, Sendable, CaseIterable {
-    /// The bus refuses new events.
+    /// The bus refuses new events. This is the default.
     case refuseNew
-    /// The oldest deliveries become kept letters, once the receiver has lagged for a while.
+    /// The oldest letters and deliveries of the rule are deleted.
     case dropOldest
 
     /// The tag with which the owner of a bus chooses for a rule.

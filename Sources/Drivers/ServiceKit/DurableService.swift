@@ -41,8 +41,6 @@ package protocol DurableService: AnyObject {
     func addRequirements(of account: AccountID, to offer: inout MoveOffer)
     /// The highest ``ConfigurationChange/minimumFormat`` of the account's data. It moves only to a cell that stores such rows.
     func minimumFormat(of account: AccountID) -> UInt8
-    /// The free disk space that the service needs for an offered account, beyond the size of its data.
-    func reservedBytes(for offer: MoveOffer) -> UInt64
     /// The steps that read one stage of a paused, idle account.
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep]
     /// Whether a piece of a kind that carries no service name belongs to this service. Configuration pieces are offered row by row.
@@ -72,7 +70,6 @@ extension DurableService {
     package func quiesce(_ account: AccountID) -> () -> AccountActivity { { .idle } }
     package func obstacle(toMoving account: AccountID) -> String? { nil }
     package func minimumFormat(of account: AccountID) -> UInt8 { 0 }
-    package func reservedBytes(for offer: MoveOffer) -> UInt64 { 0 }
     package func owns(_ piece: MovePiece) -> Bool { false }
 
     package func addRequirements(of account: AccountID, to offer: inout MoveOffer) {

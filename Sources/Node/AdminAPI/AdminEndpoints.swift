@@ -226,7 +226,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         page.add(node.brokerSources, node.brokerDestinations)
         page.add(node.pollers)
         page.add(router.schedules, of: router.catalog.state.accounts)
-        page.add(node.archives.archives, now: router.now)
+        page.add(node.archives.archives)
         page.add(node.replays)
         page.add(node.partners)
         page.single("busbar_metrics_left_out_total", router.metrics.leftOut)

@@ -207,9 +207,7 @@ extension AccountMoves {
             if case .failure(let fault) = services.service(name, reading: format) { return completion(fault.text) }
         }
         let figures = context.store.statistics
-        let needed = services.all.reduce(2 * min(offer.bytes, 1 << 60) + Self.spareBytes) {
-            $0 + $1.reservedBytes(for: offer)
-        }
+        let needed: UInt64 = 2 * min(offer.bytes, 1 << 60) + Self.spareBytes
         guard !figures.isFull, figures.freeBytes.map({ $0 > needed }) ?? true else {
             return completion("the disk of the cell has no space for \(offer.bytes >> 20) MB")
         }

@@ -10,9 +10,8 @@ package final class LogCatalog {
     package let buffer: LogBuffer
     package let vended: VendedLogs
 
-    /// Log groups take no events while the disk has fewer than `reservedBytes` free.
-    package init(_ router: EventRouter, reservedBytes: UInt64) {
-        groups = LogGroups(router, reservedBytes: reservedBytes)
+    package init(_ router: EventRouter) {
+        groups = LogGroups(router)
         access = LogAccess(router, groups: groups)
         buffer = LogBuffer(access)
         vended = VendedLogs(router, buffer: buffer)

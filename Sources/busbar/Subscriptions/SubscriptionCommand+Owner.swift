@@ -84,14 +84,14 @@ extension SubscriptionCommand {
         }
 
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Choose what happens when a subscriber's backlog fills the storage of your account.",
+            abstract: "Choose what happens when a subscriber has filled its share of the disk.",
             discussion: "This sets the tag busbar:when-full of the rule, which only the owner of the bus may do."
         )
 
         @Argument(help: "The ARN of the subscriber's rule on your bus.")
         var rule: String
         @Argument(
-            help: "With dropOldest, a subscriber that lags gives way. With refuseNew, your publishers are refused."
+            help: "With dropOldest, its oldest events are deleted. With refuseNew, your publishers are refused."
         )
         var behavior: Behavior
         @OptionGroup var options: SubscriptionChangeOptions

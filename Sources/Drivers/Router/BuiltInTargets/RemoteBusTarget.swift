@@ -22,6 +22,9 @@ final class RemoteBusTarget: TargetKind {
     private let arn: String
     private var resends: ResendBudget = ResendBudget()
     let takesChains: Bool = true
+    private var pace: ReceiverPace = ReceiverPace()
+    /// The receiver's latest reason for that pace.
+    private var paceReason: String = ""
 
     init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
@@ -93,11 +96,16 @@ final class RemoteBusTarget: TargetKind {
             }
             // Most events are taken, and need no look at their entry.
             if case .success(let verdict) = result, verdict.isTaken {
+                pace.noteAccepted(entries[place].content.count)
                 return answers.add(DeliveryResult(index, .delivered))
             }
             answers.add(DeliveryResult(index, outcome(of: result, entries[place])))
         }
         if !refused.isEmpty { report(refused) }
+    }
+
+    private var beyondRate: DeliveryFailure {
+        DeliveryFailure(code: "THROTTLING", message: paceReason, isRetryable: true, isOwn: true)
     }
 
     private func path(to destination: BusAddress) -> IntakePath {
@@ -113,6 +121,7 @@ final class RemoteBusTarget: TargetKind {
         if ResendBudget.applies(to: attempt), !resends.take(attempt.event.count, now: context.clock.now) {
             return .failure(.fullTarget(retryAfter: .seconds(5)))
         }
+        guard pace.take(attempt.event.count, now: context.clock.now) else { return .failure(beyondRate) }
         guard let head = StoredEvent.Head(of: attempt.event) else {
             context.notice(.unreadableEvent(sequence: attempt.ref.event))
             return .failure(.unreadable)
@@ -192,6 +201,10 @@ final class RemoteBusTarget: TargetKind {
         context.recentVerdicts.note(result, of: arn, at: context.clock.now)
         switch result {
         case .failure(let failure): return .failed(DeliveryFailure(failure))
+        case .success(.throttled(let delay, let reason)) where ReceiverPace.isExceeded(by: reason):
+            pace.noteExceeded(retryAfter: delay, now: context.clock.now)
+            paceReason = reason
+            return .failed(beyondRate)
         case .success(.unknownBus):
             context.statistics.unknownBus += 1
             return target.outcome(ofMissingBus: arn, event: "\(entry.id)", in: context)

@@ -62,9 +62,6 @@ extension TargetDispatcher {
             ]
             let text: String = "undeliverable events were kept; `busbar dlq` shows and redrives them"
             context.notice(.service(ServiceNotice(kind: "kept letters", .warning, text, fields: fields)))
-        case .overflowed(let count) where laggards.givesWay(target):
-            let fields: [String: String] = ["target": arn, "rule": revision.ruleARN, "count": "\(count)"]
-            context.warn("the backlog of a subscriber that lags gave way to new events", fields)
         case .overflowed(let count):
             context.statistics.overflowed += UInt64(count)
             context.notice(.overflowed(target: arn, rule: revision.ruleARN, count: count))

@@ -22,8 +22,8 @@ extension TargetDispatcher {
         guard refusesNew, retired.hasPlaces, let revision = context.catalog.state.revision(target) else {
             return others
         }
-        // A revision that gives way is at its own limit, and would leave its replacement no room for good.
-        for earlier in retired.earlier(than: revision) where !laggards.givesWay(earlier) {
+        // A revision whose oldest deliveries make room is at its own limit, and would leave its replacement no room for good.
+        for earlier in retired.earlier(than: revision) where !mayEvict(earlier) {
             others += delivery.backlog(of: earlier)
         }
         return others

@@ -31,7 +31,7 @@ package final class TargetDispatcher {
     var keyWaits: [UInt64: KeyWait] = [:]
     let keyPauses: KeyPauses
     package let keptLetters: KeptLetters
-    package private(set) lazy var laggards: Laggards = Laggards(self)
+    package private(set) lazy var room: StorageRoom = StorageRoom(self)
     /// The targets that have got events from an ordered rule, with the ARN of one such rule.
     var orderedSenders: [UInt64: String] = [:]
     /// See ``strandDeliveries(to:)``.
@@ -48,7 +48,7 @@ package final class TargetDispatcher {
         kinds = TargetRegistry(host: context)
         context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
         refusesNew = context.settings.peers.map { $0.isEnrolled || $0.queues.isBounded } ?? false
-        context.ledger.makeRoom = { [weak self] in self?.laggards.makeRoom($0) ?? false }
+        context.ledger.makeRoom = { [weak self] in self?.room.evictions.makeRoom($0) ?? false }
     }
 
     /// The prepared target of a key; nil when its revision is not in the catalog.
@@ -59,7 +59,6 @@ package final class TargetDispatcher {
         target.target.isStrict = context.settings.strictCompatibility
         prepared[key] = target
         if let owner = Self.owner(of: revision) { targetsByOwner[owner, default: []].insert(key) }
-        watchIfNeeded(target.target)
         return target
     }
 
@@ -76,7 +75,7 @@ package final class TargetDispatcher {
         prepared[key] = nil
         keyWaits[key] = nil
         orderedSenders[key] = nil
-        laggards.forget(key)
+        room.forget(key)
         guard let owner = context.catalog.state.revision(key).flatMap(Self.owner) else { return }
         targetsByOwner[owner]?.remove(key)
         if targetsByOwner[owner]?.isEmpty == true { targetsByOwner[owner] = nil }

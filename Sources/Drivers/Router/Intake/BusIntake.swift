@@ -211,7 +211,7 @@ package final class BusIntake {
             return refuse(.queueFull(target: full), event, path)
         }
         if outcome.targets.count > 1, path.delaysFanOut { return .refused(.later(.seconds(1))) }
-        if let excess = path.beginArrival(of: event.bytes.count, targets: outcome.targets.count) {
+        if let excess = targets.room.admit(event.bytes.count, for: outcome.targets, by: path) {
             batch.note(excess)
             return refuse(.overQuota(excess), event, path)
         }
@@ -357,7 +357,6 @@ package final class BusIntake {
     /// Begins the deliveries of durable events.
     private func begin(_ batch: IntakeBatch, _ sequences: [UInt64]) {
         targets.delivery.accept(batch.records, sequences)
-        targets.laggards.wake()
         batch.endArrivals()
         if targets.refusesNew { context.appending.removeSizes(of: batch.records) }
     }

@@ -24,6 +24,8 @@ package protocol TargetKind: AnyObject {
     /// Whether the targets are outside the cluster, and check their own resource policies. Such a kind is asked before the
     /// others, because the configuration can redirect ARNs to it that they cover too.
     static var isExternal: Bool { get }
+    /// Whether the events count for `archivedMegabytes` at once, so that a bus refuses them when that is used up.
+    static var isArchive: Bool { get }
     /// Which senders are slowed down while a target falls behind; nil for none.
     static var backpressure: Backpressure? { get }
 
@@ -103,6 +105,8 @@ extension TargetKind {
     package static var isLocal: Bool { true }
 
     package static var isExternal: Bool { false }
+
+    package static var isArchive: Bool { false }
 
     package static var backpressure: Backpressure? { nil }
 

@@ -12,23 +12,22 @@ package enum SubscriberCheck {
 
     package static func findings(_ router: EventRouter) -> [Finding] {
         let targets: TargetDispatcher = router.targets
-        let largest: [UInt64] = targets.laggards.obstructing.sorted {
-            targets.delivery.backlog(of: $0).bytes > targets.delivery.backlog(of: $1).bytes
+        let largest: [UInt64] = targets.room.evictions.obstructing.sorted {
+            (targets.delivery.backlog(of: $0).bytes, $1) > (targets.delivery.backlog(of: $1).bytes, $0)
         }
         return largest.prefix(maximumFindings).compactMap { key -> Finding? in
             guard let revision = router.catalog.state.revision(key), let subscriber = targets.subscriber(of: key),
-                let since = targets.laggards.laggingSince(key)
+                let since = targets.delivery.laggingSince(key)
             else { return nil }
             let backlog: BacklogSize = targets.delivery.backlog(of: key)
-            let owner: AccountID = revision.bus.account
-            let limit: String = router.ledger[owner].storageLimit.map { "its \($0 >> 20) MB" } ?? "the disk"
+            let limit: String = targets.share(of: key)?.limit.map { "its share of \($0 >> 20) MB" } ?? "the storage"
             let problem: String =
                 "subscriber \(subscriber) has lagged since \(CivilTime(router.clock.wallTime(of: since)).iso8601), and "
                 + "\(backlog.count) events with \(backlog.bytes >> 10) KB wait for it; the bus \(revision.bus.name) "
-                + "refuses events once account \(owner) has filled \(limit)"
+                + "refuses events once it has filled \(limit)"
             let isDeleted: Bool = router.catalog.state.rule(revision.rule, on: revision.bus) == nil
             let remedy: String =
-                "Repair the subscriber, or let it give way. The owner of the bus "
+                "Repair the subscriber, or let its oldest events be evicted. The owner of the bus "
                 + (isDeleted ? "creates a disabled rule with the name of this deleted one, and runs: " : "runs: ")
                 + "busbar subscription when-full \(revision.ruleARN) \(WhenFull.dropOldest.rawValue)"
             return Finding(.warning, "subscribers", revision.ruleARN, problem, remedy: remedy)

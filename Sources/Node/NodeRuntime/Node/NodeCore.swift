@@ -334,7 +334,6 @@ extension NodeConfiguration {
         var settings = AssemblySettings()
         (settings.router, settings.regions, settings.isReplicated) = (routerSettings, regions, isReplicated)
         settings.archives.gatheringTime = archiveGatheringTime
-        settings.archives.reservedBytes = store.minimumFreeBytes
         (settings.allowedNetworks, settings.hasAuthorities) = (endpoints.allowedNetworks, endpoints.authorities != nil)
         settings.destinationLimits = endpoints.limits
         settings.maximumBodyBytes = http.maximumBodyBytes

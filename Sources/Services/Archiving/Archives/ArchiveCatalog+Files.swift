@@ -79,10 +79,6 @@ extension ArchiveCatalog {
         if let notice = context.suspensionNotice(of: address.account) { return ImportFault(text: notice) }
         if context.isPaused(address.account) { return ImportFault(text: "Account \(address.account) is moving.") }
         if let fault = context.keyFault(of: address) { return ImportFault(text: fault.detail) }
-        archives.lookAtDisk()
-        if archives.stoppedSince != nil {
-            return ImportFault(text: "There is too little free disk space, so archives take no events.")
-        }
         return context.ledger[address.account].excessForArchive().map { ImportFault(text: $0.description) }
     }
 }

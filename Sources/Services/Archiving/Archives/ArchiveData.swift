@@ -57,11 +57,6 @@ final class ArchiveData: DurableService {
         offer.hasArchives = !archives(of: account).isEmpty
     }
 
-    /// Archives that have stopped for lack of space resume at this level.
-    func reservedBytes(for offer: MoveOffer) -> UInt64 {
-        offer.hasArchives ? contents.settings.reservedBytes / 8 * 9 : 0
-    }
-
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         let archives = archives(of: move.account)
         switch stage {
@@ -118,11 +113,6 @@ final class ArchiveData: DurableService {
         }
         guard let number = move[ArchiveRenumbering.self].numbers[former] else {
             return completion(.failure(MoveFault("events of an unknown archive")))
-        }
-        // A copy must not keep the buses of the cell from taking events.
-        contents.lookAtDisk()
-        guard contents.stoppedSince == nil else {
-            return completion(.failure(MoveFault("the other cell has too little free disk space for archives")))
         }
         // The day is by the sender's clock.
         let noon = Timestamp(milliseconds: 43_200_000)

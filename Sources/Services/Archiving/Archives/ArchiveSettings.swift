@@ -10,8 +10,6 @@ public struct ArchiveSettings: Sendable {
     public var waitingBytes = 16 << 20
     /// Bytes of events of one archive that may be on their way to the disk before its rule has to wait. Default 4 MB.
     public var writingBytes = 4 << 20
-    /// Archives keep no events while the disk has less free space than this before it counts as full. Default 256 MB.
-    public var reservedBytes: UInt64 = 256 << 20
     /// How often events are removed that are older than their archive keeps them. Default one hour.
     public var expiryInterval = Duration.seconds(3_600)
     /// How long to wait before writing again what the store refused. Default 1 s.

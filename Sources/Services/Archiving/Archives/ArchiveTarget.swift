@@ -11,6 +11,7 @@ final class ArchiveTarget: TargetKind {
     static let name = ""
     /// The rule and the archive belong to the same account, so no policy is asked.
     static let action = "*"
+    static let isArchive: Bool = true
 
     let target: RuleTarget
     private let catalog: Catalog
@@ -52,15 +53,13 @@ final class ArchiveTarget: TargetKind {
     var destinationKey: NeededKey? { archives.context.keys.needed(by: address.keyed, on: target.revision.bus) }
 
     func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>) -> Bool {
-        guard let number, catalog.state.owner(ofArchive: number) != nil, archives.context.keyFault(of: address) == nil,
-            archives.obstacle(of: target.account) == nil, archives.hasRoom(for: target.account)
+        guard let number, catalog.state.owner(ofArchive: number) != nil, archives.context.keyFault(of: address) == nil
         else { return false }
         return archives.writer.gather(records, sequences, of: target.revision.target.key, for: number)
     }
 
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
-        guard let number, catalog.state.archive(address)?.number == number,
-            archives.keepsEvents(attempts.count, of: target.account)
+        guard let number, catalog.state.archive(address)?.number == number
         else { return report(.all(attempts.count, .discarded)) }
         archives.writer.take(attempts, for: number, report: report)
     }

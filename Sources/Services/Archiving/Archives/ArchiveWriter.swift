@@ -32,8 +32,6 @@ final class ArchiveWriter {
     var isKept: (UInt64) -> Bool = { _ in true }
     /// Receives the number of an archive that has new events.
     var onWrite: (UInt64) -> Void = { _ in }
-    /// Receives the number of events that no archive has, because the store did not take them.
-    var onLoss: (Int) -> Void = { _ in }
     var onFailure: (StoreError) -> Void = { _ in }
 
     init(store: any StorePort, clock: any ClockPort, memory: MemoryLedger, settings: ArchiveSettings) {
@@ -183,26 +181,15 @@ final class ArchiveWriter {
     private func retry(_ batch: ArchiveBatch, after error: StoreError) {
         switch error.code {
         case .closed: return end(batch, .failed(DeliveryFailure(error)))
-        case .full: return lose(batch)
         case .corrupt:
             // The events wait for a failover or a repair.
             batch.damages += 1
             failures[batch.archive] = error
-        case .tooLarge:
-            // The cause may be another write.
-            guard batch.damages <= Self.trialsAfterDamage else { return lose(batch) }
-            batch.damages += 1
-        case .failed, .conflict: failures[batch.archive] = error
+        case .full, .tooLarge, .failed, .conflict: failures[batch.archive] = error
         }
         batch.doubt()
         _ = clock.schedule(after: settings.storeRetryDelay, for: clock.turns.owner) { [weak self] in self?.write(batch)
         }
-    }
-
-    private func lose(_ batch: ArchiveBatch) {
-        onLoss(batch.events.count)
-        letGo(batch)
-        end(batch, .settled)
     }
 
     private func end(_ batch: ArchiveBatch, _ outcome: DeliveryOutcome) {

@@ -4,7 +4,7 @@ import Router
 import SansIO
 import StorePorts
 
-/// The archives of a router: what they hold, how long, and whether there is room for more.
+/// The archives of a router: what they hold, and how long.
 ///
 /// The catalog has their definitions, the store has their events, and ``ArchiveWriter`` brings these there.
 public final class Archives {
@@ -12,17 +12,10 @@ public final class Archives {
     let writer: ArchiveWriter
     /// Is told of each archive that was deleted.
     var onDeletion: (ArchiveAddress, Archive) -> Void = { _, _ in }
-    /// Events that came while the disk had no room for them.
-    public private(set) var lostEvents: UInt64 = 0
-    /// Since when archives keep no events, by the wall clock, because the disk is nearly full; nil while they keep them.
-    public private(set) var stoppedSince: Timestamp?
     /// How much each archive holds, as of the last look, by number.
     private(set) var sizes: [UInt64: ArchiveSize] = [:]
-    /// The accounts whose archives have reached their quota.
-    private var excesses: [AccountID: QuotaExcess] = [:]
     /// The archives that have changed since then.
     private var changed: Set<UInt64> = []
-    private var nextLookAtDisk = Timestamp.zero
     private var isStopped = false
     let settings: ArchiveSettings
     private var state: CatalogState { context.catalog.state }
@@ -40,7 +33,6 @@ public final class Archives {
         )
         writer.isKept = { [unowned context] in context.catalog.state.owner(ofArchive: $0) != nil }
         writer.onWrite = { [weak self] in self?.changed.insert($0) }
-        writer.onLoss = { [weak self] in self?.lostEvents += UInt64($0) }
         writer.onFailure = { [weak self] in self?.context.notice(.storeFailed($0)) }
     }
 
@@ -56,45 +48,9 @@ public final class Archives {
         writer.stop()
     }
 
-    /// Whether there is room for events; counts as many as lost if there is none. Archives leave more of the disk free than
-    /// everything else, so that they never keep a bus from taking events.
-    func keepsEvents(_ count: Int, of account: AccountID) -> Bool {
-        if hasRoom(for: account) { return true }
-        lostEvents += UInt64(count)
-        return false
-    }
-
-    /// Whether the archives of an account take events.
-    func hasRoom(for account: AccountID) -> Bool {
-        let now = context.clock.now
-        if now >= nextLookAtDisk {
-            nextLookAtDisk = now + .seconds(1)
-            lookAtDisk()
-        }
-        let excess = context.ledger[account].excessForArchive()
-        if excess != nil || !excesses.isEmpty { excesses[account] = excess }
-        return stoppedSince == nil && excess == nil
-    }
-
-    /// Why an account's archives keep no new events; nil when they do.
+    /// Why buses refuse the events of an account's archives; nil when they take them.
     func obstacle(of account: AccountID) -> String? {
-        if let since = stoppedSince {
-            let time = CivilTime(since).iso8601
-            return "There is too little free disk space. Since \(time), archives keep no new events."
-        }
-        return excesses[account].map { "\($0) Archives keep no new events." }
-    }
-
-    /// Finds out whether the disk has room for archives.
-    func lookAtDisk() {
-        guard let free = context.store.statistics.freeBytes else { return }
-        if stoppedSince == nil, free < settings.reservedBytes {
-            stoppedSince = context.clock.wall
-            context.notice(.archivesStopped(freeBytes: free))
-        } else if stoppedSince != nil, free >= settings.reservedBytes + settings.reservedBytes / 8 {
-            stoppedSince = nil
-            context.notice(.archivesResumed)
-        }
+        context.ledger[account].archiveExcess.map { "\($0) The bus refuses events that the archive would keep." }
     }
 
     /// The number of archives of all accounts.
@@ -130,7 +86,7 @@ public final class Archives {
         let day = context.firstDay(keeping: archive.retentionDays, of: archive.bus.account)
         context.store.expireArchive(archive.number, before: day) { [weak self] result in
             switch result {
-            case .success(let removed): if removed != .zero { self?.changed.insert(archive.number) }
+            case .success(let removed): if removed != .zero { self?.measure(archive.number) }
             case .failure(let error): self?.context.notice(.storeFailed(error))
             }
         }
@@ -156,8 +112,6 @@ public final class Archives {
     /// Looks up the sizes that have changed.
     private func measure() {
         guard !isStopped else { return }
-        // There may be room again although no events come.
-        if stoppedSince != nil { lookAtDisk() }
         let numbers = changed.sorted()
         changed = []
         context.clock.inPieces(numbers[...], for: .node, of: 16, pause: .milliseconds(10)) { [weak self] number in
@@ -170,7 +124,6 @@ public final class Archives {
     private func note(_ size: ArchiveSize, of number: UInt64, _ owner: AccountID) {
         context.ledger[owner].archivedBytes += Int(size.bytes) - Int(sizes[number]?.bytes ?? 0)
         sizes[number] = size == .zero ? nil : size
-        if excesses[owner] != nil { excesses[owner] = context.ledger[owner].excessForArchive() }
     }
 
     private func measure(_ number: UInt64) {

@@ -1,19 +1,6 @@
 import Router
 
 extension RouterNotice {
-    /// The disk is nearly full, so archives keep no new events.
-    static func archivesStopped(freeBytes: UInt64) -> RouterNotice {
-        let message = "the disk is nearly full: archives keep no new events"
-        let fields = ["freeMegabytes": "\(freeBytes >> 20)"]
-        return .service(ServiceNotice(kind: "archivesStopped", .error, message, fields: fields))
-    }
-
-    /// The disk has room for archives again.
-    static var archivesResumed: RouterNotice {
-        let message = "archives keep new events again"
-        return .service(ServiceNotice(kind: "archivesResumed", .notice, message))
-    }
-
     /// An archive is damaged; the text names the minute whose events are lost.
     static func archiveDamaged(archive: String, damage: String) -> RouterNotice {
         let message = "an archive is corrupt"

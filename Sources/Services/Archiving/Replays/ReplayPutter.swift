@@ -143,6 +143,7 @@ final class ReplayPutter {
         )
         let path = IntakePath(to: request.bus, by: sender)
         path.rules = ruleNames
+        path.leavesRoom = true
         return path
     }
 

@@ -21,11 +21,11 @@ package final class LogGroups {
     /// The storage whose streams are being removed.
     var clearing: Set<ResourceKey> = []
 
-    init(_ router: EventRouter, reservedBytes: UInt64) {
+    init(_ router: EventRouter) {
         context = router.context
         table = ResourceTable(router.resourceStorage, quota: LogGroup.maximumPerRegion)
         streams = ResourceTable(router.resourceStorage, quota: LogStream.maximumPerRegion)
-        storage = LogStorage(context, reservedBytes: reservedBytes)
+        storage = LogStorage(context)
         table.onReplace = { [weak self] key, old, new in
             if let old { self?.owners[Self.storageKey(old, at: key)] = nil }
             if let new { self?.owners[Self.storageKey(new, at: key)] = key }

@@ -20,7 +20,6 @@ extension LogStorage {
         table.addRequirements(of: account, to: &offer)
     }
 
-    func reservedBytes(for offer: MoveOffer) -> UInt64 { offer.services[name] == nil ? 0 : reservedBytes }
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         let keys = table.keys(of: move.account)
@@ -98,9 +97,6 @@ extension LogStorage {
         }
         guard piece.rows.count == 1, let number = numbers.byKey[entry.key], let (day, events) = Self.decode(entry.value)
         else { return completion(.failure(.unreadable(entry.key))) }
-        guard !lacksSpace else {
-            return completion(.failure(MoveFault("the other cell has too little free disk space for log groups")))
-        }
         // The day is by the sender's clock.
         let offset = (Timestamp(milliseconds: 43_200_000) + move.clockOffset).day
         write(events, to: number, of: move.account, day: day + offset) { completion($0.mapError(MoveFault.init)) }

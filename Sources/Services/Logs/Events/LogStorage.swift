@@ -33,8 +33,6 @@ final class LogStorage: DurableService {
 
     let table: ResourceTable<Row>
     let context: RouterContext
-    /// The disk space that log groups leave free.
-    let reservedBytes: UInt64
     var onStart: () -> Void = {}
     /// The bytes on the disk by archive, as of the last look.
     private(set) var sizes: [UInt64: Int] = [:]
@@ -44,8 +42,8 @@ final class LogStorage: DurableService {
     private var measuring: Set<UInt64> = []
     private var writes: [AccountID: Int] = [:]
 
-    init(_ context: RouterContext, reservedBytes: UInt64) {
-        (self.context, self.reservedBytes) = (context, reservedBytes)
+    init(_ context: RouterContext) {
+        self.context = context
         table = ResourceTable(context.resourceStorage, quota: .max)
         table.onReplace = { [weak self] key, old, new in
             if let old {
@@ -72,10 +70,8 @@ final class LogStorage: DurableService {
 
     /// Why the account's log groups take no events; nil if they do.
     func obstacle(for account: AccountID) -> String? {
-        lacksSpace ? "There is too little free disk space." : context.ledger[account].excessForArchive()?.description
+        context.ledger[account].excessForArchive()?.description
     }
-
-    var lacksSpace: Bool { context.store.statistics.freeBytes.map { $0 < reservedBytes } ?? false }
 
     /// Completes when the events are durable.
     func write(
