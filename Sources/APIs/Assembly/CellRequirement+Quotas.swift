@@ -19,7 +19,7 @@ extension CellRequirement {
             return Quota.allCases.filter { sources.own[account]?[$0] == nil }.compactMap { quota in
                 let needed: Int? =
                     switch quota {
-                    case .storedMegabytes: max(usage.storedBytes, usage.keptBytes) >> 20 + 1
+                    case .storedMegabytes: usage.ownBytes >> 20 + 1
                     case .archivedMegabytes: usage.archivedBytes >> 20 + 1
                     case .queues: usage.queues
                     case .callsPerSecond, .kilobytesPerSecond, .fifoMessagesPerSecond: sources.general[quota] ?? .max

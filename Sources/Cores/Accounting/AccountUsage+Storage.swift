@@ -26,8 +26,23 @@ extension AccountUsage {
         if let share = subscriberShares[subscriber] { return share }
         let share: SubscriberShare = SubscriberShare(of: subscriber, in: self)
         subscriberShares[subscriber] = share
+        shareLine.shares.append(share)
         return share
     }
+
+    /// Nil if the account has never stored anything for such a subscriber.
+    package func knownShare(of subscriber: AccountID) -> SubscriberShare? { subscriberShares[subscriber] }
+
+    /// At most so many shares. Each call goes on where the one before has ended.
+    package func nextShares(_ count: Int) -> [SubscriberShare] {
+        (0..<min(count, shareLine.shares.count)).map { _ in
+            shareLine.position = (shareLine.position + 1) % shareLine.shares.count
+            return shareLine.shares[shareLine.position]
+        }
+    }
+
+    /// Whether the account's own letters take so much of its storage that it should hear of it.
+    package var areLettersFilling: Bool { storageCapacity.map { ownLetterBytes >= max(1, $0 / 4) } ?? false }
 
     /// The bytes that count for ``Quota/storedMegabytes``.
     package var ownBytes: Int { storedBytes + keptBytes - subscriberBytes - exemptBytes }
@@ -68,7 +83,10 @@ extension AccountUsage {
 
     /// Why the account may not add to its archives and log groups; nil when it may.
     public func excessForArchive() -> QuotaExcess? {
-        archiveExcess.map { refuse($0.quota, $0.limit, isShare: $0.isShare) }
+        guard let excess = archiveExcess else { return nil }
+        let lacking: Int = max(1, archivedBytes - (excess.limit << 20))
+        if excess.isShare, relievesDisk(lacking: lacking, of: archivedBytes, storing: 1) { return nil }
+        return refuse(excess.quota, excess.limit, isShare: excess.isShare)
     }
 
     /// The same, without counting as a refusal.
@@ -89,11 +107,17 @@ extension AccountUsage {
         return min(limit ?? .max, max(room.reserve - other, used + room.open))
     }
 
+    private func relievesDisk(lacking bytes: Int, of limit: Int, storing more: Int) -> Bool {
+        let shortage: StorageShortage = StorageShortage(account: account, subscriber: nil, bytes: bytes, limit: limit, isOfDisk: true)
+        return node.relieves(shortage, storing: more)
+    }
+
     /// The first bytes of each subscriber may use the owner's reserve, so that a bus works on a disk that others have filled.
     func excess(inSmallShare more: Int) -> QuotaExcess? {
         let used: Int = ownBytes + archivedBytes + smallShareBytes
         guard node.hostedAccounts > 1, used + more > node.knownReserve, let room = node.room,
-            used + more > room.reserve, more > room.open
+            used + more > room.reserve, more > room.open,
+            !relievesDisk(lacking: more - room.open, of: used, storing: more)
         else { return nil }
         return refuse(.storedMegabytes, used >> 20, isShare: true)
     }

@@ -28,6 +28,8 @@ public final class AccountUsage {
     /// The first megabyte of each share.
     var smallShareBytes: Int = 0
     var subscriberShares: [AccountID: SubscriberShare] = [:]
+    /// The same shares in the order of their creation, and the next one to look at.
+    var shareLine: (shares: [SubscriberShare], position: Int) = ([], 0)
     /// Bytes of events and messages that are being written to the disk, and of events that wait in memory for queues and buses
     /// of this cell.
     public private(set) var unwrittenBytes = 0

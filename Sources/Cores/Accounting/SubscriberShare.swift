@@ -10,6 +10,8 @@ public final class SubscriberShare {
     package private(set) var bytes: Int = 0
     /// The kept letters among them.
     package private(set) var letterBytes: Int = 0
+    /// The numbers of the kept queues that have letters of the subscriber.
+    package private(set) var letterQueues: Set<UInt64> = []
 
     /// A subscriber with less is never the cause of a full disk.
     private static let smallBytes: Int = 1 << 20
@@ -26,8 +28,9 @@ public final class SubscriberShare {
         bytes += change
     }
 
-    /// The same for kept letters.
-    package func addLetters(_ change: Int) {
+    /// The same for the kept letters in a queue of the store, which is empty afterwards or not.
+    package func addLetters(_ change: Int, in queue: UInt64, isEmpty: Bool) {
+        if isEmpty { letterQueues.remove(queue) } else { letterQueues.insert(queue) }
         add(change)
         owner.subscriberLetterBytes += change
         letterBytes += change
@@ -59,6 +62,9 @@ public final class SubscriberShare {
             + "busbar subscription when-full \(rule()) dropOldest"
         return owner.refuse(.storedMegabytes, limit >> 20, isShare: true, cause: cause)
     }
+
+    /// Whether the subscriber has used so much that it and its owner should hear of it.
+    package var isFilling: Bool { limit.map { bytes >= $0 / 4 } ?? false }
 
     /// Whether events that can wait, like those of a replay, may take so many bytes more. They leave half to live events.
     package func hasRoomToSpare(for more: Int) -> Bool { bytes == 0 || limit.map { bytes + more <= $0 / 2 } ?? true }

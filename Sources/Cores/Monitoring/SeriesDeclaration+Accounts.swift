@@ -17,6 +17,13 @@ extension SeriesDeclaration {
             "Bytes that an account stores."
         ),
         .init(
+            "busbar_account_subscriber_bytes",
+            .gauge,
+            unit: .bytes,
+            labels: ["account"],
+            "Bytes that wait for the subscribers of an account."
+        ),
+        .init(
             "busbar_account_archived_bytes",
             .gauge,
             unit: .bytes,

@@ -42,6 +42,9 @@ package final class IntakePath {
     /// Whether the events can wait, and so leave a part of the storage to live ones.
     package var leavesRoom: Bool = false
 
+    /// Whether the events replace letters of the account. They need no storage then, and a full disk takes them.
+    package var isRedrive: Bool = false
+
     /// The destination, once it was found.
     package var place: IntakePlace?
     /// Why the key of the destination cannot be used, once the destination was found.
@@ -105,7 +108,7 @@ package final class IntakePath {
     package func beginArrival(of bytes: Int, targets: Int, shares: [SubscriberShare]) -> QuotaExcess? {
         guard let usage else { return nil }
         let added = bytes * (forwarder == destination.account ? targets - 1 : targets)
-        if let excess = usage.excess(storing: added - bytes * shares.count) { return excess }
+        if !isRedrive, let excess = usage.excess(storing: added - bytes * shares.count) { return excess }
         if forwarder == nil, let excess = usage.excess(writing: bytes) { return excess }
         usage.store(added)
         if !shares.isEmpty { count(bytes, in: shares) }

@@ -34,23 +34,34 @@ extension DeliveryDriver {
         _ = clock.schedule(after: .zero, for: queue.line.owner) { [weak self] in self?.trim(queue) }
     }
 
-    /// Writes events straight to the retry queue of a target, which a full disk still allows, and attempts them soon.
+    /// Writes events straight to the retry queues of their targets, which a full disk still allows, and attempts them soon.
     ///
-    /// The write is not synchronised, so whatever the events replace must be deleted by a later write of the store.
-    package func enqueue(_ events: [[UInt8]], for target: UInt64, completion: @escaping StoreCompletion<[UInt64]>) {
-        let (queue, now): (TargetQueue, Timestamp) = (queue(target), clock.now)
-        var deliveries: [ParkedDelivery] = events.map { event in
-            ParkedDelivery(
-                ref: DeliveryRef(event: store.nextSequence(), target: target),
-                due: queue.order == nil ? now : .zero,
-                attempts: 0,
-                acceptedAt: now,
-                event: event,
-                state: []
-            )
-        }
+    /// Completes with the sequences of the events once they are durable.
+    package func enqueue(_ records: [IntakeRecord], completion: @escaping StoreCompletion<[UInt64]>) {
+        let sequences: [UInt64] = records.map { _ in store.nextSequence() }
         if let error = store.unreserved { return completion(.failure(error)) }
-        if let order = queue.order { deliveries = filed(deliveries, on: queue, order) }
-        park(filed: deliveries, on: queue) { [deliveries] in completion(.success(deliveries.map { $0.ref.event })) }
+        var byTarget: [UInt64: [ParkedDelivery]] = [:]
+        for (record, sequence) in zip(records, sequences) {
+            for target in record.targets {
+                let delivery: ParkedDelivery = ParkedDelivery(
+                    ref: DeliveryRef(event: sequence, target: target),
+                    due: dispatcher.isOrdered(target) ? .zero : clock.now,
+                    attempts: 0,
+                    acceptedAt: record.acceptedAt,
+                    event: record.event,
+                    state: []
+                )
+                byTarget[target, default: []].append(delivery)
+            }
+        }
+        assert(!byTarget.isEmpty, "the events have targets")
+        var missing: Int = byTarget.count
+        for (target, deliveries) in byTarget.sorted(by: { $0.key < $1.key }) {
+            park(deliveries, on: queue(target)) { [self] in
+                missing -= 1
+                // Parking is lazy, and an empty configuration write synchronises it.
+                if missing == 0 { store.configure([]) { completion($0.map { sequences }) } }
+            }
+        }
     }
 }

@@ -126,12 +126,9 @@ extension DeliveryDriver {
     }
 
     /// Parks deliveries; while the store refuses, they wait in memory and their intake records stay.
-    func park(_ deliveries: [ParkedDelivery], on queue: TargetQueue) {
-        park(filed: queue.order.map { filed(deliveries, on: queue, $0) } ?? deliveries, on: queue, then: nil)
-    }
-
     /// Calls `then` when the store has taken all of them.
-    func park(filed deliveries: [ParkedDelivery], on queue: TargetQueue, then: (() -> Void)?) {
+    func park(_ deliveries: [ParkedDelivery], on queue: TargetQueue, then: (() -> Void)? = nil) {
+        let deliveries = queue.order.map { filed(deliveries, on: queue, $0) } ?? deliveries
         queue.backlog.send(deliveries.size)
         reviewLag(of: queue)
         // The operations of other accounts come in between, however much waits for a target that fails.

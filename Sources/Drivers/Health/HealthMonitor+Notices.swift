@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import EventModel
 import Router
@@ -11,8 +12,16 @@ extension HealthMonitor {
 
     /// The notices that a rule waits for. Without such a rule nothing is owed, and the first one hears of what is wrong then.
     func owedNotices(of entry: HealthEntry) -> [NoticeKind] {
-        let owed: [NoticeKind] = entry.record.notices.owed(for: entry.condition, now: now)
+        let owed: [NoticeKind] = entry.record.notices.owed(for: entry.condition, isFilling: isFilling(entry), now: now)
         return owed.isEmpty || listeners(on: entry.name.noticeBus).isEmpty ? [] : owed
+    }
+
+    private func isFilling(_ entry: HealthEntry) -> Bool {
+        let condition: TargetCondition = entry.condition
+        guard entry.name.kind != .subscription, condition.waiting > 0 || !condition.letters.isEmpty else { return false }
+        let usage: AccountUsage = context.ledger[entry.name.account]
+        if let share = AccountID(owning: condition.target).flatMap(usage.knownShare(of:)) { return share.isFilling }
+        return !condition.letters.isEmpty && usage.areLettersFilling
     }
 
     /// The enabled rules that name the source. Those of subscribers do not count, because notices describe the owner's resources.

@@ -6,6 +6,7 @@ package enum NoticeKind: String, CaseIterable, Sendable {
     case failing = "Target Failing"
     case discarded = "Events Discarded"
     case kept = "Letters Kept"
+    case filling = "Storage Filling"
     case expiring = "Letters Expiring"
     case recovered = "Target Recovered"
 
@@ -14,7 +15,7 @@ package enum NoticeKind: String, CaseIterable, Sendable {
         switch self {
         case .failing: .seconds(300)
         case .discarded, .kept: .seconds(3_600)
-        case .expiring: .seconds(86_400)
+        case .filling, .expiring: .seconds(86_400)
         case .recovered: .zero
         }
     }
@@ -35,7 +36,8 @@ struct NoticeLog: Equatable, Sendable {
 
     init() {}
 
-    func owed(for condition: TargetCondition, now: Timestamp) -> [NoticeKind] {
+    /// With `isFilling`, the target's letters or backlog are in a storage that will refuse events one day.
+    func owed(for condition: TargetCondition, isFilling: Bool, now: Timestamp) -> [NoticeKind] {
         NoticeKind.allCases.filter { kind in
             switch kind {
             case .failing:
@@ -45,6 +47,7 @@ struct NoticeLog: Equatable, Sendable {
             case .kept:
                 guard let latest = condition.keptAt, latest != keptAt else { return false }
                 return !condition.letters.isEmpty || condition.uncountedQueue != nil
+            case .filling: return isFilling && allows(kind, now: now)
             case .expiring: return allows(kind, now: now) && Self.areExpiring(condition, now: now)
             }
         }
@@ -67,7 +70,7 @@ struct NoticeLog: Equatable, Sendable {
 
     /// Whether the log no longer limits anything that a target without letters could cause.
     func isSpent(now: Timestamp) -> Bool {
-        !isFailing && NoticeKind.allCases.allSatisfy { $0 == .expiring || allows($0, now: now) }
+        !isFailing && NoticeKind.allCases.allSatisfy { $0 == .filling || $0 == .expiring || allows($0, now: now) }
     }
 
     mutating func note(_ kind: NoticeKind, about condition: TargetCondition, now: Timestamp) {
@@ -77,7 +80,7 @@ struct NoticeLog: Equatable, Sendable {
         case .recovered: isFailing = false
         case .discarded: discardedAt = condition.discardedAt
         case .kept: keptAt = condition.keptAt
-        case .expiring: break
+        case .filling, .expiring: break
         }
     }
 }

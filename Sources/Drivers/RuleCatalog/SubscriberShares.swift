@@ -16,6 +16,12 @@ struct SubscriberShares {
     }
 
     private var holdings: [Pair: Holdings] = [:]
+    /// The keys of all target revisions that lead to another account, also those that the owner has put.
+    private var targets: [Pair: Set<UInt64>] = [:]
+
+    func targets(to receiver: AccountID, of owner: AccountID) -> Set<UInt64> {
+        targets[Pair(owner: owner, subscriber: receiver)] ?? []
+    }
 
     func ruleCount(of subscriber: AccountID, on bus: BusAddress) -> Int {
         holdings[Pair(owner: bus.account, subscriber: subscriber)]?.ruleCounts[bus] ?? 0
@@ -47,6 +53,11 @@ struct SubscriberShares {
 
     private mutating func count(_ revision: TargetRevision, key: UInt64, isAdded: Bool) {
         let target: Target = revision.target
+        if let receiver = AccountID(owning: target.arn), receiver != revision.bus.account {
+            let pair: Pair = Pair(owner: revision.bus.account, subscriber: receiver)
+            if isAdded { targets[pair, default: []].insert(key) } else { targets[pair]?.remove(key) }
+            if targets[pair]?.isEmpty == true { targets[pair] = nil }
+        }
         guard target.subscription != nil || target.givesWay, let subscriber = BusAddress(arn: target.arn)?.account
         else { return }
         let pair: Pair = Pair(owner: revision.bus.account, subscriber: subscriber)
@@ -64,6 +75,11 @@ struct SubscriberShares {
 }
 
 extension CatalogState {
+    /// The targets of an owner's rules that lead to another account, in the order of their keys.
+    package func targets(to receiver: AccountID, of owner: AccountID) -> [TargetRevision] {
+        subscribers.targets(to: receiver, of: owner).filter { !index.retired.contains($0) }.sorted().compactMap(revision)
+    }
+
     /// Refuses a further rule of a subscriber that has as many as are still free. Its first rule needs only a free place.
     func checkShareOfRules(of subscriber: AccountID, on bus: BusAddress) throws(CatalogError) {
         let used: Int = subscribers.ruleCount(of: subscriber, on: bus)

@@ -14,6 +14,8 @@ public struct Occurrence: Sendable, Equatable {
     /// How much later than planned the occurrence happens, because the node was down or its clock was set; nil if it is on
     /// time.
     public var delay: Duration?
+    /// Whether it replaces a letter. It needs no storage then, and a full disk takes it.
+    package var isRedrive: Bool = false
 
     /// Creates an occurrence.
     public init(address: ScheduleAddress, schedule: Schedule, time: Timestamp, id: String, delay: Duration? = nil) {

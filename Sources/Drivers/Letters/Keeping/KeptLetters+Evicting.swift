@@ -23,12 +23,6 @@ extension KeptLetters {
     /// The bytes of an account beyond which its oldest letters are evicted; nil if there is no such limit.
     package var byteLimit: Int? { settings.accountBytes }
 
-    /// The partitions with the letters of subscriptions that were withdrawn or cancelled. They may be evicted at any time.
-    package func withdrawnPartitions(of owner: AccountID) -> [KeptQueue] {
-        reviewWithdrawals(of: owner)
-        return (withdrawals[owner]?.partitions ?? []).compactMap(host.queues.keptQueue).sorted { $0.number < $1.number }
-    }
-
     func reviewWithdrawals(of owner: AccountID) {
         if let latest = withdrawals[owner], host.clock.now - latest.reviewedAt < Self.reviewInterval { return }
         let filled: [KeptQueue] = host.queues.keptQueues(of: owner).filter {
@@ -36,11 +30,6 @@ extension KeptLetters {
         }
         let found: Set<QueueKey>? = filled.isEmpty ? [] : host.withdrawn(among: Set(filled.map { $0.key }), of: owner)
         withdrawals[owner] = Withdrawals(partitions: found, reviewedAt: host.clock.now)
-    }
-
-    /// The partitions with the letters of one subscriber on the buses of an owner.
-    package func partitions(of subscriber: AccountID, in owner: AccountID) -> [KeptQueue] {
-        host.queues.keptQueues(of: owner).filter { $0.key.receiver == subscriber }
     }
 
     /// Deletes the oldest letters of some kept queues of one account, until about so many bytes are free or the queues are empty.

@@ -23,8 +23,6 @@ package struct LetterSituation: Equatable, Sendable {
     /// Whether the event was erased with its key.
     package var isErased: Bool = false
     package var isMoving: Bool = false
-    /// Whether the delivery leaves its backlog to make room for the events of others.
-    package var givesWay: Bool = false
     /// Why the key of the event's bus or schedule cannot be used.
     package var keyRefusal: LetterRefusal?
     /// What the places have answered so far.
@@ -78,16 +76,12 @@ package enum LetterPlace: Equatable, Sendable {
     private static func queue(for letter: LetterSituation) -> LetterPlace {
         guard letter.queue != .absent else { return lastResort(for: letter, after: nil) }
         if case .forNow(let reason)? = letter.keyRefusal { return .wait(reason) }
-        // The queue is the owner's, where letters free no storage, or is in the account that lags.
-        if letter.givesWay, letter.isKeeping {
-            return lastResort(for: letter, after: "deliveries that give way are kept")
-        }
         switch letter.queueRefusal {
         case nil: return letter.queue == .ofSubscriber ? .subscriberQueue : .targetQueue
         case .forGood(let reason)?: return lastResort(for: letter, after: reason)
         case .forNow(let reason)?:
             // A subscriber's letter that waited for its queue would hold the storage of a delivery meanwhile.
-            let mayWait: Bool = !letter.givesWay && !(letter.queue == .ofSubscriber && letter.isKeeping)
+            let mayWait: Bool = letter.queue != .ofSubscriber || !letter.isKeeping
             return mayWait ? .wait(reason) : lastResort(for: letter, after: reason)
         }
     }

@@ -1,6 +1,8 @@
 import Accounting
 import Delivery
 import EventModel
+import Letters
+import Queues
 import RuleCatalog
 import SansIO
 import StorePorts
@@ -35,6 +37,8 @@ package final class Evictions {
     private var evictable: [Holder: Rotation] = [:]
     private var protected: [Holder: Rotation] = [:]
     private var decisions: [Holder: Decision] = [:]
+    /// The partitions of each owner whose subscriptions had ended at the latest look.
+    private var withdrawn: [AccountID: Set<QueueKey>] = [:]
 
     init(_ targets: TargetDispatcher) { self.targets = targets }
 
@@ -62,7 +66,11 @@ package final class Evictions {
 
     /// Follows a change of a rule's tag. The deliveries of its former targets are found by later decisions.
     func noteChoice(of rule: Rule) {
-        for target in rule.targets { review(target.key) }
+        for target in rule.targets {
+            review(target.key)
+            guard let share = targets.share(of: target.key) else { continue }
+            decisions[Holder(owner: share.owner.account, subscriber: share.subscriber)] = nil
+        }
     }
 
     private func review(_ key: UInt64) {
@@ -89,14 +97,46 @@ package final class Evictions {
     /// Returns the bytes that are being evicted.
     private func free(_ shortage: StorageShortage, of holder: Holder) -> Int {
         let margin: Int = min(Self.maximumMargin, shortage.limit / 16)
+        let share: SubscriberShare? = holder.subscriber.map(context.ledger[holder.owner].share(of:))
+        // Half of the space that others give back goes to a share.
+        if shortage.isOfDisk, evictWithdrawn(2 * (shortage.bytes + margin), of: holder.owner, beside: share) >= 2 * shortage.bytes {
+            return shortage.bytes + margin
+        }
+        let partitions: [KeptQueue] = share.map(self.partitions(of:))?.filter(mayEvict) ?? []
+        let letterBytes: Int = min(share?.letterBytes ?? 0, partitions.reduce(0) { $0 + Int($1.size.bytes) })
         let backlogs: [(key: UInt64, bytes: Int)] = candidates(of: holder, holding: shortage.bytes + margin)
-        let available: Int = backlogs.reduce(0) { $0 + $1.bytes }
+        let available: Int = backlogs.reduce(letterBytes) { $0 + $1.bytes }
         // Evictions that leave the account refused would be losses without a gain.
         guard available >= shortage.bytes else { return 0 }
         let freed: Int = shortage.bytes + min(margin, (available - shortage.bytes) / 2)
-        let level: Int = Self.level(of: backlogs.map { $0.bytes }, freeing: freed)
+        // Letters are older than the deliveries that still wait.
+        if letterBytes > 0 { targets.keptLetters.evict(bytes: min(freed, letterBytes), from: partitions.map { $0.key }) }
+        guard freed > letterBytes else { return freed }
+        let level: Int = Self.level(of: backlogs.map { $0.bytes }, freeing: freed - letterBytes)
         for (key, bytes) in backlogs where bytes > level { targets.delivery.evict(bytes - level, from: key) }
         return freed
+    }
+
+    /// Begins to evict the letters of subscriptions that have ended. Returns the bytes of those that it has found.
+    private func evictWithdrawn(_ bytes: Int, of owner: AccountID, beside share: SubscriberShare?) -> Int {
+        let shares: [SubscriberShare] = context.ledger[owner].nextShares(Self.comparedTargets)
+        let next: [KeptQueue] = (shares + [share].compactMap { $0 }).flatMap(partitions(of:))
+        let asked: Set<QueueKey> = Set(next.map { $0.key }).union(withdrawn[owner] ?? [])
+        let found: [KeptQueue] = (context.withdrawn(among: asked, of: owner) ?? []).compactMap(context.queues.keptQueue)
+            .filter { $0.size.count > 0 }.sorted { $0.number < $1.number }
+        withdrawn[owner] = found.isEmpty ? nil : Set(found.prefix(Self.comparedTargets).map { $0.key })
+        targets.keptLetters.evict(bytes: bytes, from: found.map { $0.key })
+        return found.reduce(0) { $0 + Int($1.size.bytes) }
+    }
+
+    private func partitions(of share: SubscriberShare) -> [KeptQueue] {
+        share.letterQueues.sorted().compactMap { context.queues.key(of: $0).flatMap(context.queues.keptQueue) }
+    }
+
+    /// The letters of a partition go in the order of their age, so all rules that add to them need the tag.
+    private func mayEvict(_ partition: KeptQueue) -> Bool {
+        let keys: [UInt64] = context.targets(of: partition.key)?.map { $0.target.key } ?? []
+        return !keys.isEmpty && keys.allSatisfy(targets.mayEvict)
     }
 
     /// The next backlogs in turn that may be evicted.
@@ -107,7 +147,7 @@ package final class Evictions {
         var found: [(key: UInt64, bytes: Int)] = []
         var changed: [UInt64] = []
         var sum: Int = 0
-        for _ in 0..<evictable[holder]?.count ?? 0 {
+        for _ in 0..<(evictable[holder]?.count ?? 0) {
             guard found.count < Self.comparedTargets || sum < wanted, let key = evictable[holder]?.next() else { break }
             guard targets.mayEvict(key) else {
                 changed.append(key)
@@ -123,9 +163,16 @@ package final class Evictions {
     /// The ARN of the rule whose tag would make room in a full share, for an event of the target `key`.
     func obstacle(in share: SubscriberShare, to key: UInt64) -> String {
         let holder: Holder = Holder(owner: share.owner.account, subscriber: share.subscriber)
-        let behind: [UInt64] = protected[holder]?.first(Self.comparedTargets) ?? []
-        let largest: UInt64? = behind.max { targets.delivery.evictableBytes(of: $0) < targets.delivery.evictableBytes(of: $1) }
-        return context.catalog.state.revision(largest ?? key)?.ruleARN ?? "RULE"
+        var sizes: [(key: UInt64, bytes: Int)] = (protected[holder]?.first(Self.comparedTargets) ?? []).map {
+            ($0, targets.delivery.evictableBytes(of: $0))
+        }
+        for partition in partitions(of: share) {
+            let keys: [UInt64] = context.targets(of: partition.key)?.map { $0.target.key } ?? []
+            if let untagged = keys.first(where: { !targets.mayEvict($0) }) {
+                sizes.append((untagged, Int(partition.size.bytes)))
+            }
+        }
+        return context.catalog.state.revision(sizes.max { $0.bytes < $1.bytes }?.key ?? key)?.ruleARN ?? "RULE"
     }
 
     /// The greatest size to which the larger ones must shrink to free so many bytes.

@@ -21,36 +21,27 @@ extension RouterContext: KeepingHost, PagingHost {
     package func withdrawn(among partitions: Set<QueueKey>, of owner: AccountID) -> Set<QueueKey>? {
         let state: CatalogState = catalog.state
         guard environment.unfitCause == nil, state.accounts.contains(owner), !isPaused(owner) else { return nil }
-        var left: Set<Party> = Set(partitions.compactMap { Party($0) })
-        for key in state.index.revisions(of: owner).sorted() where !left.isEmpty && !state.index.retired.contains(key) {
-            guard let revision = state.revision(key), let receiver = AccountID(owning: revision.target.arn) else {
-                continue
-            }
-            let party: Party = Party(bus: revision.bus, receiver: receiver)
-            if left.contains(party), !isWithdrawn(revision) { left.remove(party) }
-        }
-        return partitions.filter { Party($0).map(left.contains) ?? false }
+        return partitions.filter { targets(of: $0)?.allSatisfy(isWithdrawn) ?? false }
     }
 
-    private func isWithdrawn(_ revision: TargetRevision) -> Bool {
+    /// The targets whose letters a partition gets; nil for a kept queue that is no partition.
+    func targets(of partition: QueueKey) -> [TargetRevision]? {
+        guard let receiver = partition.receiver, case .bus(let name)? = partition.keptOrigin else { return nil }
+        let bus: BusAddress = BusAddress(region: partition.region, account: partition.account, name: name)
+        return catalog.state.targets(to: receiver, of: partition.account).filter { $0.bus == bus }
+    }
+
+    /// Whether the owner has withdrawn the permission for a target, or the subscriber has cancelled its binding.
+    func isWithdrawn(_ revision: TargetRevision) -> Bool {
         guard let subscription = revision.target.subscription else { return false }
+        if let failure = observer?.lastFailure(of: revision), !failure.isRetryable,
+            SubscriptionFault(message: failure.message.withoutQuotes) == .unbound
+        {
+            return true
+        }
         let budget: WorkBudget = work(of: revision.bus.account)
         let refusal: SubscriptionAuthorizer.Refusal? =
             subscriptions.refusal(of: subscription, rule: revision.ruleARN, target: revision.target.arn, work: budget)
         return refusal.map { $0.fault == .withdrawn && !DeliveryFailure.refusal($0.text).isRetryable } ?? false
-    }
-}
-
-/// An account that gets events of a bus.
-private struct Party: Hashable {
-    let bus: BusAddress
-    let receiver: AccountID
-}
-
-extension Party {
-    /// Nil for a kept queue that is no partition.
-    init?(_ partition: QueueKey) {
-        guard let receiver = partition.receiver, case .bus(let name)? = partition.keptOrigin else { return nil }
-        self.init(bus: BusAddress(region: partition.region, account: partition.account, name: name), receiver: receiver)
     }
 }

@@ -36,7 +36,7 @@ package final class StorageRoom {
     func admit(_ bytes: Int, for keys: [UInt64], by path: IntakePath) -> QuotaExcess? {
         guard let usage = path.usage else { return nil }
         if keys != latest.targets { latest = demand(of: keys) }
-        if latest.hasArchive, let excess = usage.excessForArchive() { return excess }
+        if latest.hasArchive, !path.isRedrive, let excess = usage.excessForArchive() { return excess }
         if path.leavesRoom, let excess = crowding(by: bytes, of: usage) { return excess }
         for index in latest.shares.indices {
             let (share, key): (SubscriberShare, UInt64) = (latest.shares[index], latest.sharedTargets[index])

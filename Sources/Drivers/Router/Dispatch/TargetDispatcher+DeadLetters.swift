@@ -34,6 +34,16 @@ extension TargetDispatcher {
         }.advance()
     }
 
+    package func evict(_ letters: [DeadLetter], target key: UInt64) -> [DeadLetterOutcome] {
+        guard let kind = target(key), !isMoving(key), mayEvict(key) else {
+            return letters.map { _ in .retryLater("nothing may be evicted now") }
+        }
+        let outcomes: [DeadLetterOutcome] = letters.map { _ in .refused("the event was evicted") }
+        TargetLetters(kind: kind, dispatcher: self).noteMissing(outcomes, of: letters)
+        note(outcomes, of: letters, to: nil, target: key)
+        return outcomes
+    }
+
     package func hasRemoteDeadLetterQueue(_ key: UInt64) -> Bool {
         target(key).flatMap { remoteLetterQueue(of: $0.target) } != nil
     }
@@ -54,7 +64,7 @@ extension TargetDispatcher {
 
     /// Where the store has the kept letters of a target.
     func keptPartition(of target: RuleTarget) -> QueueKey {
-        subscriber(of: target).map(target.keptQueue.partition(for:)) ?? target.keptQueue
+        shareholder(of: target).map(target.keptQueue.partition(for:)) ?? target.keptQueue
     }
 
     /// Tells the observer, the history and the log of the bus what has become of letters.

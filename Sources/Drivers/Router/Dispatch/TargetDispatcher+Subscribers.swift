@@ -50,12 +50,4 @@ extension TargetDispatcher {
         }
         return limits
     }
-
-    package func evict(_ letters: [DeadLetter], target key: UInt64) -> [DeadLetterOutcome] {
-        guard !isMoving(key), mayEvict(key) else { return letters.map { _ in .retryLater("nothing may be evicted now") } }
-        let outcomes: [DeadLetterOutcome] = letters.map { _ in .refused("the event was evicted") }
-        noteMissing(outcomes, of: letters, target: key)
-        note(outcomes, of: letters, to: nil, target: key)
-        return outcomes
-    }
 }

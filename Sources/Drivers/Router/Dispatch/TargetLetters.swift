@@ -28,7 +28,6 @@ struct TargetLetters: LetterWriter {
         )
         common.hasDestination = kind is any LetterTaker
         common.isMoving = dispatcher.isMoving(key)
-        common.givesWay = letters.first?.isOverflow == true && dispatcher.laggards.givesWay(key)
         common.keyRefusal = context.keys.source(of: target)?.fault.map { LetterRefusal($0.detail, isFinal: $0.isFinal) }
         let entitlement: LetterEntitlement? = (isOfSubscriber ? BusAddress(arn: target.revision.target.arn) : nil).map {
             LetterEntitlement(of: target.sender, from: target.revision.bus, to: $0, in: context)

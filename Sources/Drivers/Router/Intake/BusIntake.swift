@@ -66,6 +66,9 @@ package struct IntakeBatch {
     /// Whether further events must wait for another turn of the shard, because those so far were costly.
     package var isRunningLow: Bool { steps > WorkBudget.lowMark }
 
+    /// Whether the events replace letters.
+    fileprivate var isRedrive: Bool { !repeated.isEmpty || !entered.isEmpty && entered.allSatisfy { $0.path.isRedrive } }
+
     package init(now: Timestamp, isWhole: Bool = false, capacity: Int) {
         self.now = now
         self.isWhole = isWhole
@@ -330,6 +333,7 @@ package final class BusIntake {
             case .failure(let error):
                 if targets.refusesNew { context.appending.removeSizes(of: batch.records) }
                 batch.endArrivals()
+                if error.code == .full, batch.isRedrive { return enqueue(batch, completion: completion) }
                 context.notice(.storeFailed(error))
                 completion(.failure(error))
             case .success(let sequences):
@@ -341,6 +345,13 @@ package final class BusIntake {
         }
         context.store.append(records, settling: settling, completion: charging(finish, for: batch, bytes: bytes))
         onWrite()
+    }
+
+    /// Takes a redrive that the journal has no room for. Its letters are deleted next, so it may use the disk's reserve.
+    private func enqueue(_ batch: IntakeBatch, completion: @escaping (Result<Void, StoreError>) -> Void) {
+        targets.delivery.enqueue(batch.records) { [self] result in
+            completion(result.map { enter(batch, $0) })
+        }
     }
 
     /// Charges what follows a costly write to its account. For an ordinary write, measuring would be a large part of the work.

@@ -37,13 +37,14 @@ extension TargetRedrive {
         obstaclesOfSchedules[letter.rule] = .some(obstacle)
         if let obstacle { return refuse(obstacle) }
         guard let execution = letter.execution else { return refuse("the letter does not tell its scheduled time") }
-        let occurrence = Occurrence(
+        var occurrence = Occurrence(
             address: address,
             schedule: schedule,
             time: execution.time,
             id: execution.id,
             delay: execution.delay
         )
+        occurrence.isRedrive = true
         return .success(.occurrence(occurrence))
     }
 

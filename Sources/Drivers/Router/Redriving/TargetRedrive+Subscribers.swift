@@ -39,6 +39,7 @@ extension TargetRedrive {
         guard !context.isDraining else { return completion(.later("the node is draining")) }
         guard intake.hasRoom() else { return completion(.later("the node has much to write")) }
         let path: IntakePath = way.path(in: context)
+        path.isRedrive = true
         var batch: IntakeBatch = IntakeBatch(now: context.clock.now, capacity: 1)
         if case .refused(let refusal) = intake.take(way.arrival(by: path), by: path, into: &batch) {
             return completion(Self.outcome(of: refusal, on: way.bus))

@@ -129,6 +129,7 @@ final class OccurrenceRun {
         // The account has asked for the event itself.
         path.asksPolicies = false
         path.isFromNode = true
+        path.isRedrive = occurrence.isRedrive
         let head = StoredEvent.head(traceHeader: "")
         let event = ArrivingEvent(bytes: occurrence.event(after: head), start: head.count, id: occurrence.eventID)
         return intake.take(event, by: path, into: &batch)
@@ -189,7 +190,7 @@ final class OccurrenceRun {
             }
             let occurrence = occurrences[index]
             let event = StoredOccurrence(occurrence).encoded(payload: occurrence.payload(input: input))
-            if let reason = reasonToWait(event.count, key, occurrence.address.account, beside: bytes) {
+            if let reason = reasonToWait(event.count, key, occurrence, beside: bytes) {
                 outcomes[index] = .later(reason)
                 scheduledTargets.release(key)
                 continue
@@ -206,11 +207,11 @@ final class OccurrenceRun {
     }
 
     /// Why a delivery cannot be written now. If it can, it counts for its account until ``finish(_:_:_:_:)``.
-    private func reasonToWait(_ size: Int, _ key: UInt64, _ account: AccountID, beside bytes: Int) -> String? {
+    private func reasonToWait(_ size: Int, _ key: UInt64, _ occurrence: Occurrence, beside bytes: Int) -> String? {
         guard intake.hasRoom(beside: bytes) else { return "too much is being written now" }
         if let full = targets.fullTarget(among: [key]) { return "the queue for \(full) is full" }
-        let usage = context.ledger[account]
-        if let excess = usage.excess(storing: size) ?? usage.excess(writing: size) { return excess.description }
+        let usage = context.ledger[occurrence.address.account]
+        if let excess = usage.excess(storing: occurrence.isRedrive ? 0 : size) ?? usage.excess(writing: size) { return excess.description }
         usage.store(size)
         usage.write(size)
         return nil
@@ -223,6 +224,15 @@ final class OccurrenceRun {
         open += 1
         context.store.append(records, settling: []) { [self] result in
             switch result {
+            case .failure(let error) where error.code == .full && entries.allSatisfy({ occurrences[$0.index].isRedrive }):
+                return targets.delivery.enqueue(records) { [self] result in
+                    switch result {
+                    case .failure(let error): fail(entries.map(\.index), error)
+                    case .success: for entry in entries { context.books[entry.bus, default: BusBook()].created += 1 }
+                    }
+                    Self.finish(entries, bytes, write, targets, scheduledTargets)
+                    end()
+                }
             case .failure(let error):
                 context.notice(.storeFailed(error))
                 fail(entries.map(\.index), error)

@@ -29,7 +29,7 @@ extension MetricsPage {
     }
 
     mutating func add(_ ledger: AccountLedger) {
-        let largest = ledger.accounts.sorted { $0.storedBytes > $1.storedBytes }
+        let largest = ledger.accounts.sorted { $0.storedBytes + $0.keptBytes > $1.storedBytes + $1.keptBytes }
         func add(_ name: String, _ place: KeyPath<AccountUsage, Int>) {
             family(name)
             for usage in largest.prefix(Self.namedAccounts) {
@@ -39,7 +39,8 @@ extension MetricsPage {
             let rest = largest.dropFirst(Self.namedAccounts).reduce(0) { $0 + $1[keyPath: place] }
             sample(name, [("account", "other")], rest)
         }
-        add("busbar_account_stored_bytes", \.storedBytes)
+        add("busbar_account_stored_bytes", \.ownBytes)
+        add("busbar_account_subscriber_bytes", \.subscriberBytes)
         add("busbar_account_archived_bytes", \.archivedBytes)
         add("busbar_account_queues", \.queues)
         add("busbar_account_calls_under_way", \.callsUnderWay)

@@ -95,7 +95,7 @@ extension NodeCore {
 
     private func use(of id: AccountID, for change: SettingsChange) -> CellUse.Account {
         var account: CellUse.Account = CellUse.Account(id)
-        account.storedBytes = router.ledger[id].storedBytes
+        account.storedBytes = router.ledger[id].ownBytes
         account.archivedBytes = router.ledger[id].archivedBytes
         account.keptBytes = router.ledger[id].keptBytes
         account.ownQuotas = Set((parts.quotaSources.own[id] ?? [:]).keys.map(\.rawValue))

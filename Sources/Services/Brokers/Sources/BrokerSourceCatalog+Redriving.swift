@@ -31,6 +31,7 @@ extension BrokerSourceCatalog {
         guard ports.intake.hasRoom() else { return finish(.later("the node has much to write")) }
         let path: IntakePath = IntakePath(to: route.bus, by: route.sender, bus: route.busARN)
         path.asksPolicies = false
+        path.isRedrive = true
         let head: [UInt8] = StoredEvent.head(traceHeader: "")
         var batch: IntakeBatch = IntakeBatch(now: ports.context.clock.now, isWhole: true, capacity: 1)
         let event: ArrivingEvent = ArrivingEvent(bytes: head + envelope, start: head.count)
