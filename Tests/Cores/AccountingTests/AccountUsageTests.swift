@@ -278,6 +278,48 @@ private struct Scene {
         #expect(b.excess(storing: 1)?.limit == 250)
     }
 
+    /// Each account in turn takes all that it may, in one of the ways that take disk space.
+    @Test(arguments: [100, 190, 640, 20_000], [2, 5, 40])
+    func everyAccountKeepsAReserve(megabytes: Int, accounts: Int) throws {
+        let ledger = AccountLedger(clock: VirtualShard())
+        ledger.hostedAccounts = accounts
+        let usages = try (0..<accounts).map { ledger[try #require(AccountID("\(100_000_000_000 + $0)"))] }
+        var free = megabytes << 20
+        ledger.capacity.freeBytes = { UInt64(free) }
+        let step = 256 << 10
+        let taken = usages.enumerated().map { index, usage in
+            let before = free
+            while free >= step, (index % 3 == 2 ? usage.excessForArchive() : usage.excess(storing: step)) == nil {
+                free -= step
+                [usage.store, usage.keep, { usage.archivedBytes += $0 }][index % 3](step)
+            }
+            return before - free
+        }
+        let reserve = max(1 << 20, min(64 << 20, megabytes << 20 / 4 / accounts))
+        #expect(taken.allSatisfy { $0 > reserve - step }, "\(taken)")
+        #expect(taken[0] >= megabytes << 20 * 5 / 8 - step, "a small disk stays useful")
+    }
+
+    @Test func aQuotaDoesNotReachIntoTheReservesOfOthers() throws {
+        let scene = try Scene([.storedMegabytes: 10_000])
+        scene.ledger.hostedAccounts = 2
+        scene.ledger.capacity.freeBytes = { 100 << 20 }
+        scene.a.store(800 << 20)
+        #expect(scene.a.excess(storing: 1)?.isShare == true && scene.b.excess(storing: 64 << 20) == nil)
+    }
+
+    @Test func aSubscriberHasAShareBesideItsOwnersQuota() throws {
+        let scene = try Scene([.storedMegabytes: 1])
+        let share = scene.a.share(of: scene.b.account)
+        scene.ledger.capacity.freeBytes = { UInt64(1_064 << 20 - share.bytes) }
+        while share.excess(storing: 1 << 20, rule: { "R" }) == nil {
+            scene.a.store(1 << 20)
+            share.add(1 << 20)
+        }
+        #expect(share.bytes == 500 << 20 && scene.a.excess(storing: 1 << 20) == nil)
+        #expect(share.excess(storing: 1, rule: { "R" })?.description.hasSuffix("when-full R dropOldest") == true)
+    }
+
     @Test func aSmallAccountIsNeverRefused() throws {
         let scene = try Scene()
         scene.ledger.capacity.freeBytes = { 0 }

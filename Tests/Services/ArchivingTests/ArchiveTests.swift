@@ -140,34 +140,39 @@ import Testing
         #expect(scene.router.catalog.state.deletedArchives.isEmpty)
     }
 
-    @Test func aNearlyFullDiskStopsArchivesAndNotBuses() {
-        let queue = scene.createQueue("q")
-        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
+    @Test func aNearlyFullDiskArchivesWhatItsBusTakes() {
         scene.createArchive()
+        scene.store.faults.freeBytes = 2 << 20
         scene.put("shop")
         scene.gather()
-        scene.store.faults.freeBytes = 100 << 20
-        let since = scene.shard.now
         scene.put("shop")
+        scene.store.faults.freeBytes = 0
+        scene.store.faults.isFull = true
+        guard case .failure? = scene.put("shop") else { return #expect(Bool(false), "the disk is full") }
         scene.gather()
-        #expect(scene.archived().count == 1 && scene.bodies("q").count == 2)
-        #expect(scene.parts.archives.archives.lostEvents == 1 && scene.parts.archives.archives.stoppedSince == since)
-        scene.store.faults.freeBytes = 1 << 30
-        scene.put("shop")
-        scene.gather()
-        #expect(scene.archived().count == 2 && scene.parts.archives.archives.stoppedSince == nil)
-        let notices = scene.notices.map(\.kind).filter { $0.hasPrefix("archives") }
-        #expect(notices == ["archivesStopped", "archivesResumed"])
+        #expect(scene.archived().count == 2)
     }
 
-    @Test func importsLeaveRoomForBuses() {
+    @Test func aFullDiskTakesARetentionAndADeletion() {
+        scene.createArchive()
+        scene.store.faults.isFull = true
+        var change = ArchiveChange()
+        change.retentionDays = 1
+        scene.parts.archives.updateArchive(scene.archive(), change) { _ in }
+        scene.shard.run()
+        #expect(scene.router.catalog.state.archive(scene.archive())?.retentionDays == 1)
+        scene.deleteArchive()
+        #expect(scene.router.catalog.state.archive(scene.archive()) == nil)
+    }
+
+    @Test func importsKeepToTheQuota() {
         scene.createArchive()
         let line =
             #"{"version":"0","id":"1","detail-type":"t","source":"s","account":"111122223333","#
             + #""time":"2026-01-01T00:00:00Z","region":"us-east-1","resources":[],"detail":{}}"#
         var counts: [Int?] = []
-        for free: UInt64 in [100 << 20, 1 << 30] {
-            scene.store.faults.freeBytes = free
+        for megabytes in [0, 1] {
+            scene.router.ledger.apply([RouterScene.a: [.archivedMegabytes: megabytes]])
             scene.parts.archives.importEvents([Array(line.utf8)[...]], firstLine: 1, into: scene.archive()) { result in
                 counts.append(try? result.get())
             }
@@ -192,7 +197,7 @@ import Testing
         #expect(scene.parts.archives.archives.total.events == 1)
     }
 
-    @Test func aFullArchiveDoesNotKeepABusFromTakingEvents() {
+    @Test func aFullArchiveRefusesEvents() {
         let queue = scene.createQueue("q")
         scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
         scene.createArchive()
@@ -201,9 +206,10 @@ import Testing
         for _ in 0..<2 { scene.put("shop", detail: filling) }
         // The sizes of archives are looked up once a minute.
         scene.shard.advance(by: .seconds(60))
-        scene.put("shop")
+        guard case .failure(let failure)? = scene.put("shop") else { return #expect(Bool(false), "the quota is used") }
+        #expect(failure.text.contains("archivedMegabytes is 1"))
         scene.gather()
-        #expect(scene.archived().count == 2 && scene.bodies("q").count == 3)
+        #expect(scene.archived().count == 2 && scene.bodies("q").count == 2)
         let condition = scene.router.catalog.state.archive(scene.archive()).map {
             scene.parts.archives.condition(of: $0, at: scene.archive())
         }
@@ -224,7 +230,7 @@ import Testing
         scene.gather()
         scene.store.faults.isFailing = false
         scene.shard.advance(by: .seconds(2))
-        #expect(scene.archived().count == 1 && scene.parts.archives.archives.lostEvents == 0)
+        #expect(scene.archived().count == 1)
     }
 
     /// The owner may have removed the archive's rule, and made another one of the same name.

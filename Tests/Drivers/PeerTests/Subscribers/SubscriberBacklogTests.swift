@@ -10,16 +10,17 @@ import Simulation
 import StorePorts
 import Testing
 
-/// What happens when the backlog of a subscriber fills the storage of the bus's owner (decision 97).
+/// What happens when the backlog of a subscriber fills its share of the disk (decision 97).
 @Suite struct SubscriberBacklogTests {
     typealias Placement = SubscriptionScene.Placement
 
     private static let subscriberAway: [Placement] = [.oneCell, .twoCells, .subscriberOnEdge]
 
-    /// An owner with 1 MB, and a suspended subscriber.
+    /// An owner with 1 MB on a small disk, and a suspended subscriber.
     private func stuck(_ placement: Placement = .oneCell) -> SubscriptionScene {
         let scene = SubscriptionScene(placement)
         scene.limitOwner(toMegabytes: 1)
+        scene.limitDisk()
         scene.setSuspended(true)
         return scene
     }
@@ -28,30 +29,48 @@ import Testing
         ",'DeadLetterConfig':{'Arn':'arn:aws:sqs:us-east-1:\(scene.subscriber):\(name)'}"
     }
 
-    /// Whether the bus still refuses events after a subscriber would have given way.
+    /// Whether the bus refuses events after a time in which a subscriber fills its share.
     private func staysRefused(_ publisher: Publisher) -> Bool {
+        publisher.run(seconds: 75)
         let start = publisher.now
-        publisher.run(seconds: 80)
-        return publisher.isRefused(after: start + SubscriptionScene.longestRefusal)
+        publisher.run(seconds: 5)
+        return publisher.isRefused(after: start)
     }
 
-    @Test(arguments: subscriberAway) func aSubscriberGivesWayAfterTheStatedTime(placement: Placement) throws {
+    @Test(arguments: subscriberAway) func aFullShareRefusesThePublisherAndLosesNothing(placement: Placement) throws {
         let scene = stuck(placement)
         let publisher = Publisher(scene)
-        let start = publisher.now
-        publisher.run(seconds: 58)
-        #expect(!publisher.refusals.isEmpty && scene.keptCount() == 0)
-        publisher.run(seconds: 30)
-        #expect(!publisher.isRefused(after: start + SubscriptionScene.longestRefusal))
-        let letters = scene.text("inspect:PeekDeadLetters", "'queue':'kept:bus/central','limit':1", by: scene.owner)
-        #expect(letters.contains("RESOURCE_LIMIT_EXCEEDED") && letters.contains("gave way"))
-        #expect(letters.contains(#"\'n\':\'1\'"#), "the oldest go first")
+        publisher.run(seconds: 38)
+        #expect(publisher.refusals == [] && scene.shareBytes > 1 << 20, "the owner's quota does not count")
+        #expect(staysRefused(publisher) && scene.keptCount() == 0 && scene.shareBytes < 2 << 20)
+        #expect(publisher.reason.hasPrefix("Subscriber \(scene.subscriber) has filled its share of the disk"))
+        #expect(publisher.reason.hasSuffix("busbar subscription when-full \(scene.rule) dropOldest"))
         scene.setSuspended(false)
         scene.peers.run(.seconds(120))
-        #expect(try scene.redrive() > 0)
-        scene.peers.run(.seconds(10))
         #expect(Set(scene.received) == Set(publisher.accepted.keys))
-        #expect(try scene.described()["missing"] == nil)
+        #expect(try scene.described()["missing"] == nil && scene.shareBytes == 0)
+        #expect(!staysRefused(publisher))
+    }
+
+    @Test(arguments: subscriberAway) func theOwnersTagEvictsTheOldest(placement: Placement) throws {
+        let scene = stuck(placement)
+        scene.choose("dropOldest")
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 90)
+        #expect(publisher.refusals == [] && scene.keptCount() == 0 && scene.shareBytes < 2 << 20)
+        scene.setSuspended(false)
+        scene.peers.run(.seconds(120))
+        let received = scene.received
+        #expect(received.contains("360") && !received.contains("1"))
+        #expect(try (100...250).contains(scene.expectNoSilentLoss(of: publisher, received: received)))
+    }
+
+    @Test func aShareIsCountedAgainAfterARestart() {
+        let scene = stuck(.twoCells)
+        Publisher(scene).run(seconds: 10)
+        let bytes = scene.shareBytes
+        scene.peers.restartAll()
+        #expect(bytes > 300_000 && scene.shareBytes == bytes && scene.ownerRouter.ledger[scene.owner].ownBytes == 0)
     }
 
     @Test func theBacklogIsStillShownAfterTheTargetHasChanged() throws {
@@ -81,89 +100,116 @@ import Testing
     @Test(arguments: [Placement.oneCell, .twoCells])
     func aBurstBesideAHealthySubscriberThrottlesThePublisher(placement: Placement) {
         let scene = SubscriptionScene(placement)
-        scene.limitOwner(toMegabytes: 1)
+        scene.limitDisk(toMegabytes: 6)
+        scene.choose("dropOldest")
         let publisher = Publisher(scene)
-        publisher.run(seconds: 70, kilobytes: 1)
-        for _ in 0..<30 { publisher.put(kilobytes: 100) }
+        for _ in 0..<40 { publisher.put(kilobytes: 100) }
         scene.peers.run(.seconds(30))
+        scene.limitDisk(toMegabytes: 100)
+        scene.peers.run(.seconds(120))
         #expect(!publisher.refusals.isEmpty && scene.keptCount() == 0)
         #expect(Set(scene.received) == Set(publisher.accepted.keys))
     }
 
     @Test func theLargestEventFindsRoom() {
         let scene = stuck()
-        scene.limitOwner(toMegabytes: 2)
+        scene.limitDisk(toMegabytes: 8)
+        scene.choose("dropOldest")
         let publisher = Publisher(scene)
-        publisher.run(seconds: 66)
-        let start = publisher.now
-        for _ in 0..<4 {
-            scene.peers.run(.seconds(1))
+        for _ in 0..<10 {
+            scene.peers.run(.seconds(2))
             publisher.put(kilobytes: 1_040)
         }
         scene.peers.run(.seconds(5))
-        #expect(!publisher.isRefused(after: start))
-        #expect(scene.ownerRouter.ledger[scene.owner].storedBytes <= 2 << 20)
+        #expect(publisher.refusals == [] && scene.shareBytes <= 4 << 20)
     }
 
-    @Test func theOwnersOtherWritesFindRoomToo() {
+    @Test func aFullShareLeavesTheOwnerItsStorage() {
         let scene = stuck()
         scene.must("sqs:CreateQueue", "'QueueName':'work'", by: scene.owner)
-        Publisher(scene).run(seconds: 66)
+        #expect(staysRefused(Publisher(scene)))
         let body = String(repeating: "x", count: 200_000)
-        scene.must("sqs:SendMessage", "'QueueUrl':'work','MessageBody':'\(body)'", by: scene.owner)
-        #expect(scene.ownerRouter.ledger[scene.owner].storedBytes <= 1 << 20)
+        for _ in 0..<4 { scene.must("sqs:SendMessage", "'QueueUrl':'work','MessageBody':'\(body)'", by: scene.owner) }
     }
 
-    @Test func nothingGivesWayIfTheOwnerStaysRefusedWithoutIt() {
+    @Test func theOwnersOwnDataEvictsNothingOfASubscriber() throws {
         let scene = stuck()
-        let publisher = Publisher(scene)
-        publisher.run(seconds: 5)
+        scene.choose("dropOldest")
+        scene.must("sqs:CreateQueue", "'QueueName':'work'", by: scene.owner)
+        Publisher(scene).run(seconds: 5)
         scene.ownerRouter.ledger[scene.owner].store(1 << 20)
-        #expect(staysRefused(publisher) && scene.keptCount() == 0)
+        let response = scene.text("sqs:SendMessage", "'QueueUrl':'work','MessageBody':'x'", by: scene.owner)
+        #expect(try response.contains("storedMegabytes is 1") && scene.described()["waiting"]?.integer == 20)
     }
 
-    @Test func aSuspensionOfTheOwnerIsNoLagOfTheSubscriber() {
-        let scene = stuck()
-        let publisher = Publisher(scene)
-        publisher.run(seconds: 40)
-        scene.setSuspended(true, scene.owner)
-        scene.peers.run(.seconds(300))
-        scene.setSuspended(false, scene.owner)
-        publisher.run(seconds: 20)
-        #expect(scene.keptCount() == 0)
-    }
-
-    @Test(arguments: [true, false]) func replacingItsTargetGainsASubscriberNoTime(byQuota: Bool) {
+    @Test(arguments: [true, false]) func replacingItsTargetGainsASubscriberNoRoom(byDisk: Bool) {
         let scene = SubscriptionScene(.twoCells)
-        if !byQuota { scene.peers.peers.queues.maximumDeliveries = 30 }
+        if !byDisk { scene.peers.peers.queues.maximumDeliveries = 30 }
         scene.peers.restartAll()
-        if byQuota { scene.limitOwner(toMegabytes: 1) }
+        if byDisk { scene.limitDisk() }
+        scene.choose("dropOldest")
         scene.router(of: scene.subscriber).ledger.apply([scene.subscriber: [.storedMegabytes: 0]])
         let publisher = Publisher(scene)
-        let start = publisher.now
         for round in 1...8 {
-            publisher.run(seconds: 15, kilobytes: 32)
-            scene.must(
-                "events:PutTargets",
-                scene.target(nil, letterQueue("q\(round)", of: scene))
-            )
+            publisher.run(seconds: 15, kilobytes: 16)
+            scene.must("events:PutTargets", scene.target(nil, letterQueue("q\(round)", of: scene)))
         }
-        let late = publisher.refusals.count { $0 > start + SubscriptionScene.longestRefusal }
-        #expect(late == 0)
+        #expect(publisher.refusals == [] && (!byDisk || scene.shareBytes < 2 << 20))
     }
 
     @Test func theOwnerChoosesForARuleAndItsWaitingDeliveries() throws {
         let scene = stuck(.twoCells)
-        scene.choose("refuseNew")
         let publisher = Publisher(scene)
-        #expect(staysRefused(publisher) && scene.keptCount() == 0)
-        #expect(scene.ownerRouter.targets.laggards.obstructing.count == 1)
+        #expect(staysRefused(publisher))
+        #expect(scene.ownerRouter.targets.room.evictions.obstructing.count == 1)
+        let store = scene.peers.machines[scene.cell(of: scene.owner)].store
+        store.faults.isFull = true
         scene.choose("dropOldest")
-        scene.peers.run(.seconds(3))
+        store.faults.isFull = false
         let changed = publisher.now
         publisher.run(seconds: 5)
-        #expect(!publisher.isRefused(after: changed) && scene.keptCount() > 0)
-        #expect(scene.ownerRouter.targets.laggards.obstructing == [])
+        #expect(try !publisher.isRefused(after: changed) && scene.described()["missing"] != nil)
+        #expect(scene.ownerRouter.targets.room.evictions.obstructing == [])
+        scene.choose("refuseNew")
+        #expect(staysRefused(publisher))
+    }
+
+    @Test func aReplayLeavesHalfOfAShareToLiveEvents() throws {
+        let scene = SubscriptionScene(.twoCells)
+        scene.must("events:CreateArchive", "'ArchiveName':'all','EventSourceArn':'\(scene.central)'", by: scene.owner)
+        let publisher = Publisher(scene)
+        let start = publisher.now.milliseconds / 1_000
+        publisher.run(seconds: 10, kilobytes: 100)
+        scene.peers.run(.seconds(70))
+        #expect(scene.received.count == 40)
+        scene.limitDisk(toMegabytes: 6 + scene.ownerRouter.ledger[scene.owner].archivedBytes >> 20)
+        scene.setSuspended(true)
+        scene.must(
+            "events:StartReplay",
+            "'ReplayName':'again','EventSourceArn':'arn:aws:events:us-east-1:\(scene.owner):archive/all',"
+                + "'EventStartTime':\(start - 1),'EventEndTime':\(start + 20),'Destination':{'Arn':'\(scene.central)'}",
+            by: scene.owner
+        )
+        scene.peers.run(.seconds(60))
+        let state = { scene.text("events:DescribeReplay", "'ReplayName':'again'", by: scene.owner) }
+        #expect(state().contains("half full"), "\(state())")
+        publisher.run(seconds: 10)
+        #expect(publisher.refusals == [])
+        scene.setSuspended(false)
+        scene.peers.run(.seconds(180))
+        #expect(state().contains("COMPLETED") && scene.received.count == 120)
+    }
+
+    @Test(arguments: [4, 40]) func aBacklogFollowsTheRateOfItsSubscriber(kilobytes: Int) {
+        let scene = SubscriptionScene(.twoCells)
+        scene.router(of: scene.subscriber).ledger.apply([scene.subscriber: [.kilobytesPerSecond: 32]])
+        let publisher = Publisher(scene)
+        for _ in 0..<2_000 / kilobytes { publisher.put(kilobytes: kilobytes) }
+        // Half of the rate is left for the burst, which then takes 140 s.
+        publisher.run(seconds: 180, kilobytes: 4)
+        #expect(publisher.refusals == [] && Set(scene.received) == Set(publisher.accepted.keys))
+        let refused = scene.router(of: scene.subscriber).ledger[scene.subscriber].refusals[.kilobytesPerSecond] ?? 0
+        #expect(refused < 3 * publisher.accepted.count, "the backlog stays off the link")
     }
 
     @Test(arguments: [Placement.oneCell, .twoCells]) func onlyTheOwnerChooses(placement: Placement) throws {
@@ -172,8 +218,8 @@ import Testing
         let tags = "'Tags':[{'Key':'busbar:when-full','Value':'refuseNew'}]"
         let many = (0..<50).map { "{'Key':'k\($0)','Value':'v'}" }.joined(separator: ",")
         scene.must("events:TagResource", "\(resource),'Tags':[\(many)]")
-        #expect(try scene.described()["whenFull"] == "dropOldest")
-        scene.choose("refuseNew")
+        #expect(try scene.described()["whenFull"] == "refuseNew")
+        scene.choose("dropOldest")
         let attempts = [
             ("events:TagResource", "\(resource),\(tags)"),
             ("events:UntagResource", "\(resource),'TagKeys':['busbar:when-full']"),
@@ -183,7 +229,7 @@ import Testing
             #expect(scene.text(operation, fields).contains("Only the account that owns the bus"), "\(operation)")
         }
         scene.must("events:PutRule", scene.ruleFields("shop"))
-        #expect(try scene.described()["whenFull"] == "refuseNew")
+        #expect(try scene.described()["whenFull"] == "dropOldest")
         #expect(!scene.text("events:ListTagsForResource", resource).contains("when-full"))
         #expect(scene.text("events:ListTagsForResource", resource, by: scene.owner).contains("when-full"))
         let wrong = "\(resource),\(tags.replacing("refuseNew", with: "dropNewest"))"
@@ -192,30 +238,11 @@ import Testing
         #expect(scene.text("events:TagResource", onBus, by: scene.owner).contains("applies to rules"))
     }
 
-    @Test func aSubscriptionOfAnEarlierReleaseKeepsItsBackPressure() throws {
-        let scene = SubscriptionScene(.oneCell)
-        let catalog = scene.ownerRouter.catalog
-        let bus = scene.peers.bus(scene.owner, "central")
-        var rule = try #require(catalog.state.rule("r", on: bus))
-        rule.targets[0].givesWay = false
-        let revision = TargetRevision(bus: bus, rule: "r", target: rule.targets[0])
-        catalog.write(whilePaused: [.revision(key: revision.target.key, revision), .rule(bus, name: "r", rule)]) { _ in
-        }
-        scene.peers.run(.seconds(1))
-        scene.peers.restartAll()
-        scene.must("events:PutTargets", scene.target(nil, letterQueue("q", of: scene)))
-        #expect(try scene.described()["whenFull"] == "refuseNew")
-        scene.limitOwner(toMegabytes: 1)
-        scene.setSuspended(true)
-        #expect(staysRefused(Publisher(scene)) && scene.keptCount() == 0)
-        #expect(scene.ownerRouter.targets.laggards.obstructing.count == 1)
-    }
-
     @Test func anEdgeKeepsTheBackPressureOfItsUplink() throws {
         let scene = stuck(.ownerOnEdge)
         scene.peers.adjust = { _, plan in plan.router.peers?.isEdge = !plan.uplinks.isEmpty }
         scene.peers.restartAll()
-        scene.limitOwner(toMegabytes: 1)
+        scene.limitDisk()
         #expect(staysRefused(Publisher(scene)) && scene.keptCount() == 0)
     }
 
@@ -235,27 +262,10 @@ import Testing
         let publisher = Publisher(scene)
         #expect(staysRefused(publisher), "the owner's own rules keep their back pressure")
         scene.choose("dropOldest", forRule: central.ruleARN("shops"))
-        #expect(!staysRefused(publisher) && scene.keptCount() > 0)
+        #expect(!staysRefused(publisher) && (scene.keptCount() == 0) == byQuota)
+        #expect(!byQuota || scene.ownerRouter.ledger[scene.owner].storedBytes < 2 << 20, "the tag earns no share")
         #expect(Set(scene.received) == Set(publisher.accepted.keys))
         #expect(scene.text("inspect:ListSubscribers", "'bus':'central'", by: scene.owner).contains("\(PeerScene.c)"))
-    }
-
-    @Test func aBacklogThatFillsTheDiskGivesWay() {
-        let scene = SubscriptionScene(.twoCells)
-        scene.setSuspended(true)
-        let publisher = Publisher(scene)
-        publisher.run(seconds: 5, kilobytes: 1_000)
-        scene.peers.run(.seconds(70))
-        let store = scene.peers.machines[scene.cell(of: scene.owner)].store
-        #expect(scene.keptCount() == 0)
-        store.faults.freeBytes = 0
-        store.faults.isFull = true
-        scene.peers.run(.seconds(10))
-        #expect((15 << 20...16 << 20).contains(scene.ownerRouter.ledger[scene.owner].storedBytes))
-        store.faults.isFull = false
-        store.faults.freeBytes = nil
-        scene.peers.run(.seconds(40))
-        #expect(scene.text("inspect:ListSubscribers", "'bus':'central'", by: scene.owner).contains("'count':4"))
     }
 
     @Test func aSubscriberGetsItsShareOfTheRules() {
@@ -296,7 +306,7 @@ import Testing
             let sizes = (0...dice.next() % 6).map { _ in Int(dice.next() % 50) }
             let wanted = Int(dice.next() % UInt64(sizes.reduce(1, +)))
             let freed = { (level: Int) in sizes.reduce(0) { $0 + max(0, $1 - level) } }
-            let level = Laggards.level(of: sizes, freeing: wanted)
+            let level = Evictions.level(of: sizes, freeing: wanted)
             #expect(freed(level) >= wanted && (wanted == 0 || freed(level + 1) < wanted), "\(sizes) \(wanted)")
         }
     }

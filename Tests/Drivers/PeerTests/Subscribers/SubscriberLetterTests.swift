@@ -1,5 +1,6 @@
 import Accounting
 import Assembly
+import Delivery
 import EventModel
 import MemoryPorts
 import PeerProtocol
@@ -14,7 +15,8 @@ import Testing
 
 /// The kept letters of subscribers, and the periods of those that were discarded (decision 97).
 @Suite struct SubscriberLetterTests {
-    /// An owner with 1 MB and a letter of its own, and two subscribers whose roles lack their permission.
+    /// An owner with a small disk and a letter of its own, and two subscribers whose roles lack their permission. The letters of
+    /// the first one may be evicted.
     private func failing() -> [SubscriptionScene] {
         let peers = PeerScene()
         peers.addCell([PeerScene.a, PeerScene.b])
@@ -23,7 +25,8 @@ import Testing
             SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.a),
             SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.c, name: "c"),
         ]
-        scenes[0].limitOwner(toMegabytes: 1)
+        scenes[0].limitDisk()
+        scenes[0].choose("dropOldest")
         scenes[0].keepOwnLetter()
         for scene in scenes { scene.permitRole(scene.inbox + "x") }
         return scenes
@@ -42,9 +45,9 @@ import Testing
         let publisher = Publisher(loud)
         publisher.run(seconds: 1)
         quiet.permitRole(quiet.inbox)
-        publisher.run(seconds: 60)
+        publisher.run(seconds: 80)
         #expect(loud.keptCount("default") == 1 && publisher.refusals == [])
-        #expect(loud.ownerRouter.ledger[loud.owner].keptBytes <= 1 << 20)
+        #expect(loud.shareBytes <= 2 << 20)
         #expect(try quiet.redrive() == 4)
         #expect(try quiet.expectNoSilentLoss(of: publisher, received: quiet.received) == 0)
 
@@ -57,9 +60,52 @@ import Testing
         #expect(loud.text("inspect:ListSubscribers", "'bus':'central'", by: loud.owner).contains(counted))
     }
 
-    @Test(arguments: [false, true]) func evictedLettersCountAsDiscarded(isOffline: Bool) throws {
+    @Test func lettersFillTheShareOfTheirSubscriberAndStay() throws {
         let scene = SubscriptionScene(.twoCells)
         scene.limitOwner(toMegabytes: 1)
+        scene.limitDisk()
+        scene.permitRole(scene.inbox + "x")
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 80)
+        #expect(publisher.reason.contains(scene.rule) && scene.keptCount() == publisher.accepted.count)
+        #expect(scene.shareBytes > 1 << 20 && scene.ownerRouter.ledger[scene.owner].ownBytes == 0)
+        scene.permitRole(scene.inbox)
+        try scene.redrive()
+        #expect(Set(scene.received) == Set(publisher.accepted.keys) && scene.shareBytes == 0)
+    }
+
+    @Test(arguments: ["withdrawn", "cancelled"]) func theLettersOfAnEndedSubscriptionRefuseNobody(end: String) {
+        let scene = SubscriptionScene(.twoCells)
+        scene.limitDisk()
+        if end == "withdrawn" {
+            scene.allow("events:DescribeRule")
+        } else {
+            scene.must("inspect:CancelSubscription", "'rule':'\(scene.rule)'")
+        }
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 80)
+        #expect(publisher.refusals == [] && (50..<250).contains(scene.keptCount()))
+    }
+
+    @Test func theLettersOfARemovedTargetGoBeforeTheOwnerIsRefused() {
+        let scene = SubscriptionScene(.oneCell)
+        scene.limitDisk()
+        scene.permitRole(scene.inbox + "x")
+        Publisher(scene).run(seconds: 40)
+        scene.must("events:RemoveTargets", "'Rule':'r',\(scene.onBus),'Ids':['t']")
+        scene.must("sqs:CreateQueue", "'QueueName':'work'", by: scene.owner)
+        #expect(scene.keptCount() == 160)
+        let send = "'QueueUrl':'work','MessageBody':'\(String(repeating: "x", count: 100_000))'"
+        let refusal = (0..<50).lazy.map { _ in scene.text("sqs:SendMessage", send, by: scene.owner) }
+            .first { !$0.contains("MessageId") }
+        #expect(refusal?.contains("storedMegabytes") == true && scene.keptCount() == 0)
+        #expect(scene.ownerRouter.ledger[scene.owner].ownBytes > 2_500_000)
+    }
+
+    @Test(arguments: [false, true]) func evictedEventsCountAsDiscarded(isOffline: Bool) throws {
+        let scene = SubscriptionScene(.twoCells)
+        scene.limitDisk()
+        scene.choose("dropOldest")
         if isOffline {
             scene.peers.crash(scene.cell(of: scene.subscriber))
         } else {
@@ -67,11 +113,12 @@ import Testing
         }
         Publisher(scene).run(seconds: 150)
         scene.peers.run(.seconds(120))
-        let evicted = scene.ownerRouter.targets.keptLetters.statistics.evicted
+        let waiting = scene.ownerRouter.targets.delivery.waiting.reduce(0) { $0 + Int($1.parked.count) }
+        let evicted = 600 - waiting - scene.keptCount()
         let health = try scene.call("inspect:ListTargetHealth", "", by: scene.owner).get()
         let discarded = try #require(health?["targets"]?.array?.first?.object?["discarded"]?.integer)
         // A count of the queue can miss a letter that arrives meanwhile.
-        #expect(evicted > 200 && (0...2).contains(Int(evicted) - discarded))
+        #expect(evicted > 200 && (0...2).contains(evicted - discarded))
     }
 
     @Test func aSubscriberNeverEvictsTheOwnersLargerLetters() {
@@ -85,27 +132,15 @@ import Testing
         #expect(scene.keptCount("default") == 9)
     }
 
-    @Test func aLetterBeyondTheLimitEvictsNothing() {
-        let peers = PeerScene()
-        peers.router.keptLetters.accountBytes = 500_000
-        peers.addCell([PeerScene.a, PeerScene.b])
-        let scene = SubscriptionScene(peers, owner: PeerScene.b, subscriber: PeerScene.a)
-        scene.permitRole(scene.inbox + "x")
-        let publisher = Publisher(scene)
-        publisher.run(seconds: 1)
-        publisher.put(kilobytes: 600)
-        peers.run(.seconds(2))
-        #expect(scene.keptCount() == 4)
-        #expect(scene.text("inspect:DescribeSubscription", "'rule':'\(scene.rule)'").contains("'count':1,"))
-    }
-
     @Test func theOwnerReplaysTheMissingPeriodToTheRule() throws {
         let scenes = failing()
         let (scene, other) = (scenes[0], scenes[1])
         other.permitRole(other.inbox)
         scene.must("events:CreateArchive", "'ArchiveName':'all','EventSourceArn':'\(scene.central)'", by: scene.owner)
         let publisher = Publisher(scene)
-        publisher.run(seconds: 45)
+        scene.limitDisk(toMegabytes: 8)
+        publisher.run(seconds: 12, kilobytes: 80)
+        scene.limitDisk(toMegabytes: 100)
         scene.permitRole(scene.inbox)
         try scene.redrive()
         let period = try #require(try scene.described()["missing"]?.array?.first?.object)
@@ -124,7 +159,7 @@ import Testing
 
     @Test(arguments: [1, 3, 100]) func theOwnerSeesOneQueue(limit: Int) throws {
         let scene = failing()[0]
-        scene.limitOwner(toMegabytes: 100)
+        scene.limitDisk(toMegabytes: 100)
         let central = scene.peers.bus(scene.owner, "central")
         scene.peers.putRule("own", on: central, of: 0, to: "arn:aws:sqs:us-east-1:\(scene.owner):gone")
         Publisher(scene).run(seconds: 2, kilobytes: 150)
@@ -143,10 +178,11 @@ import Testing
     @Test func lettersAndMissingPeriodsMoveWithTheOwner() throws {
         let move = AccountMoveScene()
         let scene = SubscriptionScene(move.peers, owner: move.a, subscriber: move.c)
-        scene.limitOwner(toMegabytes: 1)
+        scene.limitDisk()
+        scene.choose("dropOldest")
         scene.permitRole(scene.inbox + "x")
         let publisher = Publisher(scene)
-        publisher.run(seconds: 40)
+        publisher.run(seconds: 70)
         move.peers.run(.seconds(3))
         var offer = MoveOffer(now: scene.ownerRouter.now, origin: 1, bytes: 0)
         for one in scene.ownerRouter.durableServices.all { one.addRequirements(of: move.a, to: &offer) }

@@ -24,7 +24,8 @@ import Testing
     }
 }
 
-/// The owner has 1 MB. The first subscriber can move, and the last one is always healthy.
+/// The owner has 1 MB on a small disk. The first subscriber can move, and the last one is always healthy. With half of the seeds, the owner
+/// lets the events of all subscribers be evicted.
 private final class SubscriberWorkload {
     enum Place: CaseIterable { case sameCell, otherCell, edge }
 
@@ -38,6 +39,9 @@ private final class SubscriberWorkload {
         var account: AccountID { scene.subscriber }
     }
 
+    private static let diskMegabytes = 12
+
+    private var evicts: Bool { seed / 2 % 2 == 0 }
     private var dice: SeededGenerator
     private let seed: UInt64
     private let move: AccountMoveScene
@@ -45,6 +49,7 @@ private final class SubscriberWorkload {
     private let owner: AccountID
     private let ownerCell: Int
     private var subscribers: [Subscriber] = []
+    private var consumed: [AccountID: [String]] = [:]
     private var quotas: [AccountID: [Quota: Int]] = [:]
 
     init(seed: UInt64) throws {
@@ -127,6 +132,8 @@ private final class SubscriberWorkload {
         let first = subscribers[0].scene
         let publisher = Publisher(first)
         set([.storedMegabytes: 1], of: owner)
+        first.limitDisk(toMegabytes: Self.diskMegabytes)
+        if evicts { for subscriber in subscribers { subscriber.scene.choose("dropOldest") } }
         first.must("events:CreateEventBus", "'Name':'own'", by: owner)
         peers.putRule("own", on: peers.bus(owner, "own"), of: ownerCell, to: "arn:aws:sqs:us-east-1:\(owner):gone")
         peers.put("own", by: owner, on: ownerCell, bus: "own")
@@ -138,9 +145,11 @@ private final class SubscriberWorkload {
             peers.crash(ownerCell)
             peers.restart(ownerCell)
             set([.storedMegabytes: 1], of: owner)
+            first.limitDisk(toMegabytes: Self.diskMegabytes)
             try publish(by: publisher)
         }
         for subscriber in subscribers { try setTroubled(false, subscriber) }
+        first.limitDisk(toMegabytes: 1_000)
         peers.run(.seconds(600))
         #expect(first.keptCount("own") == 1, comment)
         for subscriber in subscribers {
@@ -150,27 +159,26 @@ private final class SubscriberWorkload {
             peers.run(.seconds(5))
             let lost = try subscriber.scene.expectNoSilentLoss(
                 of: publisher,
-                received: subscriber.scene.received,
+                received: consumed[subscriber.account, default: []] + subscriber.scene.received,
                 comment
             )
             if subscriber.trouble == .healthy { #expect(redriven == 0 && lost == 0, comment) }
+            #expect(evicts || lost == 0, comment)
         }
     }
 
     private func publish(by publisher: Publisher) throws {
-        var deadline = publisher.now + SubscriptionScene.longestRefusal
-        // One that is slow in this cell takes events until its queue is full, so its time begins only then.
-        var keepingUp = subscribers.filter { $0.trouble == .slow && $0.place == .sameCell }
-        var mostBytes = 0
-        let end = publisher.now + .seconds(400)
-        while publisher.now < end, !keepingUp.isEmpty || publisher.now < deadline + .seconds(35) {
-            publisher.run(seconds: 1)
-            mostBytes = max(mostBytes, peers.cell(ownerCell).router.ledger[owner].storedBytes)
-            let rest = try keepingUp.filter { try $0.scene.described()["waiting"]?.integer == 0 }
-            if rest.count < keepingUp.count { deadline = publisher.now + SubscriptionScene.longestRefusal }
-            keepingUp = rest
+        let refused = publisher.refusals.count
+        for _ in 0..<90 {
+            publisher.run(seconds: 1, kilobytes: 16)
+            // Healthy subscribers consume, or their queues would fill the owner's disk.
+            for subscriber in subscribers where subscriber.place == .sameCell && subscriber.trouble == .healthy {
+                consumed[subscriber.account, default: []] += peers.numbers(subscriber.account, on: ownerCell, queue: "received")
+            }
         }
-        let late = publisher.refusals.filter { $0 > deadline }.map { $0 - deadline }
-        #expect(keepingUp.isEmpty && late == [] && mostBytes <= 2 << 20, comment)
+        let troubled = subscribers.filter { $0.trouble != .healthy }
+        #expect(peers.cell(ownerCell).router.ledger[owner].ownBytes < 10_000, comment)
+        guard publisher.refusals.count > refused else { return }
+        #expect(!evicts && troubled.contains { publisher.reason.hasPrefix("Subscriber \($0.account) ") }, comment)
     }
 }

@@ -15,6 +15,8 @@ final class Publisher {
     /// The times of the accepted events, by their numbers.
     private(set) var accepted: [String: Timestamp] = [:]
     private(set) var refusals: [Timestamp] = []
+    /// The message of the latest call that was refused as a whole.
+    private(set) var reason = ""
 
     init(_ scene: SubscriptionScene) { self.scene = scene }
 
@@ -32,6 +34,7 @@ final class Publisher {
                 accepted[number] = time
             } else {
                 refusals.append(time)
+                if case .failure(let failure) = result { reason = failure.text }
             }
         }
     }
@@ -49,12 +52,19 @@ final class Publisher {
 }
 
 extension SubscriptionScene {
-    /// The stated time, with the intervals of the reviews that find a lag.
-    static let longestRefusal = Duration.seconds(66)
-
     var ownerRouter: EventRouter { router(of: owner) }
 
     func limitOwner(toMegabytes count: Int) { ownerRouter.ledger.apply([owner: [.storedMegabytes: count]]) }
+
+    /// Gives the owner's cell a disk with so much room, until it restarts. Of 4 MB, one subscriber gets about 1.5 MB.
+    func limitDisk(toMegabytes count: Int = 4) {
+        let ledger = ownerRouter.ledger
+        ledger.capacity.freeBytes = { [unowned ledger] in
+            UInt64(max(0, ledger.accounts.reduce(count << 20) { $0 - $1.storedBytes - $1.keptBytes - $1.archivedBytes }))
+        }
+    }
+
+    var shareBytes: Int { ownerRouter.ledger[owner].share(of: subscriber).bytes }
 
     func setSuspended(_ isSuspended: Bool, _ account: AccountID? = nil) {
         let account = account ?? subscriber
