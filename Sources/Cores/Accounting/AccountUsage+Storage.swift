@@ -108,7 +108,13 @@ extension AccountUsage {
     }
 
     private func relievesDisk(lacking bytes: Int, of limit: Int, storing more: Int) -> Bool {
-        let shortage: StorageShortage = StorageShortage(account: account, subscriber: nil, bytes: bytes, limit: limit, isOfDisk: true)
+        let shortage: StorageShortage = StorageShortage(
+            account: account,
+            subscriber: nil,
+            bytes: bytes,
+            limit: limit,
+            isOfDisk: true
+        )
         return node.relieves(shortage, storing: more)
     }
 

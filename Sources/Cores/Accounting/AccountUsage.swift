@@ -80,7 +80,9 @@ public final class AccountUsage {
         if pacer == nil { pacer = Pacer(rate: rate, now: now) } else { pacer?.change(rate: rate, now: now) }
     }
 
-    func refuse(_ quota: Quota, _ limit: Int, isShare: Bool = false, hint: String? = nil, cause: String? = nil) -> QuotaExcess {
+    func refuse(_ quota: Quota, _ limit: Int, isShare: Bool = false, hint: String? = nil, cause: String? = nil)
+        -> QuotaExcess
+    {
         if refusals.isEmpty { node.refused.append(account) }
         refusals[quota, default: 0] += 1
         var excess = QuotaExcess(account: account, quota: quota, limit: limit, isShare: isShare)

@@ -54,7 +54,9 @@ extension DeliveryDriver {
 
     private func record(_ outcomes: [DeadLetterOutcome], of letters: [DeadLetter], target: UInt64, isOverflow: Bool) {
         let gone: Int = outcomes.count { $0.isFinal }
-        if isOverflow, gone > 0, letters.first?.isEvicted == false { dispatcher.record(.overflowed(count: gone), target: target) }
+        if isOverflow, gone > 0, letters.first?.isEvicted == false {
+            dispatcher.record(.overflowed(count: gone), target: target)
+        }
         // A sweep has a batch of its own.
         let isExpiry: Bool = letters.first?.isSwept == true && !dispatcher.hasDeadLetterQueue(target)
         var kept: Int = 0

@@ -201,7 +201,9 @@ extension DeliveryDriver {
             return (BacklogSize(count: 0, bytes: queue.unevictedBytes), reason)
         }
         queue.evictionLevel = nil
-        guard let limits = dispatcher.backlogLimits(of: queue.target), limits.overflow == .dropOldest else { return nil }
+        guard let limits = dispatcher.backlogLimits(of: queue.target), limits.overflow == .dropOldest else {
+            return nil
+        }
         let excess: BacklogSize = limits.excess(of: queue.staying)
         return excess == .zero ? nil : (excess, limits.description(beyondBy: excess))
     }

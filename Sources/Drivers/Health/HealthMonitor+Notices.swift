@@ -18,7 +18,9 @@ extension HealthMonitor {
 
     private func isFilling(_ entry: HealthEntry) -> Bool {
         let condition: TargetCondition = entry.condition
-        guard entry.name.kind != .subscription, condition.waiting > 0 || !condition.letters.isEmpty else { return false }
+        guard entry.name.kind != .subscription, condition.waiting > 0 || !condition.letters.isEmpty else {
+            return false
+        }
         let usage: AccountUsage = context.ledger[entry.name.account]
         if let share = AccountID(owning: condition.target).flatMap(usage.knownShare(of:)) { return share.isFilling }
         return !condition.letters.isEmpty && usage.areLettersFilling

@@ -16,7 +16,11 @@ extension QueueDriver {
         state.usage.keep(bytes - former)
         state.usage.exempt(exempt)
         if let subscriber = state.queue.key.receiver {
-            state.usage.share(of: subscriber).addLetters(bytes - former - exempt, in: state.queue.number, isEmpty: bytes == 0)
+            state.usage.share(of: subscriber).addLetters(
+                bytes - former - exempt,
+                in: state.queue.number,
+                isEmpty: bytes == 0
+            )
         }
         if exempt < 0, state.queue.exemptBytes != nil { setExemption(bytes, of: state) }
     }

@@ -78,7 +78,14 @@ extension QueueDriver {
 
     private func makeKeptQueue(_ key: QueueKey, number: UInt64) -> Queue {
         let now: Timestamp = clock.wall
-        var queue: Queue = Queue(key: key, number: number, createdAt: now, modifiedAt: now, attributes: QueueAttributes(), tags: [])
+        var queue: Queue = Queue(
+            key: key,
+            number: number,
+            createdAt: now,
+            modifiedAt: now,
+            attributes: QueueAttributes(),
+            tags: []
+        )
         queue.exemptBytes = 0
         return queue
     }

@@ -77,7 +77,9 @@ struct SubscriberShares {
 extension CatalogState {
     /// The targets of an owner's rules that lead to another account, in the order of their keys.
     package func targets(to receiver: AccountID, of owner: AccountID) -> [TargetRevision] {
-        subscribers.targets(to: receiver, of: owner).filter { !index.retired.contains($0) }.sorted().compactMap(revision)
+        subscribers.targets(to: receiver, of: owner).filter { !index.retired.contains($0) }.sorted().compactMap(
+            revision
+        )
     }
 
     /// Refuses a further rule of a subscriber that has as many as are still free. Its first rule needs only a free place.

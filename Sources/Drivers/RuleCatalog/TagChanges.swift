@@ -68,7 +68,8 @@ extension Catalog {
                 completion(result.map { _ in })
             }
         case .rule(let name, let address):
-            updateRule(name, on: address, usesReserve: set.contains { $0.key == WhenFull.tag }) { (rule) throws(CatalogError) in
+            updateRule(name, on: address, usesReserve: set.contains { $0.key == WhenFull.tag }) {
+                (rule) throws(CatalogError) in
                 var rule = rule
                 rule.tags = try change(rule.tags)
                 return rule

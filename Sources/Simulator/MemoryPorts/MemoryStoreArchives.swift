@@ -5,7 +5,13 @@ extension MemoryStore {
     /// Adds events to an archive, and finishes or settles the deliveries that brought them.
     public func archive(_ write: ArchiveWrite, completion: @escaping StoreCompletion<Void>) {
         let first = takeSequences(write.events.count)
-        replace(write.settling, write.finishing, write.durable ? .durable : .lazy, needsSpace: write.durable, completion) {
+        replace(
+            write.settling,
+            write.finishing,
+            write.durable ? .durable : .lazy,
+            needsSpace: write.durable,
+            completion
+        ) {
             state.archive(write, firstSequence: first)
         }
     }

@@ -28,7 +28,12 @@ extension KeptLetters {
             completion(result.map { _ in })
         }
         guard isOptedOut else { return optOuts.delete(optOutKey(of: account), completion: finish) }
-        optOuts.put(optOutKey(of: account), usesReserve: true, { _ throws(ResourceError) in KeepOptOut() }, completion: finish)
+        optOuts.put(
+            optOutKey(of: account),
+            usesReserve: true,
+            { _ throws(ResourceError) in KeepOptOut() },
+            completion: finish
+        )
     }
 
     private func optOutKey(of account: AccountID) -> ResourceKey { optOuts.key("all", of: account) }

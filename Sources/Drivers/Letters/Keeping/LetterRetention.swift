@@ -66,7 +66,12 @@ extension KeptLetters {
         }
         guard let seconds else { return retentions.delete(key, completion: finish) }
         assert(Self.retentionRange.contains(seconds), "the caller checks the range")
-        retentions.put(key, usesReserve: true, { _ throws(ResourceError) in LetterRetention(seconds: seconds) }, completion: finish)
+        retentions.put(
+            key,
+            usesReserve: true,
+            { _ throws(ResourceError) in LetterRetention(seconds: seconds) },
+            completion: finish
+        )
     }
 
     /// The age at which the letters of a queue are deleted now; nil if none are.

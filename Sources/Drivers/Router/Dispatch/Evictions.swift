@@ -99,7 +99,9 @@ package final class Evictions {
         let margin: Int = min(Self.maximumMargin, shortage.limit / 16)
         let share: SubscriberShare? = holder.subscriber.map(context.ledger[holder.owner].share(of:))
         // Half of the space that others give back goes to a share.
-        if shortage.isOfDisk, evictWithdrawn(2 * (shortage.bytes + margin), of: holder.owner, beside: share) >= 2 * shortage.bytes {
+        if shortage.isOfDisk,
+            evictWithdrawn(2 * (shortage.bytes + margin), of: holder.owner, beside: share) >= 2 * shortage.bytes
+        {
             return shortage.bytes + margin
         }
         let partitions: [KeptQueue] = share.map(self.partitions(of:))?.filter(mayEvict) ?? []
@@ -110,7 +112,9 @@ package final class Evictions {
         guard available >= shortage.bytes else { return 0 }
         let freed: Int = shortage.bytes + min(margin, (available - shortage.bytes) / 2)
         // Letters are older than the deliveries that still wait.
-        if letterBytes > 0 { targets.keptLetters.evict(bytes: min(freed, letterBytes), from: partitions.map { $0.key }) }
+        if letterBytes > 0 {
+            targets.keptLetters.evict(bytes: min(freed, letterBytes), from: partitions.map { $0.key })
+        }
         guard freed > letterBytes else { return freed }
         let level: Int = Self.level(of: backlogs.map { $0.bytes }, freeing: freed - letterBytes)
         for (key, bytes) in backlogs where bytes > level { targets.delivery.evict(bytes - level, from: key) }

@@ -67,7 +67,9 @@ package struct IntakeBatch {
     package var isRunningLow: Bool { steps > WorkBudget.lowMark }
 
     /// Whether the events replace letters.
-    fileprivate var isRedrive: Bool { !repeated.isEmpty || !entered.isEmpty && entered.allSatisfy { $0.path.isRedrive } }
+    fileprivate var isRedrive: Bool {
+        !repeated.isEmpty || !entered.isEmpty && entered.allSatisfy { $0.path.isRedrive }
+    }
 
     package init(now: Timestamp, isWhole: Bool = false, capacity: Int) {
         self.now = now

@@ -211,7 +211,9 @@ final class OccurrenceRun {
         guard intake.hasRoom(beside: bytes) else { return "too much is being written now" }
         if let full = targets.fullTarget(among: [key]) { return "the queue for \(full) is full" }
         let usage = context.ledger[occurrence.address.account]
-        if let excess = usage.excess(storing: occurrence.isRedrive ? 0 : size) ?? usage.excess(writing: size) { return excess.description }
+        if let excess = usage.excess(storing: occurrence.isRedrive ? 0 : size) ?? usage.excess(writing: size) {
+            return excess.description
+        }
         usage.store(size)
         usage.write(size)
         return nil
@@ -224,7 +226,8 @@ final class OccurrenceRun {
         open += 1
         context.store.append(records, settling: []) { [self] result in
             switch result {
-            case .failure(let error) where error.code == .full && entries.allSatisfy({ occurrences[$0.index].isRedrive }):
+            case .failure(let error)
+            where error.code == .full && entries.allSatisfy({ occurrences[$0.index].isRedrive }):
                 return targets.delivery.enqueue(records) { [self] result in
                     switch result {
                     case .failure(let error): fail(entries.map(\.index), error)

@@ -20,7 +20,6 @@ extension LogStorage {
         table.addRequirements(of: account, to: &offer)
     }
 
-
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         let keys = table.keys(of: move.account)
         switch stage {

@@ -75,7 +75,9 @@ import Testing
         let entry = try #require(scene.ownerRouter.queues.entry(of: queue))
         var row = try #require(try JSONValue(parsing: entry.value).object)
         row["exemptBytes"] = nil
-        scene.ownerRouter.context.store.configure([ConfigurationChange(key: entry.key, value: JSONValue.object(row).bytes)]) {
+        scene.ownerRouter.context.store.configure([
+            ConfigurationChange(key: entry.key, value: JSONValue.object(row).bytes)
+        ]) {
             #expect(throws: Never.self, performing: $0.get)
         }
         scene.peers.run(.seconds(1))

@@ -80,7 +80,7 @@ import Testing
         if end == "withdrawn" {
             scene.allow("events:DescribeRule")
         } else {
-            scene.must("inspect:CancelSubscription", "'rule':'\(scene.rule)'")
+            scene.must("inspect:DeleteRoleBindings", "'rule':'\(scene.rule)'")
         }
         let publisher = Publisher(scene)
         publisher.run(seconds: 80)

@@ -49,7 +49,6 @@ private final class SubscriberWorkload {
     private let owner: AccountID
     private let ownerCell: Int
     private var subscribers: [Subscriber] = []
-    private var consumed: [AccountID: [String]] = [:]
     private var quotas: [AccountID: [Quota: Int]] = [:]
 
     init(seed: UInt64) throws {
@@ -159,7 +158,7 @@ private final class SubscriberWorkload {
             peers.run(.seconds(5))
             let lost = try subscriber.scene.expectNoSilentLoss(
                 of: publisher,
-                received: consumed[subscriber.account, default: []] + subscriber.scene.received,
+                received: subscriber.scene.received,
                 comment
             )
             if subscriber.trouble == .healthy { #expect(redriven == 0 && lost == 0, comment) }
@@ -169,13 +168,7 @@ private final class SubscriberWorkload {
 
     private func publish(by publisher: Publisher) throws {
         let refused = publisher.refusals.count
-        for _ in 0..<90 {
-            publisher.run(seconds: 1, kilobytes: 16)
-            // Healthy subscribers consume, or their queues would fill the owner's disk.
-            for subscriber in subscribers where subscriber.place == .sameCell && subscriber.trouble == .healthy {
-                consumed[subscriber.account, default: []] += peers.numbers(subscriber.account, on: ownerCell, queue: "received")
-            }
-        }
+        publisher.run(seconds: 90, kilobytes: 16)
         let troubled = subscribers.filter { $0.trouble != .healthy }
         #expect(peers.cell(ownerCell).router.ledger[owner].ownBytes < 10_000, comment)
         guard publisher.refusals.count > refused else { return }

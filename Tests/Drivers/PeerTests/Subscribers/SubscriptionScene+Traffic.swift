@@ -56,11 +56,11 @@ extension SubscriptionScene {
 
     func limitOwner(toMegabytes count: Int) { ownerRouter.ledger.apply([owner: [.storedMegabytes: count]]) }
 
-    /// Gives the owner's cell a disk with so much room, until it restarts. Of 4 MB, one subscriber gets about 1.5 MB.
+    /// Gives the owner's data a disk with so much room, until its cell restarts. Of 4 MB, one subscriber gets about 1.5 MB.
     func limitDisk(toMegabytes count: Int = 4) {
-        let ledger = ownerRouter.ledger
-        ledger.capacity.freeBytes = { [unowned ledger] in
-            UInt64(max(0, ledger.accounts.reduce(count << 20) { $0 - $1.storedBytes - $1.keptBytes - $1.archivedBytes }))
+        let usage = ownerRouter.ledger[owner]
+        ownerRouter.ledger.capacity.freeBytes = { [unowned usage] in
+            UInt64(max(0, count << 20 - usage.storedBytes - usage.keptBytes - usage.archivedBytes))
         }
     }
 
