@@ -133,12 +133,17 @@ extension EncryptedStore {
             return message
         }
         guard !erased.isEmpty else { return plain }
-        // If this fails, a later receive finds them again.
-        base.delete(queue: queue, keys: erased) { [weak self, count = erased.count] result in
-            if case .success = result { self?.status.erasedValues += UInt64(count) }
-        }
+        remove(erased: erased, from: queue)
         plain.nextVisibleAt = now
         return plain
+    }
+
+    /// Nobody can name an erased message, and a kept queue has no retention that would remove it.
+    private func remove(erased keys: [MessageKey], from queue: UInt64) {
+        // If this fails, a later read finds them again.
+        base.delete(queue: queue, keys: keys) { [weak self] result in
+            if case .success(let found) = result { self?.status.erasedValues += UInt64(found.count { $0 }) }
+        }
     }
 
     /// A redriven message has the key of another queue of the account.
@@ -159,16 +164,21 @@ extension EncryptedStore {
             guard isEnabled, case .success(let page) = result, let last = page.last else { return completion(result) }
             let owner = currentKey(of: .queue(queue))
             var found: [QueueMessage] = []
+            var erased: [MessageKey] = []
             do throws(StoreError) {
                 for var message in page {
                     guard let content = try decrypt(message.content, at: .message(queue: queue, message.key), of: owner)
-                    else { continue }
+                    else {
+                        erased.append(message.key)
+                        continue
+                    }
                     message.content = content
                     found.append(message)
                 }
             } catch {
                 return completion(.failure(error))
             }
+            if !erased.isEmpty { remove(erased: erased, from: queue) }
             guard found.isEmpty else { return completion(.success(found)) }
             messages(queue: queue, after: last.key, limit: limit, within: reservation, completion: completion)
         }

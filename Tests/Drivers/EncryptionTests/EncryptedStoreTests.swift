@@ -126,6 +126,17 @@ private final class Scene: CustomerKeyPort {
         #expect(throws: StoreError.self) { try scene.send([1], to: 1) }
     }
 
+    @Test func readingAQueueRemovesItsErasedMessages() throws {
+        let scene = try Scene()
+        try scene.bind(to: "key")
+        try scene.send([1], to: 1)
+        try scene.run { scene.ring.erase(key: "key", completion: $0) }
+        let messages: [QueueMessage] = try scene.run {
+            scene.store.messages(queue: 1, after: nil, limit: 9, within: .node(bytes: 9_999), completion: $0)
+        }
+        #expect(try messages.isEmpty && scene.receive(1, through: scene.base).isEmpty)
+    }
+
     @Test func recoveryCountsErasedEvents() throws {
         let scene = try Scene()
         try scene.bind(to: "key")
