@@ -138,6 +138,21 @@ package final class CellHistory {
     /// The term of the last entry.
     package var lastTerm: UInt64 { log.term(at: log.lastIndex) ?? 0 }
 
+    /// When the last changes were made, to the second; nil if the log has none.
+    package func endTime() throws(StoreError) -> Timestamp? {
+        var time: Timestamp?
+        var last: UInt64 = log.lastIndex
+        while time == nil, last >= max(log.firstIndex, 1) {
+            let first: UInt64 = max(log.firstIndex, last - min(last - 1, 1_024))
+            _ = try readChanges(from: first, upTo: last) { change in
+                time = StoreMark(change)?.time ?? time
+                return true
+            }
+            last = first - 1
+        }
+        return time
+    }
+
     /// Repeats all changes after the base in the store of the member.
     package func repeatAfterBase(in store: StandbyStore) throws(StoreError) {
         _ = try readChanges(from: log.base.index + 1, upTo: log.lastIndex) { change throws(StoreError) in

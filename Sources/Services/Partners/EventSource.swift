@@ -52,7 +52,7 @@ struct EventSource: Equatable {
 
 extension EventSource: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("event-source")
-    static let restoration: Restoration = .goesBack
+    static let restoration: Restoration = .staysLatestIfPresent
     static let pluralName: String = "event sources"
 
     init?(_ object: JSONObject) {

@@ -77,7 +77,7 @@ struct PartnerSource {
 
 extension PartnerSource: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("partner-source")
-    static let restoration: Restoration = .goesBack
+    static let restoration: Restoration = .staysLatestIfPresent
     static let pluralName: String = "partner event sources"
 
     init?(_ object: JSONObject) {

@@ -1,6 +1,5 @@
 import Backups
 import CellMember
-import Compression
 import EmbeddedStore
 import Encryption
 import EventModel
@@ -12,7 +11,6 @@ import RootKeys
 import SansIO
 import ServiceKit
 import StorePorts
-import TLS
 
 /// A backup in a directory, and perhaps the log that continues it, as a source of the ``RestorePipeline``. A failure leaves nothing behind.
 struct DirectoryRestore {
@@ -29,8 +27,7 @@ struct DirectoryRestore {
     let backup: Backup
     let log: String?
     let until: Timestamp?
-    /// The file that names the root key.
-    var config: String?
+    let later: LaterAccess
     /// The identity file of a member of a cell.
     var identities: String?
     var settle: RestorePipeline.Settling = { _ in [] }
@@ -51,6 +48,7 @@ struct DirectoryRestore {
             lines: ["Restored to \(data): \(backup.summary)"]
         )
         var stored: StoredIdentities?
+        var found: LaterAccess.Found?
         try copy(into: data) { store in
             if let reach = try repeatLog(in: store) {
                 let notes: [String] = try latest.map { try $0.rules.carry($0.state, into: store) } ?? []
@@ -59,6 +57,10 @@ struct DirectoryRestore {
                 report.accessTime = latest?.time ?? reach.time
                 report.lines += RestorePipeline.lines(access: report.accessTime, data: reach.time, notes: notes)
                 report.lines.append(reach.isEnd ? last + " The log has no later ones." : last)
+            } else if let carried = try later.carry(into: store, of: taken) {
+                found = carried.found
+                report.accessTime = max(taken, carried.found.time)
+                report.lines += carried.lines
             }
             stored = try StoredIdentities(in: store)
             try renew(store, of: report.time)
@@ -67,6 +69,7 @@ struct DirectoryRestore {
         if let stored, log != nil || identities != nil {
             report.lines += try updateIdentityFile(from: stored, in: data)
         }
+        if let stored, let found { report.lines += try later.updateIdentityFile(from: stored, after: found) }
         return report
     }
 
@@ -100,24 +103,12 @@ struct DirectoryRestore {
                     guard error.code == .corrupt else { throw error }
                     StandardStreams.say("warning: later revocations may be unknown, because \(error.message)")
                 }
-                let rules: RestoreRules = RestoreRules(reader: try reader(of: store))
+                let rules: RestoreRules = RestoreRules(reader: try later.reader(of: store))
                 latest = Latest(rules: rules, state: try rules.latestState(of: store), time: time)
                 throw Discard()
             }
         } catch is Discard {}
         return latest
-    }
-
-    /// Nil without a root key, which may be installed later. The rules then fail if they need it.
-    private func reader(of store: StandbyStore) throws -> OfflineReader? {
-        guard let config, let row = try store.value(at: WrappedStoreKey.row) else { return nil }
-        do {
-            let key: StoreKey = try RootKeyCheck.open(WrappedStoreKey(decoding: row), with: config)
-            return OfflineReader(storeKey: key.bytes, cipher: OpenSSLCipher(), compressor: ZstdCompressor())
-        } catch {
-            StandardStreams.say("warning: the restore does without the root key: \(error)")
-            return nil
-        }
     }
 
     /// Keeps the store from the original's origin, addresses and bucket.

@@ -7,6 +7,7 @@ import Foundation
 import NodeSettings
 import Offsite
 import Replication
+import SansIO
 import ServiceKit
 import StorePorts
 import Trust
@@ -18,7 +19,7 @@ struct GoAloneCommand: AsyncParsableCommand {
         discussion: CommandScope.node.help(
             """
             The store gets every change in the log of this member, and its files get the identities and keys of the cell. \
-            What only the other members had is lost. They must never start again with their data.
+            What only the other members had is lost, except for revocations that the cell's bucket has. They must never start again with their data.
 
             With --revoke-others, run it as root. After an interruption, run it again. Without that flag, it turns a stopped \
             member into a single node: run it as the user of the node, after you have removed cell.members from the configuration.
@@ -72,8 +73,11 @@ struct GoAloneCommand: AsyncParsableCommand {
             )
         }
         var files = try StateFiles(loaded)
-        let lines = try Self.leaveCell(node.store) { state in
-            try Confirmation.review(Self.plan(for: node, leaving: state), question: "Continue alone?", yes: yes)
+        // The store takes the bucket's access only once the operator has agreed.
+        let stored: CellState = try Self.state(after: Self.requireLog(in: node.dataDirectory), in: node.store)
+        try Confirmation.review(Self.plan(for: node, leaving: stored), question: "Continue alone?", yes: yes)
+        let later: LaterAccess = LaterAccess(in: node.dataDirectory, config: config, node: node)
+        let lines = try Self.leaveCell(node.store, taking: later) { state in
             try CellDirectory.noteStandby(in: node.dataDirectory)
             try Self.renewStore(of: node)
             return try files.leave(state)
@@ -115,30 +119,49 @@ struct GoAloneCommand: AsyncParsableCommand {
     /// The end of the log may not be committed. Those changes count too, because the active member may have acknowledged them.
     static func leaveCell(
         _ configuration: EmbeddedStoreConfiguration,
+        taking later: LaterAccess? = nil,
         willChange: () throws -> Void = {},
         updateFiles: (CellState) throws -> [String]
     )
         throws -> [String]
     {
         let data = configuration.directory
-        guard CellDirectory.exists(in: data) else {
-            throw failure("\(data) belongs to no member of a cell, so there is nothing to do")
-        }
-        let history = try usableLog(in: data)
+        let history = try requireLog(in: data)
         defer { withExtendedLifetime(history) {} }
         try willChange()
-        let rows = try BackupCommand.attempt { () throws(StoreError) -> [ConfigurationEntry] in
-            let store = try StandbyStore.open(configuration: configuration)
-            defer { store.close() }
-            try history.repeatAfterBase(in: store)
-            try store.persist()
-            return try store.stateRows()
-        }
         // The files may lag behind the log, and deleted keys must not work again.
-        let warnings = try updateFiles(CellState(rows: rows))
+        let warnings = try updateFiles(state(after: history, in: configuration, taking: later))
         let place = try CellDirectory.move(in: data, to: "cell.former")
         return ["The store has the changes up to entry \(history.lastIndex)."] + warnings
             + ["Start the node. Remove \(place) when all is well."]
+    }
+
+    /// Repeats the log in the store. The lost members may have uploaded later revocations, which `later` adds.
+    private static func state(
+        after history: CellHistory,
+        in configuration: EmbeddedStoreConfiguration,
+        taking later: LaterAccess? = nil
+    ) throws -> CellState {
+        do {
+            let store: StandbyStore = try StandbyStore.open(configuration: configuration)
+            defer { store.close() }
+            try history.repeatAfterBase(in: store)
+            // A log tells its time only to the second, and a state of that second may be earlier than its end.
+            if let later, let end = try history.endTime() {
+                for line in try later.carry(into: store, of: end + .milliseconds(999))?.lines ?? [] { print(line) }
+            }
+            try store.persist()
+            return try CellState(rows: store.stateRows())
+        } catch let error as StoreError {
+            throw failure(error.message)
+        }
+    }
+
+    private static func requireLog(in data: String) throws -> CellHistory {
+        guard CellDirectory.exists(in: data) else {
+            throw failure("\(data) belongs to no member of a cell, so there is nothing to do")
+        }
+        return try usableLog(in: data)
     }
 
     /// Opens the log of a stopped member, and throws unless it continues the store.

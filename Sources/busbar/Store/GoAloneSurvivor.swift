@@ -120,7 +120,8 @@ struct GoAloneSurvivor {
         try asOwner {
             let begin: () throws -> Void = { try GoAloneProgress(others: others).write(in: data) }
             if CellDirectory.exists(in: data) {
-                _ = try GoAloneCommand.leaveCell(node.store, willChange: begin) { state in
+                let later: LaterAccess = LaterAccess(in: data, config: file, node: node)
+                _ = try GoAloneCommand.leaveCell(node.store, taking: later, willChange: begin) { state in
                     try CellDirectory.noteStandby(in: data)
                     try GoAloneCommand.renewStore(of: node)
                     // Its warnings are for a single node. A cell keeps its shared settings.

@@ -68,6 +68,7 @@ struct NodePromotion {
         }
         let marker: Unpromoted? = try Unpromoted(in: data)
         if let marker { try review(marker) }
+        if let marker, marker.promotingTo == nil, marker.access == nil { try carryAccess(to: marker) }
         let outcome: CellPromotion.Outcome = try await Self.decide(promotion, in: backup.repository, id: id)
         do { try warn(after: marker, backup) } catch {
             StandardStreams.say("warning: the promotion is complete, but the bucket cannot be compared: \(error)")
@@ -209,6 +210,20 @@ struct NodePromotion {
                     + "\((error as? StoreError)?.message ?? "\(error)"). To go on, \(remedies.joined(separator: ", or "))"
             )
         }
+    }
+
+    /// The store that was set aside may have had changes that it could not upload. A copy of an earlier time has those already.
+    private func carryAccess(to marker: Unpromoted) throws {
+        guard let point: RecoveryPoint = marker.point, try !ReplacedStore.places(beside: data).isEmpty else { return }
+        var later: LaterAccess = LaterAccess(in: data, config: config, node: node)
+        later.readsBucket = false
+        let store: StandbyStore = try StandbyStore.open(configuration: node.store)
+        defer { store.close() }
+        guard let carried = try later.carry(into: store, of: point.time) else { return }
+        let warn: (String) -> Void = { StandardStreams.say("warning: \($0)") }
+        try store.overwrite(NodeAdaptation(node, wrapped: nil, opens: { _ in true }, warn: warn).settle(store))
+        try store.persist()
+        for line in carried.lines { print(line) }
     }
 
     /// Asks a follower to end, and waits for that or for the end of another command.

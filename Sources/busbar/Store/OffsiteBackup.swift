@@ -16,7 +16,7 @@ final class OpenBucket: Sendable {
     let bucket: any Bucket
 
     /// The options override the section `offsite` of a configuration, or else the settings in its store.
-    init(_ url: BucketURL, config: String, options: BucketOptions?, isReadOnly: Bool) throws {
+    convenience init(_ url: BucketURL, config: String, options: BucketOptions?, isReadOnly: Bool) throws {
         let node: NodeConfiguration = try OffsiteBackup.node(in: config)
         let given: BucketOptions = try options ?? BucketOptions.parse([])
         var base: BucketSettings? = node.offsite?.bucket
@@ -33,6 +33,10 @@ final class OpenBucket: Sendable {
         }
         var settings: BucketSettings = try given.settings(for: url, base: base)
         settings.proxy = node.proxy
+        try self.init(settings, isReadOnly: isReadOnly)
+    }
+
+    init(_ settings: BucketSettings, isReadOnly: Bool) throws {
         let opened: any Bucket = try settings.open()
         self.settings = settings
         bucket = isReadOnly ? ReadOnlyBucket(opened) : opened
@@ -126,6 +130,12 @@ final class OffsiteBackup {
                 opens: { [config] in (try? RootKeyCheck.open($0, with: config)) != nil },
                 warn: { StandardStreams.say("warning: \($0)") }
             ).settle
+        let later: LaterAccess = LaterAccess(in: store.directory, config: config, node: node)
+        restore.laterAccess = { [reader] latest, time in
+            let found: LaterAccess.Found? = later.replacedState(of: latest, after: time, reader: reader)
+            if let found { StandardStreams.say(LaterAccess.line(about: found)) }
+            return found?.state
+        }
         return restore
     }
 

@@ -40,7 +40,7 @@ struct RecoverCommand: AsyncParsableCommand {
 
     @Option(
         help:
-            "For a URL: recover the data of this time, such as 2026-12-22T10:04:00Z. Keys and revocations stay the latest."
+            "For a URL: recover the data of this time, such as 2026-12-22T10:04:00Z. What was revoked later stays revoked."
     )
     var until: String?
 
@@ -146,6 +146,7 @@ struct RecoverCommand: AsyncParsableCommand {
             var source: RecoverySource =
                 try RecoverySource(place, kit: kit, options: bucket, keyHolders: keyHolder, isReadOnly: rehearse)
             source.scratch = scratch
+            source.hasBucket = !withoutBucket
             return source
         }
         let selection: GroupSelection<RecoverySource> = try GroupSelection(sources, choosing: choices)

@@ -26,6 +26,9 @@ struct RecoverySource: RecoveryBackup {
     let medium: BackupMedium
     /// The parent of temporary directories; nil for the system's.
     var scratch: String?
+    let options: BucketOptions
+    /// False if the operator has said that the bucket is lost too.
+    var hasBucket: Bool = true
 
     /// `text` is a URL or a directory.
     init(_ text: String, kit: RecoveryKit, options: BucketOptions, keyHolders: [String] = [], isReadOnly: Bool) throws {
@@ -60,6 +63,7 @@ struct RecoverySource: RecoveryBackup {
             files = found
         }
         self.kit = kit
+        self.options = options
         hasEscrow = opened != nil
         credential = opened?.credential
     }

@@ -96,6 +96,8 @@ final class RecoverySteps: RecoveryStepPort {
         var pipeline: RestorePipeline = RestorePipeline(from, into: layout.data, node: node)
         pipeline.config = config
         pipeline.kit = source.kit
+        pipeline.readsBucket = source.hasBucket && !isRehearsal
+        pipeline.bucket = source.options
         pipeline.until = time
         pipeline.homesElsewhere = homesElsewhere
         let report: RestoreReport = try pipeline.run()

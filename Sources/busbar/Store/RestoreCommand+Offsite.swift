@@ -80,7 +80,7 @@ extension RestoreCommand {
         let files =
             "this machine's own settings, admin tokens, CAs"
             + (isMember ? "" : ", declared keys, revocation lists, the gossip key")
-        let policies = "changes of resource policies, connections and webhook secrets after \(CivilTime(past).iso8601)"
+        let policies = "changes of tags, and of the secrets of connections and MQTT, after \(CivilTime(past).iso8601)"
         return [
             "revocations, deletions of keys and account moves after \(CivilTime(known).iso8601)",
             "changes of files since the kit was written: \(files)",

@@ -21,8 +21,8 @@ struct RestoreCommand: AsyncParsableCommand {
             Run it as the user of the node. Every file is compared with the manifest. Never run the restored node \
             beside the original. It writes nothing to a bucket with the original's backup until `busbar promote`.
 
-            For point-in-time recovery, --log replays a cell's log on top of the backup. With --until, data goes back \
-            in time, but identities, keys, revocations and settings stay the latest ones.
+            For point-in-time recovery, --log replays a cell's log on top of the backup. Data goes back in time, \
+            but what was revoked later stays revoked if the log, the cell's bucket or the replaced store knows it.
 
             A URL names a continuous backup. Its copy serves only after `busbar promote`, so it cannot disturb the \
             original. After an interruption, run the command again.
@@ -107,7 +107,7 @@ struct RestoreCommand: AsyncParsableCommand {
             plan.losses.append("the data of the copy goes back to \(until)")
         } else if !BucketURL.isURL(backup), log == nil {
             let time: String = try Backup(at: backup).manifest.time
-            plan.losses.append("the copy has nothing from after \(time), and keys that were deleted since work in it")
+            plan.losses.append("the data of the copy goes back to \(time)")
         }
         try Confirmation.review(plan, question: "Restore?", yes: true)
     }

@@ -45,6 +45,9 @@ struct RestorePipeline {
     var config: String?
     /// Opens a sealed directory, as that root key does.
     var kit: RecoveryKit?
+    /// Whether a directory's copy takes later revocations from the cell's bucket, and the options that open that.
+    var readsBucket: Bool = true
+    var bucket: BucketOptions?
 
     private let source: Source
     private let data: String
@@ -64,8 +67,11 @@ struct RestorePipeline {
         case .directory(let path, let log):
             FileDescriptorLimit.raise()
             let backup: Backup = try OpenedBackup(at: path, kit: kit, config: config).backup
-            var restore: DirectoryRestore = DirectoryRestore(backup: backup, log: log, until: until)
-            restore.config = config
+            var later: LaterAccess = LaterAccess(in: data, config: config, node: node)
+            later.kit = kit
+            later.options = bucket
+            later.readsBucket = readsBucket
+            var restore: DirectoryRestore = DirectoryRestore(backup: backup, log: log, until: until, later: later)
             restore.identities = adaptsFiles && node?.cellMembers != nil ? node?.identities?.file : nil
             restore.settle = checking(settle)
             let report: RestoreReport = try restore.run(into: data)

@@ -16,6 +16,11 @@ def test_going_back_in_time_loses_no_deny(workspace):
 
 
 @pytest.mark.long
+@pytest.mark.long
+def test_going_back_in_time_revives_no_access(workspace):
+    workspace.script("later_revocations.py")
+
+
 def test_a_replaced_kit_and_a_forgotten_node_are_shut_out(workspace):
     workspace.script("replaced_kit.py")
 

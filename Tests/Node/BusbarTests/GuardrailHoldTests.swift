@@ -79,6 +79,22 @@ import Testing
         scene.shard.run()
     }
 
+    @Test func anEdgeKeepsARemovalForACellThatGoesBackInTime() throws {
+        let cell = try #require(scene.plane).guardrails
+        edge.keep(excerpt) { #expect($0 == nil) }
+        cell.remove("one") { _ in }
+        scene.wait(10)
+        let removal = try #require(cell.book["guardrail/one"])
+        edge.keep(.init(offers: [], dropped: [removal.key], removals: [removal], lacking: [], places: nil)) {
+            #expect($0 == nil)
+        }
+        // The cell offers its former state again.
+        edge.keep(excerpt) { #expect($0 == nil) }
+        scene.wait(1)
+        #expect(edge.book.guardrails.isEmpty && edge.excerptDigest == nil)
+        #expect(edge.excerptRequest(wanting: [], offering: []).versions == [removal.key: removal.version])
+    }
+
     @Test func theBacklogResumesUnderTheNewGuardrails() throws {
         hold.connected(to: address)
         var enforced: [String]?

@@ -43,16 +43,20 @@ import Testing
             "cell-state/entry/crl/peers/1", "edge/shop-7", "edge-crl/0000", "enrolled-node/hub/hub-2",
             "grant/account/\(a)", "leader/succession/of/west", "node-invitation/1", "iam-identity/global/\(a)/ROLE",
             "iam-key/global/\(a)/OFF",
-            "iam-policy/global/\(a)/p", "kms-key/us-east-1/\(a)/disabled",
+            "iam-policy/global/\(a)/p", "kms-key/us-east-1/\(a)/disabled", "webhook-source/us-east-1/\(a)/rotated",
+            "event-source/us-east-1/\(a)/deactivated", "partner-source/us-east-1/\(a)/withdrawn",
         ]
-        let deleted = ["iam-key/global/\(a)/OLD", "iam-identity/global/\(a)/USER", "session-key/global/\(a)/ROLE"]
-        let (queue, webhook, new) = ("queue/q", "webhook-source/us-east-1/\(a)/git", "iam-key/global/\(a)/NEW")
+        let deleted = [
+            "iam-key/global/\(a)/OLD", "iam-identity/global/\(a)/USER", "session-key/global/\(a)/ROLE",
+            "webhook-source/us-east-1/\(a)/old",
+        ]
+        let (queue, connection, new) = ("queue/q", "connection/us-east-1/\(a)/git", "iam-key/global/\(a)/NEW")
         let (before, after) = (#"{"v":1}"#, #"{"v":2}"#)
-        var later: [String: String?] = (changed + [queue, webhook, new]).reduce(into: [:]) { $0[$1] = after }
+        var later: [String: String?] = (changed + [queue, connection, new]).reduce(into: [:]) { $0[$1] = after }
         for key in deleted { later.updateValue(nil, forKey: key) }
-        let earlier: [String: String?] = (changed + deleted + [queue, webhook]).reduce(into: [:]) { $0[$1] = before }
+        let earlier: [String: String?] = (changed + deleted + [queue, connection]).reduce(into: [:]) { $0[$1] = before }
         let (rows, notes) = try goBack(from: earlier, over: later)
-        #expect(rows == (changed + [new]).reduce(into: [queue: before, webhook: before]) { $0[$1] = after })
+        #expect(rows == (changed + [new]).reduce(into: [queue: before, connection: before]) { $0[$1] = after })
         #expect(notes.contains("stay deleted: \(a)/OLD") && notes.contains("former secrets: \(a)/git"))
     }
 

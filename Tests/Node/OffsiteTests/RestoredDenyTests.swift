@@ -64,10 +64,92 @@ import Testing
         }
         let rows = try goBack(
             from: [key: row(policy("Allow A", "Deny B", "Deny C"))],
-            over: [key: row(policy("Deny C", "Allow D", "Deny E"))]
+            over: [key: row(policy("Allow A", "Deny C", "Allow D", "Deny E"))]
         )
         let expected = ["Allow sqs:A", "Deny sqs:B", "Deny sqs:C", "BusbarRestored1 Deny sqs:E"]
         #expect(try statements(words[1], of: rows[key]) == expected)
+    }
+
+    @Test(arguments: ["queue attributes.Policy", "bus policy", "log-delivery policy", "function policies.live"])
+    func aWithdrawnAllowStaysWithdrawn(table: String) throws {
+        let words = table.split(separator: " ").map(String.init)
+        let (partly, wholly, replaced) = ("\(words[0])/\(place)/p", "\(words[0])/\(place)/w", "\(words[0])/\(place)/r")
+        func row(_ text: String) -> String {
+            words[1].split(separator: ".").reversed().reduce(text) { #"{"\#($1)":\#($0)}"# }
+        }
+        let both = row(policy("Allow A", "Allow B"))
+        let rows = try goBack(
+            from: [partly: both, wholly: both, replaced: both],
+            over: [partly: row(policy("Allow B")), wholly: "{}", replaced: row(policy("Allow C"))]
+        )
+        #expect(try statements(words[1], of: rows[partly]) == ["Allow sqs:B"])
+        #expect(try field(words[1], of: rows[wholly]) == nil)
+        // Without a policy, a queue or a function would admit the rules of its account.
+        if let service = ["queue": "sqs", "function": "lambda"][words[0]] {
+            #expect(try statements(words[1], of: rows[replaced]) == ["BusbarRestored0 Deny \(service):None"])
+        } else {
+            #expect(try field(words[1], of: rows[replaced]) == nil)
+        }
+    }
+
+    @Test func aQueueThatGotItsFirstPolicyLaterAdmitsOnlyTheServicesOfThat() throws {
+        let key = "queue/\(place)/q"
+        let allowed =
+            #"{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"Action":"sqs:A","Resource":"*"}"#
+        let other = #"{"Effect":"Allow","Principal":{"AWS":"222222222222"},"Action":"sqs:B","Resource":"*"}"#
+        let later = JSONValue.string(#"{"Statement":[\#(allowed),\#(other)]}"#).text
+        let rows = try goBack(from: [key: #"{"attributes":{}}"#], over: [key: #"{"attributes":{"Policy":\#(later)}}"#])
+        #expect(try statements("attributes.Policy", of: rows[key]) == ["Allow sqs:A"])
+    }
+
+    @Test func aLogPolicyKeepsWhatAnyLaterOneAllows() throws {
+        func row(_ text: String) -> String { #"{"updated":1,"document":\#(text)}"# }
+        let (one, two, new) = ("log-policy/\(place)/one", "log-policy/\(place)/two", "log-policy/\(place)/new")
+        let rows = try goBack(
+            from: [one: row(policy("Allow A", "Allow B")), two: row(policy("Allow C"))],
+            over: [one: nil, two: nil, new: row(policy("Allow A", "Allow D"))]
+        )
+        #expect(try statements("document", of: rows[one]) == ["Allow sqs:A"])
+        #expect(rows[two] == nil && rows[new] == nil)
+    }
+
+    /// The earlier fields of a statement, the later ones, and those of the result; nil if it stays, and empty if it goes.
+    @Test(
+        arguments: [
+            ("'Principal':{'AWS':['1','2']}", "'Principal':{'AWS':['2','3']}", "'Principal':{'AWS':'2'}"),
+            ("'Principal':{'AWS':'1'}", "'Principal':{'AWS':['3','1']}", nil),
+            ("'Principal':{'AWS':'1'}", "'Principal':{'AWS':'2'}", ""),
+            ("'Principal':'*'", "'Principal':{'AWS':'2'}", "'Principal':{'AWS':'2'}"),
+            ("'Principal':'*'", "'NotPrincipal':{'AWS':'2'}", ""),
+            (
+                "'Principal':'*'", "'Principal':'*','Condition':{'Bool':{'a:k':'true'}}",
+                "'Principal':'*','Condition':{'Bool':{'a:k':'true'}}"
+            ),
+            ("'Principal':'*','Condition':{'Bool':{'a:k':'true'}}", "'Principal':'*'", nil),
+            (
+                "'Principal':'*','Condition':{'StringLike':{'a:k':'a*'}}",
+                "'Principal':'*','Condition':{'StringLike':{'A:K':['ab','c']}}",
+                "'Principal':'*','Condition':{'StringLike':{'a:k':'ab'}}"
+            ),
+            (
+                "'Principal':'*','Condition':{'StringEquals':{'a:k':'a*'}}",
+                "'Principal':'*','Condition':{'StringEquals':{'a:k':'ab'}}", ""
+            ),
+            (
+                "'Principal':'*','Condition':{'StringNotEquals':{'a:k':'a'}}",
+                "'Principal':'*','Condition':{'StringNotEquals':{'a:k':'b'}}",
+                "'Principal':'*','Condition':{'StringNotEquals':{'a:k':['a','b']}}"
+            ),
+        ] as [(String, String, String?)]
+    )
+    func aChangedAllowKeepsWhatBothTimesAllow(earlier: String, later: String, expected: String?) throws {
+        func statement(_ fields: String) -> String {
+            let accounts = ["1", "2", "3"].reduce(fields) { $0.replacing("'\($1)'", with: "'11111111111\($1)'") }
+            return "{'Effect':'Allow','Action':'sqs:*','Resource':'*',\(accounts)}".replacing("'", with: "\"")
+        }
+        let result = AllowSet(in: [#"{"Statement":\#(statement(later))}"#])
+            .narrowing(#"{"Statement":\#(statement(earlier))}"#)
+        #expect(result?.map(\.text) == expected.map { $0.isEmpty ? [] : [statement($0)] })
     }
 
     @Test func onlyWhatExistsWithoutARowGetsOne() throws {

@@ -29,8 +29,8 @@ extension Repository {
     }
 
     /// The recovery point that a restore would reach, according to the names of the changes. It downloads no piece.
-    func recoveryTime(until: Timestamp?) throws -> Timestamp {
-        var search: ChainSearch = ChainSearch(self, until: until, stopsAtBranch: true)
+    package func recoveryTime(until: Timestamp?, stopsAtBranch: Bool = true) throws -> Timestamp {
+        var search: ChainSearch = ChainSearch(self, until: until, stopsAtBranch: stopsAtBranch)
         let chain: RecoveryChain = try search.run { _ = try manifest($0) }
         let limits: [Timestamp] = [until, search.branch?.time].compactMap { $0 }
         // As in a restore, changes after the checkpoint correct the time of a clock that was ahead.

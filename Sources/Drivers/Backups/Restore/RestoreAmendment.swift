@@ -62,5 +62,13 @@ package struct RestoredRows {
         written[TextKey(key)] = change
     }
 
+    package mutating func remove(_ key: String) { written[TextKey(key)] = ConfigurationChange(key: key, value: nil) }
+
+    /// Whether the rows can be read without an error about the root key.
+    package var canRead: Bool { merger.canRead }
+
+    /// Whether the account of a row has moved away or was removed, so that the row's absence withdraws nothing.
+    package func hasLeft(ownerOf key: String) -> Bool { StateMerger.account(key).map(merger.gone.contains) ?? false }
+
     private func state(at time: Time) -> RestoreRules.State { time == .earlier ? merger.earlier : merger.latest }
 }

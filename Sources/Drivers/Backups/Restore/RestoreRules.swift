@@ -12,6 +12,17 @@ package struct RestoreRules {
         var rows: [TextKey: [UInt8]] = [:]
         var accounts: Set<AccountID> = []
         var isEncrypted: Bool = false
+
+        /// The rows below some prefixes.
+        package func rows(under prefixes: [String]) -> [TextKey: [UInt8]] {
+            rows.filter { row in prefixes.contains { row.key.text.hasBytePrefix($0) } }
+        }
+
+        /// Takes the rows below some prefixes from another state, so that they are not carried into it.
+        package mutating func take(_ prefixes: [String], from other: State) {
+            for key in rows(under: prefixes).keys { rows[key] = nil }
+            rows.merge(other.rows(under: prefixes)) { $1 }
+        }
     }
 
     /// The accounts that the identities in a store name.

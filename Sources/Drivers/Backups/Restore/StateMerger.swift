@@ -24,7 +24,9 @@ struct StateMerger {
         keys = Set(latest.rows.keys).union(earlier.rows.keys).sorted().map(\.wrappedValue)
     }
 
-    private var gone: Set<AccountID> { earlier.accounts.subtracting(latest.accounts) }
+    var canRead: Bool { rules.reader != nil || !earlier.isEncrypted }
+
+    var gone: Set<AccountID> { earlier.accounts.subtracting(latest.accounts) }
 
     /// The row of an erased data key outlasts the deletion of its customer key, but not a purge.
     private var purged: Set<AccountID> {
@@ -162,7 +164,7 @@ struct StateMerger {
     }
 
     /// The key of a resource is `KIND/REGION/ACCOUNT/NAME`.
-    private static func account(_ key: String) -> AccountID? {
+    static func account(_ key: String) -> AccountID? {
         key.split(separator: "/").dropFirst(2).first.flatMap { AccountID(String($0)) }
     }
 

@@ -10,6 +10,8 @@ struct ExcerptRequest: JSONRecord, Sendable {
         var offers: [RegistryStatement]
         /// The keys of those that no longer concern it.
         var dropped: [String]
+        /// The removals among those. The edge keeps them, so that a cell that has gone back in time learns of them again.
+        var removals: [RegistryStatement]?
         /// The keys of those that the edge has in a later version, because the cell was restored.
         var lacking: [String]
         /// The body of a ``PlaceList``.
@@ -90,9 +92,14 @@ extension GuardrailKeeper {
         edges[name, default: EdgeStanding()].accounts = accounts
         edges[name]?.revision = nil
         edges[name]?.surplus = lacking.prefix(8).map(GuardrailBook.Kind.guardrail.name(in:))
+        // An edge that has a removal keeps it.
+        let dropped: [String] = Set(versions.keys).subtracting(lacking).subtracting(excerpt.guardrails.map(\.key))
+            .filter { book[$0]?.body != nil || book[$0]?.version != versions[$0] }.sorted()
+        let removals: [RegistryStatement] = dropped.compactMap { book[$0] }.filter { $0.body == nil }
         let response: ExcerptRequest.Response = ExcerptRequest.Response(
             offers: excerpt.guardrails.filter { offer in versions[offer.key].map { $0 < offer.version } ?? true },
-            dropped: Set(versions.keys).subtracting(lacking).subtracting(excerpt.guardrails.map(\.key)).sorted(),
+            dropped: dropped,
+            removals: removals.isEmpty ? nil : removals,
             lacking: lacking,
             places: excerpt.places
         )
@@ -163,7 +170,7 @@ extension GuardrailKeeper {
     package var excerptDigest: String? {
         guard case .edge = role, !book.known.isEmpty else { return nil }
         return ExcerptRequest.digest(
-            of: book.entries(.guardrail).map(\.statement),
+            of: book.entries(.guardrail).map(\.statement).filter { $0.body != nil },
             places: book[GuardrailBook.excerptKey]?.body
         )
     }
@@ -231,7 +238,7 @@ extension GuardrailKeeper {
     func keep(_ response: ExcerptRequest.Response, completion: @escaping ((any Error)?) -> Void) {
         relay.update { [now = clock.wall] book in
             for key in response.dropped { book.forget(key) }
-            for offer in response.offers { try book.insert(offer) }
+            for offer in response.offers + (response.removals ?? []) { try book.insert(offer) }
             try book.state(response.places, about: GuardrailBook.excerptKey, signer: nil, now: now)
         } completion: { error in
             completion(error)

@@ -1,3 +1,4 @@
+import Cluster
 import EventModel
 import Membership
 import SansIO
@@ -9,8 +10,10 @@ extension GuardrailKeeper {
 
     /// Asks the registrar once for the present guardrails. Completes when they are in force, when the registrar has turned out to be
     /// unreachable, or after ``startPatience``. The regular exchanges repeat and report what fails here.
-    package func catchUp(completion: @escaping () -> Void) {
-        guard registrar != nil, let network else { return completion() }
+    ///
+    /// An issuing cell that has gone back in time asks all other cells instead.
+    package func catchUp(hasGoneBack: Bool = false, completion: @escaping () -> Void) {
+        guard registrar != nil || role == .issuing && hasGoneBack, let network else { return completion() }
         var isOver: Bool = false
         let timer: TimerToken = clock.schedule(after: Self.startPatience, for: .node) {
             isOver = true
@@ -22,6 +25,7 @@ extension GuardrailKeeper {
             clock.cancel(timer)
             completion()
         }
+        if role == .issuing { return compareWithCells(network, finish: finish) }
         guard case .edge = role else { return compareWithRegistrar(network, finish: finish) }
         let seeds: [NodeEndpoint] = network.facts.ports.neighbours.neighbours.uplinkSeeds ?? []
         network.link.call(
@@ -54,6 +58,20 @@ extension GuardrailKeeper {
                 return completion(reply.status == 503)
             }
             keep(response) { _ in completion(false) }
+        }
+    }
+
+    private func compareWithCells(_ network: Network, finish: @escaping () -> Void) {
+        // Gossip has not begun.
+        let known: AddressBook = network.facts.successions.set.book
+        let peers: [PeerAddress] = known.cells.filter { $0 != relay.context.cell }.flatMap(known.members).map(\.address)
+        guard !peers.isEmpty else { return finish() }
+        var pending: Int = peers.count
+        for peer in peers {
+            relay.synchronize(with: peer, over: network.facts.ports.links) { _ in
+                pending -= 1
+                if pending == 0 { finish() }
+            }
         }
     }
 

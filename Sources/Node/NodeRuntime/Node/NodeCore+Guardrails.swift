@@ -3,6 +3,7 @@ import AccountMigration
 import AdminAPI
 import Assembly
 import Authorization
+import Backups
 import Cluster
 import EmbeddedStore
 import Enrollment
@@ -55,7 +56,12 @@ extension NodeCore {
         let isFailover: Bool = (board?.status.changesOfActive ?? 0) > 0
         guard let fleet, !isFailover, !Isolation.isOn else { return shard.makeSucceededVoidFuture() }
         let done: EventLoopPromise<Void> = shard.makePromise()
-        fleet.plane.guardrails.catchUp { done.succeed(()) }
+        side.run { [data = configuration.dataDirectory] in
+            // `recover` and `cell go-alone` leave this record. One that cannot be read is reported when the kits start.
+            do { return try RecoveryProgress(in: data) != nil } catch { return true }
+        } then: { hasGoneBack in
+            fleet.plane.guardrails.catchUp(hasGoneBack: hasGoneBack) { done.succeed(()) }
+        }
         return done.futureResult
     }
 

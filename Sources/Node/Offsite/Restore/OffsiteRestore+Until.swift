@@ -37,16 +37,18 @@ extension OffsiteRestore {
         var result: (restored: RestoredStore, notes: [String]) = (latest, [])
         // The second pass tells whether the wanted state needs the object.
         if case .failure(let damage) = outcome { warnOfUnknownAccess(damage) }
-        if (try? outcome.get()) == nil || latest.chain.isOfAncestor || latest.chain.point.time > goal ?? .zero {
-            result = try goBack(from: latest)
-        }
+        let later: RestoreRules.State? = try laterAccess(latest.store, latest.chain.point.time)
+        let isAhead: Bool = later != nil || latest.chain.isOfAncestor || latest.chain.point.time > goal ?? .zero
+        if (try? outcome.get()) == nil || isAhead { result = try goBack(from: latest, with: later) }
         try directory.setAccess(latest.chain.point)
         accessChain = latest.chain
         return result
     }
 
-    private func goBack(from latest: RestoredStore) throws -> (restored: RestoredStore, notes: [String]) {
-        let access: RestoreRules.State = try rules.latestState(of: latest.store)
+    private func goBack(from latest: RestoredStore, with later: RestoreRules.State?) throws -> (
+        restored: RestoredStore, notes: [String]
+    ) {
+        let access: RestoreRules.State = try later ?? rules.latestState(of: latest.store)
         close()
         try directory.removeStore()
 

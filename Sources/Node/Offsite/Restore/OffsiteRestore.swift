@@ -13,6 +13,8 @@ import TLS
 package final class OffsiteRestore {
     /// Gets the rows that adapt a consistent store to its machine, before each point is published.
     package var settle: (StandbyStore) throws -> [ConfigurationChange] = { _ in [] }
+    /// Given the bucket's latest store and its time, returns the access of a still later state, if one is known elsewhere.
+    package var laterAccess: (StandbyStore, Timestamp) throws -> RestoreRules.State? = { _, _ in nil }
     /// The accounts whose data of the wanted time another cell has, with that cell. They are suspended in the restored store.
     package var homesElsewhere: [AccountID: String] = [:]
 

@@ -11,7 +11,7 @@ extension RestoreRules {
     /// The rules for the store of a member of a cell, or of a single node.
     package init(reader: OfflineReader?) {
         let amendments: [any RestoreAmendment] = [
-            LaterResourceDenies(), LaterLogDenies(), EarlierIdentityDenies(), RestoredKeys(), LaterStackAccess(),
+            LaterResourcePolicies(), LaterLogPolicies(), EarlierIdentityDenies(), RestoredKeys(), LaterStackAccess(),
         ]
         self.init(services: StoredTable.ofServices, amendments: amendments, reader: reader) {
             try StoredIdentities(in: $0).accounts

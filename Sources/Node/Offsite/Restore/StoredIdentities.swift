@@ -38,7 +38,7 @@ package struct StoredIdentities {
     }
 
     /// Whether a single node has changed them last.
-    var isMirrored: Bool { mirrored != nil }
+    package var isMirrored: Bool { mirrored != nil }
 
     /// The accounts that they name.
     var accounts: Set<AccountID> {

@@ -25,7 +25,7 @@ package struct WebhookSource: Sendable {
 
 extension WebhookSource: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("webhook-source")
-    package static let restoration: Restoration = .goesBackWithSecrets(title: "Webhook sources")
+    package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "webhook sources"
     /// The stored kind of a paused source.
     private static let pausedKind: String = "paused"

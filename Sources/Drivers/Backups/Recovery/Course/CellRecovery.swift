@@ -201,12 +201,6 @@ final class CellRecovery {
             course.progress.backupTime.map { CivilTime(Timestamp(milliseconds: $0)).iso8601 } ?? "the end of the backup"
         for line in recovery.leftToOperator(since: since) { console.note("note: \(line)") }
         for line in course.warnings { console.note("warning: \(line)") }
-        if let until: String = options.until {
-            console.note(
-                "warning: resources with their Allows and secrets are back at \(until), but IAM is not, and the Denies of both times apply. "
-                    + "Repeat later changes and deployments before clients connect"
-            )
-        }
         if let foreignAddress { console.note("warning: \(foreignAddress). `busbar cell set-address` corrects it") }
     }
 

@@ -52,6 +52,14 @@ struct DenySet {
         return JSONValue.object(document).text
     }
 
+    /// A policy with other statements, in the version that ``PolicyTree/statementsOf2012`` are written for.
+    static func policy(_ text: String?, with statements: [JSONValue]) -> String {
+        var document: JSONObject = text.flatMap { PolicyTree(stored: $0) }?.fields ?? [:]
+        document["Version"] = "2012-10-17"
+        document["Statement"] = .array(statements)
+        return JSONValue.object(document).text
+    }
+
     /// What a policy that cannot be read amounts to.
     private var everything: JSONValue {
         var statement: JSONObject = ["Effect": "Deny", "Action": "*"]
@@ -61,7 +69,7 @@ struct DenySet {
     }
 
     /// Neither order nor the brackets around a single value change what a statement means.
-    private static func normalized(_ value: JSONValue) -> JSONValue {
+    static func normalized(_ value: JSONValue) -> JSONValue {
         if let elements = value.array?.map(normalized) {
             return elements.count == 1 ? elements[0] : .array(elements.sorted { TextKey($0.text) < TextKey($1.text) })
         }

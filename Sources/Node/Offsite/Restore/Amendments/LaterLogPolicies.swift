@@ -6,14 +6,34 @@ import SansIO
 import ServiceKit
 import StorePorts
 
-/// The policies of log groups apply together in an account and region, so their later Denies become one further policy.
-struct LaterLogDenies: RestoreAmendment {
+/// The policies of log groups apply together in an account and region, so their later Denies become one further policy. Each keeps
+/// only what the later ones allow too.
+struct LaterLogPolicies: RestoreAmendment {
     private static let prefix: String = StoredTable(LogPolicy.self).prefix
 
     let prefixes: [String] = [prefix]
 
     func amend(_ rows: inout RestoredRows) throws(StoreError) -> [String] {
         let keys: [TextKey: [String]] = Dictionary(grouping: rows.keys(under: Self.prefix), by: Self.place)
+        return try narrow(keys, in: &rows) + addDenies(keys, in: &rows)
+    }
+
+    private func narrow(_ keys: [TextKey: [String]], in rows: inout RestoredRows) throws(StoreError) -> [String] {
+        var names: [String] = []
+        for key in rows.changedKeys(under: Self.prefix) where !rows.hasLeft(ownerOf: key) {
+            guard var policy = try Self.policies(at: [key], in: rows, at: .earlier).first else { continue }
+            let latest: [LogPolicy] = try Self.policies(at: keys[Self.place(of: key)] ?? [], in: rows, at: .latest)
+            guard let kept = policy.document.flatMap(AllowSet(in: latest.compactMap(\.document)).narrowing) else {
+                continue
+            }
+            policy.document = DenySet.policy(policy.document, with: kept)
+            if kept.isEmpty { rows.remove(key) } else { try rows.write(JSONValue.object(policy.object).bytes, at: key) }
+            names.append(String(key.dropFirst(Self.prefix.count)))
+        }
+        return Self.note("Policies of log groups that stay without the Allows that were withdrawn later", names)
+    }
+
+    private func addDenies(_ keys: [TextKey: [String]], in rows: inout RestoredRows) throws(StoreError) -> [String] {
         let changed: [String] = rows.changedKeys(under: Self.prefix).filter { rows.exists($0, at: .latest) }
         var names: [String] = []
         for place in Set(changed.map(Self.place)).sorted() {
@@ -24,7 +44,8 @@ struct LaterLogDenies: RestoreAmendment {
             guard !missing.isEmpty, let updated = latest.map(\.updated).max() else { continue }
             let name: String = "\(place.text)/\(DenySet.name)"
             let former: LogPolicy? = try Self.policies(at: [Self.prefix + name], in: rows, at: .earlier).first
-            let policy: LogPolicy = LogPolicy(document: missing.added(to: former?.document), updated: updated)
+            let kept: String? = former?.document.map { DenySet(in: $0, attachment: .resource).added(to: nil) }
+            let policy: LogPolicy = LogPolicy(document: missing.added(to: kept), updated: updated)
             try rows.write(
                 JSONValue.object(policy.object).bytes,
                 at: Self.prefix + name,

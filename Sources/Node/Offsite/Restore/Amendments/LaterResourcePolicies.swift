@@ -1,0 +1,131 @@
+import AccessPolicy
+import Backups
+import EventModel
+import Logs
+import Queues
+import RuleCatalog
+import ServiceKit
+import StorePorts
+
+/// A resource policy goes back with its resource. It keeps only the Allows of both times, and gets the Denies of both.
+struct LaterResourcePolicies: RestoreAmendment {
+    private struct Table {
+        let prefix: String
+        let noun: String
+        /// The fields that lead to the policy's text, in this row or another one.
+        let paths: (JSONObject) -> [[String]]
+        /// The service of a resource that admits the rules of its account while it has no policy.
+        var openService: String?
+        /// Given the key and the latest row, the row without a policy of something that needed none at the earlier time.
+        var blank: (String, JSONObject) -> JSONObject? = { _, _ in nil }
+    }
+
+    /// The names of the resources, for the operator.
+    private struct Findings {
+        var narrowed: [String] = []
+        var denying: [String] = []
+        var deleted: [String] = []
+    }
+
+    private let tables: [Table] = [
+        Table(
+            prefix: QueueKey.configurationPrefix,
+            noun: "queue",
+            paths: { _ in [["attributes", "Policy"]] },
+            openService: "sqs"
+        ),
+        Table(
+            prefix: "function/",
+            noun: "function",
+            paths: { row in (row["policies"]?.object?.members ?? []).map { ["policies", $0.key] } },
+            openService: "lambda"
+        ),
+        Table(
+            prefix: CatalogDelta.busPrefix,
+            noun: "bus",
+            paths: { _ in [["policy"]] },
+            blank: { key, latest in
+                guard key.hasSuffix("/" + BusAddress.defaultName) else { return nil }
+                return JSONObject(latest.members.filter { $0.key == "created" || $0.key == "modified" })
+            }
+        ),
+        Table(prefix: StoredTable(DeliveryPart.self).prefix, noun: "log destination", paths: { _ in [["policy"]] }),
+    ]
+
+    /// What the absence of a policy allows at most.
+    private static let open: String =
+        #"{"Statement":{"Effect":"Allow","Principal":{"Service":"*"},"Action":"*","Resource":"*"}}"#
+
+    var prefixes: [String] { tables.map(\.prefix) }
+
+    func amend(_ rows: inout RestoredRows) throws(StoreError) -> [String] {
+        var findings: Findings = Findings()
+        for table in tables {
+            for key in rows.changedKeys(under: table.prefix) {
+                try amend(key, of: table, in: &rows, noting: &findings)
+            }
+        }
+        return Self.note("Policies that stay without the Allows that were withdrawn later", findings.narrowed)
+            + Self.note("Policies that keep their later Denies, as statements \(DenySet.name)N", findings.denying)
+            + Self.note("Resources that were deleted later, and have their policies of that time", findings.deleted)
+    }
+
+    private func amend(_ key: String, of table: Table, in rows: inout RestoredRows, noting findings: inout Findings)
+        throws(StoreError)
+    {
+        let name: String = "\(table.noun) \(key.dropFirst(table.prefix.count))"
+        guard rows.exists(key, at: .latest) else {
+            guard rows.canRead, let row = try rows.object(key, at: .earlier) else { return }
+            if table.paths(row).contains(where: { Self.text(at: $0, in: row) != nil }) { findings.deleted.append(name) }
+            return
+        }
+        guard rows.exists(key, at: .earlier) || table.blank(key, [:]) != nil,
+            let latest = try rows.object(key, at: .latest),
+            var row = (try rows.object(key, at: .earlier)) ?? table.blank(key, latest)
+        else { return }
+        var (isNarrowed, isDenying) = (false, false)
+        let own: [[String]] = table.paths(row)
+        for path in own + table.paths(latest).filter({ !own.contains($0) }) {
+            let later: String? = Self.text(at: path, in: latest)
+            var text: String? = Self.text(at: path, in: row)
+            let missing: DenySet = DenySet(in: later, attachment: .resource)
+                .subtracting(DenySet(in: text, attachment: .resource))
+            let effective: String? = text ?? (table.openService != nil && later != nil ? Self.open : nil)
+            let narrowed: [JSONValue]? = effective.flatMap(AllowSet(in: later.map { [$0] } ?? []).narrowing)
+            guard narrowed != nil || !missing.isEmpty else { continue }
+            if let narrowed { text = narrowed.isEmpty ? nil : DenySet.policy(text, with: narrowed) }
+            if !missing.isEmpty { text = missing.added(to: text) }
+            if text == nil, later != nil, let service = table.openService { text = Self.closed(service) }
+            row = Self.setting(path[...], to: text, in: row)
+            isNarrowed = isNarrowed || narrowed != nil
+            isDenying = isDenying || !missing.isEmpty
+        }
+        if isNarrowed { findings.narrowed.append(name) }
+        if isDenying { findings.denying.append(name) }
+        if isNarrowed || isDenying { try rows.write(JSONValue.object(row).bytes, at: key) }
+    }
+
+    /// A policy that allows nothing and denies no real action. Without one, the rules of the account would be admitted.
+    private static func closed(_ service: String) -> String {
+        let statement: JSONObject = [
+            "Sid": .string(DenySet.name + "0"), "Effect": "Deny", "Principal": "*",
+            "Action": .string("\(service):None"), "Resource": "*",
+        ]
+        return DenySet.policy(nil, with: [.object(statement)])
+    }
+
+    private static func text(at path: [String], in row: JSONObject) -> String? {
+        let value: JSONValue? = path.reduce(JSONValue.object(row)) { $0?.object?[$1] }
+        return value?.string.flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    private static func setting(_ path: ArraySlice<String>, to text: String?, in object: JSONObject) -> JSONObject {
+        guard let field = path.first else { preconditionFailure("a policy is in a field") }
+        var result: JSONObject = object
+        result[field] =
+            path.count == 1
+            ? text.map(JSONValue.string)
+            : .object(setting(path.dropFirst(), to: text, in: object[field]?.object ?? [:]))
+        return result
+    }
+}
