@@ -103,7 +103,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Undeliverable events of an account are kept until their retention ends.'
+          summary: 'Undeliverable events of an account are kept, and count as its stored data.'
           description: 'Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive` or `busbar dlq purge`.'
           page: docs/guides/dead-letters.md#kept-letters
       - alert: BusbarKeptLettersDeleted
@@ -112,7 +112,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Kept letters were evicted or have expired, so their events are lost.'
-          description: 'The log names the queue. Redrive the others, free disk space, or raise the limits of `keptLetters`.'
+          description: 'The log names the queue. Redrive the others, or raise the retention or the limit that deletes them.'
           page: docs/reference/quotas.md#kept-letters
       - alert: BusbarDeliveriesWait
         expr: '(busbar_deliveries_waiting - busbar_deliveries_paused or busbar_deliveries_waiting) > (busbar_deliveries_waiting offset 10m - busbar_deliveries_paused offset 10m or busbar_deliveries_waiting offset 10m) > 0'

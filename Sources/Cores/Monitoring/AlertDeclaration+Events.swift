@@ -26,7 +26,7 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_kept_letters > 0",
             for: "5m",
-            "Undeliverable events of an account are kept until their retention ends.",
+            "Undeliverable events of an account are kept, and count as its stored data.",
             "Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive` or `busbar dlq purge`.",
             page: "guides/dead-letters.md#kept-letters"
         ),
@@ -36,7 +36,7 @@ extension AlertDeclaration {
             when: "\(rise(of: "busbar_letters_evicted_total")) or \(rise(of: "busbar_letters_expired_total"))",
             for: "0m",
             "Kept letters were evicted or have expired, so their events are lost.",
-            "The log names the queue. Redrive the others, free disk space, or raise the limits of `keptLetters`.",
+            "The log names the queue. Redrive the others, or raise the retention or the limit that deletes them.",
             page: "reference/quotas.md#kept-letters"
         ),
         .init(

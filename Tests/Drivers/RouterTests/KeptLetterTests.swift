@@ -118,11 +118,10 @@ import Testing
         #expect(queues.queue(kept()) == nil)
         #expect(queues.list(region: "us-east-1", account: a, limit: 10).isEmpty)
         #expect(queues.figures.isEmpty && queues.statistics.sent == 0)
-        #expect(scene.router.ledger[a].queues == 0 && scene.router.ledger[a].storedBytes == 0)
+        #expect(scene.router.ledger[a].queues == 0)
     }
 
     @Test func lettersExpireAndTheirQueueComesBack() throws {
-        #expect(KeptLetterSettings().retention == nil)
         scene.settings.router.keptLetters.retention = .seconds(3_600)
         scene.restart()
         route()
@@ -148,10 +147,9 @@ import Testing
         #expect(try numbers(in: kept()) == [2])
     }
 
-    @Test(arguments: [true, false]) func theOldestLettersOfTheAccountGiveWay(byQuota: Bool) throws {
-        scene.settings.router.keptLetters.accountBytes = byQuota ? nil : 1 << 20
+    @Test func theOperatorsLimitEvictsTheOldestLettersOfAnAccount() throws {
+        scene.settings.router.keptLetters.accountBytes = 1 << 20
         scene.restart()
-        if byQuota { scene.router.ledger.apply([a: [.storedMegabytes: 1]]) }
         route()
         route(bus: "other")
         route(of: b)
@@ -160,30 +158,48 @@ import Testing
         #expect(try numbers(in: kept()) == [5, 7, 9])
         #expect(try numbers(in: kept("other")) == [6, 8])
         #expect(count(kept(of: b)) == 1)
-        #expect(statistics.evicted == 4 && hasLogged("stay within a limit"))
+        #expect(statistics.evicted == 4 && hasLogged("were evicted"))
     }
 
-    @Test func theLargestAccountGivesWayWhenTheDiskFills() {
+    @Test func neitherAQuotaNorAFullDiskEvictsLetters() {
         route()
-        route(of: b)
-        put(0, kilobytes: 1_000, by: b)
         for number in 1...20 { put(number, kilobytes: 1_000) }
-        for (freeMegabytes, left) in [(100, 20), (72, 17), (0, 15)] as [(UInt64, UInt64)] {
-            scene.store.faults.freeBytes = freeMegabytes << 20
-            scene.shard.advance(by: .seconds(3))
-            #expect([count(kept()), count(kept(of: b))] == [left, 1])
-        }
+        scene.router.ledger.apply([a: [.storedMegabytes: 1]])
+        scene.store.faults.freeBytes = 0
+        scene.shard.advance(by: .seconds(180))
+        #expect(count(kept()) == 20 && statistics.evicted == 0)
     }
 
-    @Test func theLettersOfASuspendedAccountHoldUpNoOthers() {
+    @Test func onlyTheLettersOfAnEndedSubscriptionExpireByThemselves() {
         route()
-        route(of: b)
-        for number in 1...85 { put(number, kilobytes: 1_000) }
-        scene.router.suspend(a, reason: "unpaid") { #expect($0 == .success(true)) }
-        scene.store.faults.freeBytes = 0
-        scene.shard.advance(by: .seconds(3))
-        put(0, by: b)
-        #expect([count(kept()), count(kept(of: b))] == [85, 1])
+        put(1)
+        let partition = kept().partition(for: b)
+        let letter = QueueDelivery(
+            ref: DeliveryRef(event: 1, target: 1),
+            payload: [120],
+            attributes: [],
+            acceptedAt: .zero
+        )
+        scene.router.keptLetters.keep([letter], in: partition) { _ in }
+        scene.shard.advance(by: .seconds(13 * 86_400))
+        scene.restart()
+        #expect(count(partition) == 1)
+        scene.shard.advance(by: .seconds(86_400 + 300))
+        #expect(count(partition) == 0 && count(kept()) == 1 && statistics.expired == 1)
+    }
+
+    @Test func aTenantsRetentionHoldsOnlyForItsOwnLetters() {
+        scene.settings.router.keptLetters.retention = .seconds(7_200)
+        scene.restart()
+        for account in [a, b] {
+            route(of: account)
+            put(1, by: account)
+        }
+        scene.router.keptLetters.setRetention(seconds: 600, of: a) { _ in }
+        scene.shard.run()
+        scene.restart()
+        scene.shard.advance(by: .seconds(700))
+        #expect([count(kept()), count(kept(of: b))] == [0, 1])
     }
 
     @Test func aTenantOptsOutAndInAgain() throws {

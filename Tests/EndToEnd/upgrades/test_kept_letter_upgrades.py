@@ -34,7 +34,8 @@ def refusal(west, *flags):
 
 @pytest.mark.former_release
 def test_a_health_record_follows_its_account_to_the_last_release():
-    west, east, session = two_cells(last_release(), {}, {})
+    # The last release deletes letters after 14 days, so it takes none that should stay longer.
+    west, east, session = two_cells(last_release(), {"keptLetters": {"retentionDays": 14}}, {})
     events = session.client("events", endpoint_url=f"http://127.0.0.1:{west.ports['api']}")
     cluster.route(events, A, "default", "r", queue_arn(A, "typo"))
     put(events, *map(entry, range(3)))
@@ -55,5 +56,5 @@ def test_a_health_record_follows_its_account_to_the_last_release():
 def test_a_cell_that_would_delete_kept_letters_refuses_their_account():
     text = refusal(cell_with_letters(cluster.BUSBAR, keptLetters={"enabled": False, "retentionDays": 2, "accountMegabytes": 1}))
     assert "`keptLetters.enabled` is false" in text
-    assert "`keptLetters.retentionDays` is 2 instead of at least 14" in text
+    assert "`keptLetters.retentionDays` is 2, and the account's letters have no retention" in text
     assert "`keptLetters.accountMegabytes` is 1 instead of at least" in text

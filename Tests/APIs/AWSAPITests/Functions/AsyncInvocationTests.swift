@@ -172,6 +172,9 @@ import Testing
         call("DeleteFunctionEventInvokeConfig")
         #expect(letters.refusal("RedriveDeadLetters", on: kept).contains("has no \(kind) now"))
         call("PutFunctionEventInvokeConfig", sending(kind, to: queue("other")))
+        scene.deny("'Action':'sqs:SendMessage','Resource':'\(queue("other"))'")
+        #expect(letters.refusal("RedriveDeadLetters", on: kept).contains("sqs:SendMessage"))
+        scene.deny("'Action':'lambda:InvokeFunction','Resource':'*'")
         #expect(try letters.call("RedriveDeadLetters", on: kept)["done"] == 1 && work() == [])
         #expect(try record(in: "other")["requestPayload"]?.text == "[1.10]")
     }

@@ -45,6 +45,19 @@ import Testing
         #expect(invocation.contains("[7, 8]") && invocation.contains("f:live"))
     }
 
+    @Test func aFilterTakesWholeNamesAndLists() throws {
+        scene.failSchedule("one")
+        scene.failSchedule("two")
+        scene.failSchedule("three")
+        let purge = { (rule: String) in
+            base.root("inspect:PurgeDeadLetters", "'queue':'kept:schedule-group/default','rule':\(rule)")["done"]
+        }
+        #expect(purge("'default'") == 0 && purge("['schedule']") == 0)
+        #expect(base.error("inspect:PurgeDeadLetters", "'queue':'kept:bus/default','rule':[]").contains("rule"))
+        #expect(purge("['one','default/three']") == 2)
+        #expect(scene.letters(in: "kept:schedule-group/default").count == 1)
+    }
+
     @Test func anAccountSetsAndRemovesARetention() throws {
         scene.failRule()
         for wrong in [-1, 59, 3_651 * 86_400] {

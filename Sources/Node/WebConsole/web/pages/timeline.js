@@ -82,7 +82,8 @@ function targetStep(target) {
     target.deleted && `${target.deleted} A consumer deleted the message`,
     target.nextAttempt && `${target.nextAttempt} Next attempt`,
     ...target.notes,
-    target.kept?.until && `The letter is kept until ${date(target.kept.until)}`,
+    target.kept?.isGone === false &&
+      `The letter is kept until ${target.kept.until ? date(target.kept.until) : "it is redriven or purged"}`,
   ];
   const entries = notes.filter(Boolean).map((note) => note.match(/^(?:(\d\S+Z) )?(.*)$/s) ?? []);
   entries.sort((left, right) => (left[1] ?? "z").localeCompare(right[1] ?? "z"));
