@@ -125,7 +125,6 @@ extension InspectionService {
         return request.access.denial(of: delivery)
     }
 
-    /// A cell of version 0.4.0 would pass the field on, which does no harm.
     private static func adding(_ roles: JSONObject, to page: JSONObject) -> JSONObject {
         var result: JSONObject = page
         result[rolesField] = .object(roles)

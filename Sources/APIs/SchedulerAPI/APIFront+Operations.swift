@@ -14,7 +14,7 @@ extension APIFront: OperationPort {
         "validate", "batchGet",
     ]
 
-    /// Its records belong to the commands of stacks. A cell of version 0.3.0 could not run such a schedule either.
+    /// Its records belong to the commands of stacks.
     private static let closedService: String = "stacks"
 
     /// Why schedules cannot use an operation; nil if they can.

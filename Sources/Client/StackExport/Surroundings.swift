@@ -109,8 +109,7 @@ struct Surroundings {
                 guard let settings = output["Settings"], !settings.isBlank else { continue }
                 remarks.add(.leftOut, "\(subject): \(settings.text)", reason)
             } catch {
-                // Version 0.3.0 has no such settings.
-                if error.code != "UnknownOperationException" { try remarks.note(error, hiding: subject) }
+                try remarks.note(error, hiding: subject)
             }
         }
     }

@@ -117,9 +117,6 @@ final class MemberOperations: HTTPRequestHandler {
             core.admin.drain.resume(stored)
             let joins = JoinService(setup, core, control, file: file, entries: invitations)
             joins.serve(core.admin.routes)
-
-            // A standby of an earlier version relays this request.
-            core.admin.routes.serve(\.doctor, doctor.answer)
             leading = (core, joins, LeaderReturn(setup, core, control, entry: returns.first))
         }.nonisolated()
     }

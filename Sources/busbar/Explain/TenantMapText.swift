@@ -27,10 +27,9 @@ enum TenantMapText {
         return lines + PollerText.lines(map["pollers"]?.array ?? [], hasMore: map["hasMorePollers"]?.bool == true)
     }
 
-    /// A node of version 0.4.0 sends no `health`.
     private static func lines(ofProblem problem: JSONObject, now: Timestamp) -> [String] {
         let health: HealthText? = problem["health"]?.object.map { HealthText(health: $0, now: now) }
-        guard let state = health?.state ?? (problem["isFailing"]?.bool == true ? "failing" : nil) else { return [] }
+        guard let state = health?.state else { return [] }
         let error: String = problem["error"]?.string.map { ": \($0)" } ?? ""
         let head: String = "\(state): \(problem["rule"]?.string ?? "") -> \(problem["target"]?.string ?? "")\(error)"
         guard let facts = health?.facts, !facts.isEmpty else { return [head] }

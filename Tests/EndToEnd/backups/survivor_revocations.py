@@ -32,7 +32,7 @@ for member in cell.members:
 leader = cell.start().await_active()
 survivor = next(member for member in cell.members if member is not leader)
 until("the leader serves", lambda: harness.page("/readyz", leader.admin_url)[0] == 200, 60)
-leader.run("guardrail", "put", "removed", "--policy", f"file://{POLICY}", "--attach", ACCOUNT, "--yes")
+leader.run("guardrail", "put", "removed", str(POLICY), "--attach", ACCOUNT)
 leader.service("events").put_permission(Action="events:PutEvents", Principal="999988887777", StatementId="guest")
 until("the survivor has that", lambda: has_all(survivor), 60)
 survivor.kill()

@@ -15,7 +15,7 @@ extension SuccessionRows: FactSet {
         var versions: [String: CellSuccession.Version]
         /// Some that the receiver lacks.
         var offers: [CellSuccession]
-        /// See ``SuccessionRows/names``; nil if there are none, and from release 0.4.0.
+        /// See ``SuccessionRows/names``; nil if there are none.
         var names: [String]?
     }
 

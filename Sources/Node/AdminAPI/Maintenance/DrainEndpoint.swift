@@ -46,7 +46,7 @@ package final class DrainEndpoint {
         }
     }
 
-    /// A request about one member reaches the leader only through a standby of an earlier release.
+    /// A member responds to a request about itself before this.
     private func alone() throws -> DrainEndpoint {
         if stored == nil { return self }
         throw AdminRefusal("this member's version cannot be drained alone; it may stop without", status: 409)

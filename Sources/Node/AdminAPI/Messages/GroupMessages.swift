@@ -5,7 +5,7 @@ import SansIO
 
 /// The response to `GET /group`.
 package struct GroupView: AdminOutput, JSONRecord {
-    /// Absent without a group, and while a member of the issuing cell runs an earlier release.
+    /// Absent without a group.
     package var record: GroupRecord?
 }
 

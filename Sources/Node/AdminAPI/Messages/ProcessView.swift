@@ -6,7 +6,7 @@ import TLS
 
 /// What a node runs with. `busbar cell restart` compares it with what the node would run with after a restart.
 package struct ProcessView: AdminView, Equatable {
-    /// The node that has responded. A standby of an earlier release passes the request to its leader.
+    /// The node that has responded.
     package var node: String
     /// The size and the modification time of the program. They also tell builds of one version apart.
     package var program: String

@@ -58,7 +58,7 @@ package struct SettingsEndpoints: Sendable {
         }
         routes.serve(\.unsetSetting) { run(.set(name: $0.name, value: nil), isConfirmed: $0.confirmed == true, $1) }
         routes.serve(\.previewSettings) { input, reply in
-            // A member responds about its own files before this, unless it runs an earlier release.
+            // A member responds about its own files before this.
             guard input.overwriteFrom == nil else {
                 throw AdminRefusal("only a member can overwrite its cell", status: 404)
             }

@@ -130,7 +130,7 @@ package final class EdgeReporter {
             let reply = try? $0.get()
             let response = reply.flatMap { $0.status == 200 ? EdgeReport.Response(json: $0.body) : nil }
             defer { if isRegistrar(cell) { tellAgent(reply, response) } }
-            // The uplink reports a broken link, and an earlier release takes no reports.
+            // The uplink reports a broken link.
             guard let reply, let response else { return }
             if response.isCloned != true {
                 cellsWithClones.remove(cell)

@@ -51,7 +51,7 @@ struct HopReport: Sendable, Equatable {
     var lines: [String]
     /// The hops that follow, depth first.
     var hops: [EventStory.Hop] = []
-    /// The lines with only the nearest misses; nil if they are the same, and from version 0.4.0.
+    /// The lines with only the nearest misses; nil if they are the same.
     var briefLines: [String]?
 
     /// The lines as part of the asker's story.

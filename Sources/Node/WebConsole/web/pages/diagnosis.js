@@ -174,7 +174,6 @@ function step({ action, resource, rule = "", target, selection }, story, reload)
       "Allow the rule",
       (done) => (resource.split(":")[2] === "sqs" ? allowOnQueue : allowOnFunction)(resource, rule, done),
     ],
-    // A leader of an earlier release cannot select the letter of one event.
     redrive: selection
       ? ["Redrive…", () => redriveDialog({ queue: name, ...(rule && { rule }), ...selection }, reload)]
       : ["Show the letters", href(["dead-letters", name], { rule })],
@@ -197,13 +196,12 @@ const isHere = ({ resource, rule }) =>
   );
 
 /**
- * A leader of an earlier release sends only the texts.
  * @param {Tone} tone
  * @param {Fields} story
  * @param {() => void} reload
  */
 export function diagnosis(tone, story, reload) {
-  const { text, advice, textParts = [{ text }], adviceParts = [{ text: advice }], remedies = [] } = story.cause;
+  const { advice, textParts, adviceParts, remedies = [] } = story.cause;
   const [controls, problem] = [h("span", "actions"), h("div", "part")];
   for (const remedy of remedies.filter(isHere)) {
     const [label, effect] = step(remedy, story, reload) ?? [];

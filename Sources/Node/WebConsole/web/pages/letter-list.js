@@ -1,5 +1,4 @@
 // The letters of a queue, a page at a time, with actions on one or on a selection.
-import { parseObject } from "../api/http.js";
 import { callLetters, isSubscription } from "../api/letters.js";
 import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
@@ -24,9 +23,7 @@ export const originOf = (arn) => (describe(arn).kind === "Function" ? "Asynchron
  */
 function letterRow(letter, box, controls) {
   const { time, reason, message, rule, target, retries, event, payload, deadLetterQueueError } = letter;
-  // A cell of an earlier release sends only the event.
-  const fields = letter.eventId ? {} : parseObject(event);
-  const [id, type] = [letter.eventId ?? fields.id, letter.detailType ?? fields["detail-type"]];
+  const { eventId: id, detailType: type } = letter;
   const isOwn = Boolean(describe(rule).url);
   return disclosure(
     [

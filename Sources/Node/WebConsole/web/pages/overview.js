@@ -13,7 +13,7 @@ import { failingPollersCard } from "./pollers.js";
 import { Rates, ratePauses, recordsOf, usageStat, workloadStats } from "./workload.js";
 
 /**
- * The letters of subscriptions lie with the owners of their buses. A leader of an earlier release counts none.
+ * The letters of subscriptions lie with the owners of their buses.
  * @param {TenantMap} map
  * @param {Health} health
  */

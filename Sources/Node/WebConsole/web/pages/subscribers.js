@@ -28,19 +28,6 @@ const missingEvents = (period) => [
 ];
 
 /**
- * The record of a subscriber's target, if it has one. A cell of an earlier release tells only its last failure.
- * @param {string} rule
- * @param {Fields} target
- * @returns {HealthRecord[]}
- */
-export function recordsOfTarget(rule, { health, failure, target, waiting }) {
-  if (health || !failure) return health ? [health] : [];
-  return [
-    { kind: "subscription", rule, target, waiting, state: "failing", failure: { ...failure, code: failure.reason } },
-  ];
-}
-
-/**
  * @param {Fields} target As the inspection API describes it.
  * @param {Health} [health]
  */
@@ -72,7 +59,7 @@ async function subscriberTable(bus) {
       if (!targets.length)
         rows.push({ rule, account: createdBy, state: "no targets", waiting: 0, health: { records: [] } });
       for (const target of targets)
-        rows.push({ rule, ...target, health: { records: recordsOfTarget(rule, target), gap } });
+        rows.push({ rule, ...target, health: { records: target.health ? [target.health] : [], gap } });
     }
     after = page.cursor;
   } while (after);

@@ -23,7 +23,7 @@ import { table } from "../ui/table.js";
 import { actions, button, card, empty, facts, failure, heading, link, muted, notice, padded } from "../ui/widgets.js";
 import { newSigningSecret as newSecret } from "./connection-form.js";
 import { copyable } from "./source-forms.js";
-import { recordsOfTarget, targetState } from "./subscribers.js";
+import { targetState } from "./subscribers.js";
 
 /** @typedef {import("../subscriptions/parts.js").Parts} Parts */
 /** @typedef {import("../ui/forms.js").Values} Values */
@@ -168,7 +168,7 @@ async function readState(subscription, all) {
   try {
     /** @type {{ targets: Fields[] }} */
     const { targets } = await call("inspect", "DescribeSubscription", { rule }, undefined, rule.split(":")[3]);
-    const told = targets.flatMap((target) => recordsOfTarget(rule, target));
+    const told = targets.flatMap((target) => target.health ?? []);
     const health = {
       gap,
       records: [...told, ...records.filter((one) => one.rule !== rule || told.length === 0)],

@@ -119,10 +119,10 @@ function ruleStep(rule, bus, id) {
  * @param {Fields} story
  */
 function arrivalStep(arrival, story) {
-  const { text, textParts } = story.cause;
-  const names = textParts?.filter((/** @type {Fields} */ part) => part.arn && describe(part.arn).kind === "Rule");
-  // A leader of an earlier release does not mark the names.
-  const blamed = names ? names[0]?.text : text.match(/rule (\S+)/i)?.[1];
+  const names = story.cause.textParts.filter(
+    (/** @type {Fields} */ part) => part.arn && describe(part.arn).kind === "Rule",
+  );
+  const blamed = names[0]?.text;
   // The leader has put the nearest miss first.
   /** @param {Fields} rule */
   const rank = (rule) => (rule.name === blamed ? 0 : rule.outcome === "matched" ? 1 : 2);

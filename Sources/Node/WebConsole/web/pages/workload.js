@@ -71,7 +71,7 @@ export function workloadStats(parts, rates, time, further) {
     const note = `${number(total(name))} since the node started`;
     return stat(label, [number(rate), h("small", "muted", " /s")], note, name === "failed" && Boolean(rate) && "bad");
   }
-  // The counter `lost` includes `kept`, which a leader of an earlier release lacks.
+  // The counter `lost` includes `kept`.
   const lost = total("lost") - total("kept");
   const given = Object.entries({ "dead-lettered": total("deadLettered"), kept: total("kept"), lost })
     .filter(([, value]) => value > 0)
@@ -89,16 +89,10 @@ export function workloadStats(parts, rates, time, further) {
 }
 
 /**
- * A leader of an earlier release has no health records, and knows only the failures since its start.
  * @param {Problem[]} problems
  * @returns {HealthRecord[]}
  */
-export const recordsOf = (problems) =>
-  problems.flatMap(({ health, isFailing, rule, target, waiting, error, failures, failedAt }) => {
-    const failure = { message: error, code: error?.split(":")[0], count: failures, time: failedAt };
-    const kind = rule.includes(":rule/") ? "rule" : "schedule";
-    return health ?? (isFailing ? { kind, rule, target, waiting, failure, state: "failing" } : []);
-  });
+export const recordsOf = (problems) => problems.flatMap(({ health }) => health ?? []);
 
 /**
  * The targets of all accounts, for the operator.
