@@ -44,6 +44,21 @@ def arrived(tenant, count=3):
     return sorted(json.loads(body)["id"] for body in drain(tenant.client("sqs"), "orders", wait=1, at_least=count))
 
 
+def test_filters_take_whole_names_and_a_tenant_sets_a_retention(node):
+    tenant = Tenant(node, A)
+    mistype(tenant, "one", "two", "three", "four", "five", count=1)
+    dlq(node, "purge", KEPT, "--rule", "rule", "--yes")
+    dlq(node, "purge", KEPT, "--rule", "one", "--rule", "two", "--yes")
+    await_letters(tenant, 3)
+    dlq(tenant, "purge", KEPT, "--rule", "three", "--rule", "default/four", "--target", "other", "--target", "odrers", "--yes")
+    await_letters(tenant, 1)
+
+    assert "retention  none" in dlq(tenant, "keep")
+    assert "retention  36 hours" in dlq(tenant, "keep", "--retention", "36h")
+    assert "must be from" in dlq(tenant, "keep", "--retention", "5s", status=1)
+    assert "retention  none" in dlq(tenant, "keep", "--retention", "none")
+
+
 def test_a_typo_loses_nothing(node):
     tenant = Tenant(node, A)
     events = mistype(tenant, "mended", "removed")
