@@ -19,13 +19,13 @@ extension PolicyDecider {
 }
 
 extension IdentityDirectory.Identity {
-    /// Whether it is a root, or its compiled policies allow everything and deny nothing.
+    /// Whether it is a root, or the configuration allows it everything and denies it nothing. A tenant's own identities never
+    /// have full rights, because whoever can make one can make a role too.
     var hasFullRights: Bool {
         func areFull(_ list: [CompiledPolicy]) -> Bool {
             list.contains(where: \.allowsEverything) && !list.contains(where: \.hasDeny)
         }
-        if let permissionsBoundary, !areFull([permissionsBoundary]) { return false }
-        if !sessionPolicies.isEmpty, !areFull(sessionPolicies) { return false }
+        guard origin != .tenant, permissionsBoundary.map({ areFull([$0]) }) ?? true else { return false }
         switch policies {
         case .none: return principal.kind == .root
         case .allowAll: return true

@@ -312,7 +312,8 @@ public final class PolicyDecider: AccessDecider {
         guard request.needsAllow, isPlaceholder(request.resource, in: request.resourceAccount), !identity.hasFullRights
         else { return nil }
         return "the role is a placeholder: it does not exist, and so has all rights of the account. Only a caller with "
-            + "full rights may pass it. Create the role and give it a policy first."
+            + "full rights may pass it: the root, or an unrestricted user of the configuration. "
+            + "Create the role and give it a policy first."
     }
 
     /// The decision of such a request may read other identities than the caller's.

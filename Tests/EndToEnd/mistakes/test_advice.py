@@ -91,11 +91,17 @@ def test_guardrails_networks_and_tenants_warn_and_take_effect(workspace):
         "Condition": {"StringEquals": {"aws:PrincipalAccount": "4444-5555-6666", "aws:PrincipalArn": "*"}},
     }
     file.write_text(json.dumps({"Version": "2012-10-17", "Statement": [statement]}, indent=1))
-    text = said(workspace, node, "guardrail", "put", "g", file, "--attach", "o-shpo")
+    text = said(workspace, node, "guardrail", "put", "g", file, "--attach", "o-shpo", status=1)
     for words in (
-        "is in force", "line 6: statement 1: there is no action eventbridge:PutEvents; did you mean events:PutEvents?",
-        "line 8: statement 1: no ARN can match", "line 9: statement 1: ", "write 444455556666", "use StringLike", "Did you mean o-shop?",
+        "can never match", "line 6: statement 1: there is no action eventbridge:PutEvents; did you mean events:PutEvents?",
+        "line 8: statement 1: no ARN can match", "line 9: statement 1: ", "write 444455556666", "use StringLike",
     ):
+        assert words in text, text
+    # A mistake in an exception only denies more.
+    statement = {"Effect": "Deny", "Action": "events:PutEvents", "NotResource": "arn:aws:events:::event-bus/orders"}
+    file.write_text(json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    text = said(workspace, node, "guardrail", "put", "g", file, "--attach", "o-shpo")
+    for words in ("is in force", "no ARN can match", "Did you mean o-shop?"):
         assert words in text, text
 
     grant = ("network", "put", "erp", "--network", "10.0.0.0/8", "--to")

@@ -1,4 +1,5 @@
 import AccessPolicy
+import Advice
 import Authorization
 import EventModel
 import NodeSupport
@@ -43,7 +44,9 @@ extension GuardrailInput {
         else {
             return given
         }
-        throw AdminRefusal("\(fault). Correct or remove that part. Nothing is changed")
+        let advisor: PolicyTreeAdvice = PolicyTreeAdvice(attachment: .guardrail, vocabulary: decider.vocabulary)
+        let warnings: [String] = advisor.all(on: policy).map { "\n\($0)" }
+        throw AdminRefusal("\(fault). Correct or remove that part. Nothing is changed." + warnings.joined())
     }
 }
 
