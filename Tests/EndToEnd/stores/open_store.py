@@ -85,6 +85,25 @@ def arrivals(far):
     return found
 
 
+def take_letters(home, noted):
+    """The retries of the changed and of the removed target become letters. Compares and deletes them, and notes what is left."""
+    events = [event for event in noted["events"] if '"to":["changed"]' in event or '"to":["removed"]' in event]
+    noted["events"] = [event for event in noted["events"] if event not in events]
+    noted["waiting"][f'busbar_deliveries_waiting{{account="{SHOP}",region="{harness.REGION}",bus="orders"}}'] -= len(events)
+    until("the other deliveries wait", lambda: contents.waiting(home) == noted["waiting"])
+    sqs = home.client("sqs", SHOP)
+    url, letters = contents.queue_urls(sqs)["letters"], []
+    count = {"QueueUrl": url, "AttributeNames": ["ApproximateNumberOfMessages"]}
+    until("the letters have joined the kept one", lambda: [*sqs.get_queue_attributes(**count)["Attributes"].values()] == ["3"])
+    for message in sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, VisibilityTimeout=0)["Messages"]:
+        if kept := noted["messages"].get(f"{SHOP} letters {message['MessageId']}"):
+            kept["ApproximateReceiveCount"] = str(int(kept["ApproximateReceiveCount"]) + 1)
+        else:
+            letters.append(message["Body"])
+            sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+    equal(sorted(letters), events)
+
+
 def main():
     clock.prepare()
     with open(STORE + ".json", encoding="utf-8") as file:
@@ -95,7 +114,7 @@ def main():
     home = contents.home(gossip={}).start()
 
     part("the catalog, the messages and the number of waiting events")
-    equal(contents.waiting(home), noted["waiting"], "waiting deliveries")
+    take_letters(home, noted)
     same(contents.catalog(home), noted["catalog"])
     receive_all(home, noted["messages"])
     sqs = home.client("sqs", SHOP)
