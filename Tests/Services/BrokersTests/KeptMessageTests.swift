@@ -52,16 +52,17 @@ import Testing
         #expect(try call(source, "Redrive")["done"] == 1 && source.numbers() == [0])
     }
 
-    @Test(arguments: [3, 15]) func aFailureToKeepHoldsTheSourceOnlyBriefly(seconds: Int) throws {
+    @Test(arguments: [3, 15]) func aMessageStaysWithItsBrokerUntilItIsKept(seconds: Int) throws {
         let source = try BrokerSourceScene(keepsLetters: false)
         source.scene.store.faults.isFailing = true
         source.broker.publish("shop/+", "1")
         source.wait(seconds)
-        #expect(source.broker.backlog == (seconds == 3 ? 1 : 0))
+        #expect(source.broker.backlog == 1)
         source.scene.store.faults.isFailing = false
         source.publish(0..<1)
+        source.wait(2)
         #expect(source.numbers() == [0] && source["Dropped"] == "1")
-        #expect(source.scene.router.keptLetters.statistics.kept == (seconds == 3 ? 1 : 0))
+        #expect(source.scene.router.keptLetters.statistics.kept == 1)
     }
 
     @Test func nothingIsKeptAfterAnOptOut() throws {

@@ -65,7 +65,7 @@ extension BrokerSourceCatalog: OutsideSourceProvider {
         guard work.total <= WorkBudget.lowMark else { return problems }
         switch SourceLetters(route: route, ports: ports).obstacle(work: work) {
         case .refused(let reason)?, .delayed(let reason)?: if !work.isExhausted { problems.append(reason) }
-        case .written?, .kept?, .unkept?, nil: break
+        case .written?, .kept?, nil: break
         }
         return problems
     }

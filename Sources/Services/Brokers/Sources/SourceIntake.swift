@@ -33,8 +33,6 @@ final class SourceIntake {
     private static let pauses: ClosedRange<Duration> = .milliseconds(10)...(.seconds(1))
     /// A shorter delay is ordinary flow control.
     private static let noticeableDelay: Duration = .seconds(1)
-    /// How long messages that cannot be kept may hold up the others.
-    private static let keepingPatience: Duration = .seconds(10)
     /// How long messages that cannot be written may keep memory that others need.
     private static let holdingPatience: Duration = .seconds(30)
     /// How long a loop, or an overflow of the echo memory, counts as a problem.
@@ -64,8 +62,6 @@ final class SourceIntake {
     /// When a message last arrived, or a write ended.
     private var activeAt: Timestamp = .zero
     private var loopedAt: Timestamp?
-    /// Since when no message could be kept; nil after a success.
-    private var unkeptSince: Timestamp?
 
     init(_ route: SourceRoute, ports: SourcePorts, echoes: EchoMemory, total: BrokerSourceActivity) {
         (self.route, self.ports, self.echoes) = (route, ports, echoes)
@@ -229,7 +225,6 @@ final class SourceIntake {
             switch outcome {
             case .written: break
             case .kept:
-                unkeptSince = nil
                 ports.log(
                     .warning,
                     "an MQTT source kept unusable messages",
@@ -237,8 +232,7 @@ final class SourceIntake {
                     reason: letters.last?.rejection.withoutQuotes ?? ""
                 )
             case .refused(let reason): refusal = reason
-            case .unkept(let reason) where hasWaitedToKeep(): refusal = reason
-            case .unkept(let reason), .delayed(let reason):
+            case .delayed(let reason):
                 if isCurrent { rejected = letters } else { noteLosses(among: letters.map(\.arrival)) }
                 return endWrite(isCurrent ? Delay(reason: reason) : nil)
             }
@@ -257,13 +251,6 @@ final class SourceIntake {
             if isCurrent { acknowledge(letters.map(\.arrival.received.receipt)) }
             endWrite(nil)
         }
-    }
-
-    /// Notes a failure to keep messages, and returns whether such failures have lasted too long.
-    private func hasWaitedToKeep() -> Bool {
-        let since: Timestamp = unkeptSince ?? clock.now
-        unkeptSince = since
-        return clock.now - since >= Self.keepingPatience
     }
 
     private func endWrite(_ delay: Delay?) {

@@ -19,9 +19,7 @@ struct SourceLetters {
         case refused(String)
         /// No dead-letter queue took them, so they are kept letters.
         case kept
-        /// They should be kept, and cannot be now. Other messages may still be able to enter the bus.
-        case unkept(String)
-        /// The queue may take them later.
+        /// The queue may take them later, or they may be kept later.
         case delayed(String)
     }
 
@@ -111,7 +109,7 @@ struct SourceLetters {
             context.writes.end(write)
             guard case .failure(let error) = result else { return completion(.kept) }
             let text: String = "An unusable message cannot be kept: \(error.reason)"
-            completion(error.code == .full ? .delayed(text) : .unkept(text))
+            completion(.delayed(text))
         }
     }
 
