@@ -91,8 +91,8 @@ public struct Target: Sendable, Equatable {
     package var subscription: Subscription?
     /// Read it with ``CatalogState/author(of:rule:on:)``.
     package var author: TargetAuthor?
-    /// Whether its default is ``WhenFull/dropOldest``. False for the owner's targets, and for those of version 0.4.0.
-    package var givesWay: Bool = false
+    /// Whether another account has put it. False for the targets of version 0.4.0.
+    package var isSubscribed: Bool = false
 
     package init(key: UInt64, id: String, arn: String, definition: JSONObject) {
         self.key = key

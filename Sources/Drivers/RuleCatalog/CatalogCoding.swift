@@ -102,7 +102,7 @@ package enum CatalogCoding {
         object["orderBy"] = target.orderBy.map(JSONValue.string)
         object["subscription"] = target.subscription?.json
         object["author"] = target.author?.json
-        if target.givesWay { object["givesWay"] = .bool(true) }
+        if target.isSubscribed { object["givesWay"] = .bool(true) }
         return .object(object)
     }
 
@@ -112,7 +112,7 @@ package enum CatalogCoding {
         else { return nil }
         var target = Target(key: key, id: id, arn: arn, definition: definition)
         target.orderBy = object["orderBy"]?.string
-        target.givesWay = object["givesWay"]?.bool ?? false
+        target.isSubscribed = object["givesWay"]?.bool ?? false
         if let stored = object["subscription"] {
             guard let subscription = Subscription(json: stored) else { return nil }
             target.subscription = subscription

@@ -169,12 +169,7 @@ extension Catalog {
                     )
                     revision.subscription = subscription
                     revision.author = author
-                    if let subscriber {
-                        revision.givesWay = rule.givesWay(
-                            replacing: index.map { rule.targets[$0] },
-                            by: subscriber.account
-                        )
-                    }
+                    revision.isSubscribed = subscriber != nil
                     if let index {
                         rule.targets[index] = revision
                     } else {

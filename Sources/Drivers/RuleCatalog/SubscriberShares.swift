@@ -58,7 +58,7 @@ struct SubscriberShares {
             if isAdded { targets[pair, default: []].insert(key) } else { targets[pair]?.remove(key) }
             if targets[pair]?.isEmpty == true { targets[pair] = nil }
         }
-        guard target.subscription != nil || target.givesWay, let subscriber = BusAddress(arn: target.arn)?.account
+        guard target.subscription != nil || target.isSubscribed, let subscriber = BusAddress(arn: target.arn)?.account
         else { return }
         let pair: Pair = Pair(owner: revision.bus.account, subscriber: subscriber)
         set("\(CatalogDelta.revisionPrefix)\(key)", of: pair, isAdded: isAdded)

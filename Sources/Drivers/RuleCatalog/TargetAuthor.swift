@@ -36,7 +36,7 @@ extension CatalogState {
             return nil
         }
         var account: AccountID = rule(name, on: bus)?.createdBy ?? bus.account
-        if account == bus.account, target.givesWay { account = destination.account }
+        if account == bus.account, target.isSubscribed { account = destination.account }
         guard account != bus.account else { return nil }
         let root: String = "arn:\(ARN.partition(of: bus.region)):iam::\(account):root"
         var presumed: Subscription = Subscription(account: account, principal: root, session: "", organization: nil)

@@ -15,11 +15,4 @@ extension Rule {
     /// The choice of the bus's owner; nil if it has made none.
     package var whenFull: WhenFull? { tags.first { $0.key == WhenFull.tag }.flatMap { WhenFull(rawValue: $0.value) } }
 
-    /// The ``Target/givesWay`` of a target that another account puts. One that replaces its own earlier target keeps that behaviour.
-    func givesWay(replacing former: Target?, by subscriber: AccountID) -> Bool {
-        guard let former else { return true }
-        if case .other(let author)? = former.author, author.account == subscriber { return former.givesWay }
-        guard former.subscription?.account ?? createdBy == subscriber else { return true }
-        return former.givesWay
-    }
 }

@@ -21,7 +21,7 @@ extension TargetDispatcher {
     package func shareholder(of target: RuleTarget) -> AccountID? {
         guard target.keyedBus != nil, let receiver = target.receiver, receiver != target.account else { return nil }
         let revision: TargetRevision = target.revision
-        if revision.target.subscription != nil || revision.target.givesWay { return receiver }
+        if revision.target.subscription != nil || revision.target.isSubscribed { return receiver }
         guard let rule = context.catalog.state.rule(revision.rule, on: revision.bus) else { return nil }
         return rule.createdBy != target.account ? receiver : nil
     }

@@ -53,7 +53,7 @@ package final class AccessCheck {
 
     private func examineAuthor(of target: Target, rule name: String, on bus: BusAddress) {
         guard let author = state.author(of: target, rule: name, on: bus) else {
-            guard target.givesWay, target.author == nil, target.subscription == nil else { return }
+            guard target.isSubscribed, target.author == nil, target.subscription == nil else { return }
             return warn(
                 bus.ruleARN(name),
                 "an unknown account has put its target \(target.id), which delivers as the owner of the bus",

@@ -63,7 +63,7 @@ export async function tenantsPage(view) {
   const figures = [
     { title: "CPU", isNumber: true, cell: cpu },
     { title: "Memory", isNumber: true, cell: (row) => bytes(row.usage.memoryBytes) },
-    { title: "Stored", cell: (row) => usage(row.storedBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
+    { title: "Stored", cell: (row) => usage(row.quotaBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
     { title: "Archived", cell: (row) => usage(row.archivedBytes, row.limits.archivedMegabytes * 2 ** 20, bytes) },
     { title: "Kept", isNumber: true, cell: (row) => bytes(row.keptBytes ?? 0) },
     { title: "Queues", cell: (row) => usage(row.queues, row.limits.queues) },
