@@ -1,6 +1,7 @@
 """A subscriber that fails or lags does not hurt the bus of account B."""
 
 import json
+import os
 import time
 
 import harness
@@ -83,35 +84,50 @@ def test_the_command_sets_up_a_queue_for_the_letters_of_both_hops():
     assert {json.loads(receive(team.client("sqs"), "orders")["Body"])["id"] for _ in events} == events
 
 
+@pytest.fixture
+def small_disk(workspace):
+    disk = workspace.folder()
+    workspace.run("mount", "-t", "tmpfs", "-o", "size=250m", "busbar-test", disk).succeeds()
+    yield disk
+    workspace.run("umount", "--lazy", disk).succeeds()
+
+
 @pytest.mark.long
-def test_a_suspended_subscriber_gives_way_once_the_owner_allows_it():
+@pytest.mark.needs("mounts")
+def test_a_suspended_subscriber_is_evicted_once_the_owner_allows_it(small_disk):
     """It takes the minute after which a subscriber lags."""
-    node = start_node(quotas={"storedMegabytes": 1})
+    node = start_node(quotas={"storedMegabytes": 1}, data=f"{small_disk}/data")
     team, owner = Tenant(node, A), Tenant(node, B)
     token = ("--token-file", f"{node.directory}/admin.token")
     prepare(team, owner)
     subscribe(team.client("events"))
-    command(owner, "subscription", "when-full", RULE, "refuseNew")
     busbar(node, "tenant", "suspend", A, "--reason", "unpaid", *token)
     began = int(time.time())
-    for _ in range(10):
-        owner.put("shop", bus="central", padding="x" * 100_000)
-    entry = {"Source": "shop", "DetailType": "order", "EventBusName": "central", "Detail": json.dumps({"padding": "x" * 100_000})}
-    owner("events:PutEvents", error="storedMegabytes", Entries=[entry])
+    events = owner.client("events")
+
+    def put():
+        """Returns the message of a refusal."""
+        detail = json.dumps({"padding": os.urandom(100_000).hex()})
+        try:
+            events.put_events(Entries=[{"Source": "shop", "DetailType": "order", "EventBusName": "central", "Detail": detail}])
+        except events.exceptions.ClientError as error:
+            return str(error)
+        return None
+
+    count, refusal = next((count, refusal) for count in range(2_000) if (refusal := put()))
+    assert count > 100 and f"Subscriber {A}" in refusal and f"busbar subscription when-full {RULE} dropOldest" in refusal
+    assert "missing" not in json.dumps(owner("ListSubscribers", bus="central"))
     until("the subscriber lags", lambda: "laggingSince" in json.dumps(owner("ListSubscribers", bus="central")), 90)
     assert f"when-full {RULE} dropOldest" in run(node, "doctor", *token).stdout
 
     command(owner, "subscription", "when-full", RULE, "dropOldest")
-    events = owner.client("events")
 
     def put_until_a_discard():
-        try:
-            events.put_events(Entries=[entry])
-        except events.exceptions.ClientError as error:
-            assert "storedMegabytes" in str(error)
+        for _ in range(10):
+            put()
         return "missing" in json.dumps(owner("ListSubscribers", bus="central"))
 
-    until("a letter is evicted", put_until_a_discard)
+    until("an event is evicted", put_until_a_discard)
     assert f"{A} has missed" in command(owner, "subscription", "subscribers", "central")
     busbar(node, "tenant", "resume", A, *token)
     node.kill()

@@ -1,6 +1,7 @@
-"""The disk fills up and becomes free again: first because of a file, then because of a queue.
+"""The disk fills up and becomes free again: because of a file, of one tenant, and of both.
 
-The first argument is a file that may take all the space."""
+The first argument is an empty disk of 320 MB. The node gives space back whenever it compacts, so a refusal is expected only while the
+disk lacks more than all files of the node take."""
 
 import base64
 import json
@@ -8,127 +9,129 @@ import os
 import shutil
 import sys
 
+import cluster
 import harness
-from harness import B, bus_arn, check, entry, equal, part, queue_arn, rule_arn
+from console_scene import Tenant
+from harness import A, B, check, equal, part, until
 
-filler = sys.argv[1]
-events, owner, sqs = harness.client("events", "a"), harness.client("events", "b"), harness.client("sqs", "b")
-acknowledged = {}
-number = 0
+RESERVE = 128
+FULL = (503, "the disk is full\n")
+disk = sys.argv[1]
+filler = f"{disk}/filler"
+store = {"journalSegmentMegabytes": 4, "journalLimitMegabytes": 64, "minimumFreeMegabytes": RESERVE}
+node = cluster.Node("main", "main-1", [A, B], extra={"data": f"{disk}/data", "store": store})
+cluster.issue([node])
+node.start()
+idle, owner = Tenant(node, A), Tenant(node, B)
+events, sqs = node.client("events", B), node.client("sqs", B)
+acknowledged = set()
 
 
 def put():
     """One event; None when it was acknowledged, the error's code when it was refused."""
-    global number
-    number += 1
+    entry = {"Source": "full", "DetailType": "t", "Detail": json.dumps({"filling": "x" * 2_000})}
     try:
-        answer = events.put_events(Entries=[entry(number, bus=bus_arn(B, "full"), source="full", filling="x" * 2_000)])
+        answer = events.put_events(Entries=[entry])["Entries"][0]
     except harness.ClientError as failure:
-        code = failure.response["Error"]["Code"]
-        equal(code, "ThrottlingException")
-        check(harness.WORK not in str(failure), failure)
-        return code
-    if answer["FailedEntryCount"]:
-        return answer["Entries"][0]["ErrorCode"]
-    acknowledged[number] = answer["Entries"][0]["EventId"]
-    return None
-
-
-def fill(rest=0, mode="wb"):
-    """Takes the space there is, except for so many megabytes, and reports how much. With the mode `ab`, it takes more."""
-    taken, block = 0, b"\0" * (1 << 20)
-    with open(filler, mode, buffering=0) as file:
-        try:
-            while shutil.disk_usage(harness.WORK).free > rest << 20:
-                taken += file.write(block)
-        except OSError:
-            pass
-    return taken
-
-
-def waiting():
-    return harness.metrics()[f'busbar_deliveries_waiting{{account="{B}",region="{harness.REGION}",bus="full"}}']
-
-
-part("a route that works")
-owner.create_event_bus(Name="full")
-owner.put_permission(EventBusName="full", StatementId="a", Action="events:PutEvents", Principal=harness.A)
-url = harness.make_queue(sqs, B, "full", rule_arn(B, "all", "full"))
-owner.put_rule(Name="all", EventBusName="full", EventPattern='{"source":["full"]}')
-owner.put_targets(Rule="all", EventBusName="full", Targets=[{"Id": "q", "Arn": queue_arn(B, "full")}])
-for _ in range(50):
-    equal(put(), None)
-
-for turn in range(2):
-    part("the disk fills up")
-    print(f"{fill() >> 20} MB of filling", file=sys.stderr)
-    harness.until("events are refused", put)
-    equal([put() for _ in range(20)], ["ThrottlingException"] * 20)
-    equal(harness.page("/livez")[0], 200)
-    equal(harness.page("/readyz"), (503, "the disk is full\n"))
-    check(owner.describe_event_bus(Name="full")["Policy"], "reading is refused too")
-
-    part("space returns")
-    os.unlink(filler)
-    harness.until("events are taken", lambda: put() is None)
-    for _ in range(50):
-        equal(put(), None)
-    equal(harness.page("/readyz")[0], 200)
-
-part("a queue fills its share of the disk, and a file the rest")
-stock = harness.make_queue(sqs, B, "stock", policy=False)
-sent = 0
+        equal(failure.response["Error"]["Code"], "ThrottlingException")
+        check(disk not in str(failure), failure)
+        return "ThrottlingException"
+    if "EventId" in answer:
+        acknowledged.add(answer["EventId"])
+    return answer.get("ErrorCode")
 
 
 def send():
-    """One large message; None when it was acknowledged, the error's code when it was refused."""
-    global sent
+    """One large message; None when it was acknowledged, the error's message when it was refused."""
     try:
-        sqs.send_message(QueueUrl=stock, MessageBody=base64.b64encode(os.urandom(180_000)).decode())
+        sqs.send_message(QueueUrl="stock", MessageBody=base64.b64encode(os.urandom(180_000)).decode())
     except harness.ClientError as failure:
-        return failure.response["Error"]["Code"]
-    sent += 1
+        equal(failure.response["Error"]["Code"], "RequestThrottled")
+        return failure.response["Error"]["Message"]
     return None
 
 
-while send() is None:
-    check(sent < 2_000, "the queue takes more than there is")
-print(f"{sent} messages of 240 KB, {fill(rest=60) >> 20} MB of filling", file=sys.stderr)
+def fill(rest):
+    """Takes the space there is, except for so many megabytes. Returns whether the node knows that the disk is full."""
+    with open(filler, "ab", buffering=0) as file:
+        try:
+            while shutil.disk_usage(disk).free > rest << 20:
+                file.write(bytes(1 << 20))
+        except OSError:
+            pass
+    return harness.page("/readyz", node.admin_url) == FULL
 
 
-def is_full():
-    """Also takes the space that the node gives back once the messages are in their final place."""
-    fill(rest=60, mode="ab")
-    return harness.page("/readyz") == (503, "the disk is full\n")
+def free():
+    os.unlink(filler)
+    until("events are taken", lambda: put() is None, 60)
+    until("the node is ready", lambda: harness.page("/readyz", node.admin_url)[0] == 200)
 
 
-harness.until("the disk is full", is_full)
-check(put() is not None, "an event is taken")
+def letters():
+    return sum(group["count"] for group in owner("GetDeadLetterCauses", queue="kept:bus/default")["groups"])
+
+
+part("a route that works, an archive, and letters")
+owner.rule("all", {"source": ["full"]}, owner.queue("full"))
+owner("events:CreateArchive", ArchiveName="all", EventSourceArn=harness.bus_arn(B, "default"), EventPattern='{"source": ["full"]}')
+owner.rule("late", {"source": ["late"]}, harness.queue_arn(B, "late"))
+owner.put("late", copies=5)
+until("the letters are kept", lambda: "kept:bus/default" in json.dumps(owner("ListDeadLetterQueues")) and letters() == 5)
+for name in ("late", "spare", "stock"):
+    owner.queue(name)
+idle.queue("idle")
+for _ in range(50):
+    equal(put(), None)
+
+part("a file fills the disk")
+until("the disk is full", lambda: fill(rest=48))
+equal([put() for _ in range(20)], ["ThrottlingException"] * 20)
+equal(harness.page("/livez", node.admin_url)[0], 200)
+
+part("the tenant still redrives, purges, deletes and sets a retention")
+equal(owner("RedriveDeadLetters", queue="kept:bus/default", limit=3)["done"], 3)
+owner.await_depth("late", 3)
+equal(owner("PurgeDeadLetters", queue="kept:bus/default")["done"], 2)
+owner("SetLetterKeeping", retentionSeconds=86_400)
+owner("sqs:SetQueueAttributes", QueueUrl="spare", Attributes={"MessageRetentionPeriod": "600"})
+owner("events:UpdateArchive", ArchiveName="all", RetentionDays=30)
+owner("sqs:PurgeQueue", QueueUrl="spare")
+owner("sqs:DeleteQueue", QueueUrl="spare")
 
 part("without any space, requests fail and the node lives")
-# If the file began anew, the node might see the space in between, and remember it for a moment.
-fill(mode="ab")
+fill(rest=0)
 for _ in range(50):
     check(put() is not None and send() is not None, "there is space")
     try:
-        sqs.receive_message(QueueUrl=stock, VisibilityTimeout=0)
+        sqs.receive_message(QueueUrl="stock", VisibilityTimeout=0)
     except harness.ClientError as failure:
         equal(failure.response["Error"]["Code"], "RequestThrottled")
-equal(harness.page("/livez")[0], 200)
-fill(rest=60)
+equal(harness.page("/livez", node.admin_url)[0], 200)
+free()
 
-part("the consumer takes everything, and the node accepts data again by itself")
+part("a tenant takes all that it may, and the other keeps its reserve")
+sent = 0
+while (refusal := send()) is None:
+    sent += 1
+    check(sent < 1_000, "the queue takes more than there is")
+print(f"{sent} messages of 240 KB: {refusal}", file=sys.stderr)
+check("storedMegabytes" in refusal and sent > 150, sent, refusal)
+idle.client("sqs").send_message(QueueUrl="idle", MessageBody="x" * 200_000)
 
-equal(len(harness.drain(sqs, stock, wait=0)), sent)
-harness.until("events are taken", lambda: put() is None, 60)
-harness.until("messages are taken", lambda: send() is None, 60)
-equal(harness.page("/readyz")[0], 200)
-harness.until("returned space is counted", lambda: harness.metrics()["busbar_store_reclaimed_bytes_total"] > 0)
+part("a file takes the rest; the consumer takes everything, and the node accepts data again by itself")
+until("the disk is full", lambda: fill(rest=RESERVE - 4))
+equal(len(harness.drain(sqs, "stock", wait=0)), sent)
+until("events are taken", lambda: put() is None, 60)
+until("messages are taken", lambda: send() is None, 60)
+until("returned space is counted", lambda: node.metrics()["busbar_store_reclaimed_bytes_total"] > 0, 60)
+free()
 
-part("nothing acknowledged is lost")
-harness.until("all are delivered", lambda: waiting() == 0)
-bodies = [json.loads(body) for body in harness.drain(sqs, url)]
-found = {body["detail"]["number"]: body["id"] for body in bodies}
-lost = [key for key, event_id in acknowledged.items() if found.get(key) != event_id]
-check(not lost, f"{len(lost)} of {len(acknowledged)} are lost: {lost[:10]}")
-print(f"{len(acknowledged)} acknowledged, {number - len(acknowledged)} refused, {len(bodies)} received", flush=True)
+part("nothing acknowledged is lost, also in a crash")
+node.kill()
+node.start()
+equal(owner.depth("late"), 3)
+found = {json.loads(body)["id"] for body in harness.drain(sqs, "full", wait=1, at_least=len(acknowledged))}
+equal(acknowledged - found, set())
+until("all are archived", lambda: owner("events:DescribeArchive", ArchiveName="all")["EventCount"] >= len(acknowledged), 60)
+node.stop()

@@ -53,7 +53,7 @@ def test_refuses_while_full_and_goes_on_afterwards(workspace):
     disk = workspace.folder()
     workspace.run("mount", "-t", "tmpfs", "-o", "size=320m", "busbar-test", disk).succeeds()
     try:
-        workspace.development_node(directory=disk / "node").script("disk_full.py", disk / "filler")
+        workspace.script("disk_full.py", disk)
     finally:
         workspace.run("umount", "--lazy", disk).succeeds()
 

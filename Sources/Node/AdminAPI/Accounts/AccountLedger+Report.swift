@@ -28,7 +28,8 @@ extension AccountUsage {
             refused[quota.rawValue] = refusals[quota].map { .integer($0) }
         }
         return .object([
-            "account": .string(account.description), "storedBytes": .integer(storedBytes), "quotaBytes": .integer(ownBytes),
+            "account": .string(account.description), "storedBytes": .integer(storedBytes),
+            "quotaBytes": .integer(ownBytes),
             "archivedBytes": .integer(archivedBytes), "queues": .integer(queues), "connections": .integer(connections),
             "keptBytes": .integer(keptBytes),
             "limits": .object(limits), "refusals": .object(refused), "usage": .object(cost.json),

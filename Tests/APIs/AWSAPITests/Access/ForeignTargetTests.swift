@@ -122,7 +122,7 @@ import Testing
         let bus = BusAddress(region: "us-east-1", account: owner, name: "central")
         scene.cell(of: .owner).router.catalog.perform(for: owner) { state throws(CatalogError) in
             var rule = try state.existingRule("r", on: bus)
-            (rule.targets[0].author, rule.targets[0].givesWay) = (nil, false)
+            (rule.targets[0].author, rule.targets[0].isSubscribed) = (nil, false)
             let revision = TargetRevision(bus: bus, rule: "r", target: rule.targets[0])
             return ([.revision(key: rule.targets[0].key, revision), .rule(bus, name: "r", rule)], ())
         } completion: { (result: Result<Void, CatalogError>) in
