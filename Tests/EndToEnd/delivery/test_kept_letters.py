@@ -199,6 +199,11 @@ def test_chromium_sends_kept_letters_elsewhere_and_opts_out():
         browser.click(label)
         browser.see(f"{label}: done")
         assert tenant("GetLetterKeeping")["enabled"] == is_enabled
+    browser.click("Set retention…")
+    browser.type(days="30")
+    browser.click("Set retention")
+    browser.see("Set retention: done")
+    assert tenant("GetLetterKeeping")["retentionSeconds"] == 30 * 86_400
     browser.click(KEPT)
     browser.click("Send…")
     browser.type(to=queue_arn(A, "orders"))
