@@ -34,7 +34,10 @@ def admin_users():
 
 
 def waived(configuration):
-    """The configuration with the settings by which a node does without a root key, and without TLS beyond loopback."""
+    """The configuration with the settings by which a node does without a root key, and without TLS beyond loopback.
+
+    With None for `encryption`, it says nothing about that.
+    """
 
     def plain(listener):
         is_exposed = "tls" not in listener and not listener.get("host", "127.").startswith(("127.", "::1", "localhost"))
@@ -43,7 +46,8 @@ def waived(configuration):
     value = configuration | {name: plain(configuration[name]) for name in ("admin", "webhooks") if configuration.get(name)}
     if value.get("listeners"):
         value["listeners"] = [plain(listener) for listener in value["listeners"]]
-    value.setdefault("encryption", {"enabled": False})
+    if value.setdefault("encryption", {"enabled": False}) is None:
+        del value["encryption"]
     return value
 
 

@@ -22,8 +22,9 @@ class Handler(BaseHTTPRequestHandler):
         status = self.server.status
         self.server.requests.append({"path": self.path, "headers": dict(self.headers), "body": body.decode(), "status": status})
         self.send_response(status)
-        self.send_header("content-length", "0")
+        self.send_header("content-length", str(len(self.server.response)))
         self.end_headers()
+        self.wfile.write(self.server.response)
 
 
 class Webhook(ThreadingHTTPServer):
@@ -31,6 +32,7 @@ class Webhook(ThreadingHTTPServer):
         """`certificate` is the path of the files for TLS, without .pem and .key."""
         super().__init__(("127.0.0.1", 0), Handler)
         self.port, self.status, self.requests = self.server_address[1], 200, []
+        self.response = b""
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(certificate + ".pem", certificate + ".key")
