@@ -22,7 +22,7 @@ class Node(http.server.BaseHTTPRequestHandler):
     code = CODE[:10] + b"x" + CODE[11:]
 
     def do_POST(self):
-        request, response = json.loads(self.rfile.read(int(self.headers["content-length"]))), {}
+        request, response = self.rfile.read(int(self.headers["content-length"])).decode(), {}
         if self.path.endswith("launch"):
             number = next(sessions)
             response = {
@@ -34,8 +34,8 @@ class Node(http.server.BaseHTTPRequestHandler):
             response = {"Bytes": base64.b64encode(self.code).decode()}
         elif self.path.endswith("next"):
             response = {"RequestId": "r", "Version": "1", "LaunchId": "l", "WantsAnswer": True}
-        elif self.path.endswith("outcome"):
-            answers.put(request.get("Answer", request))
+        elif self.path.partition("?")[0].endswith(("result", "outcome")):
+            answers.put(request)
         self.send_response_only(200)
         self.end_headers()
         self.wfile.write(json.dumps(response).encode())

@@ -262,7 +262,7 @@ os.execv(sys.argv[1], sys.argv[1:])
     COMMAND[3:3] = [shutil.which("setpriv"), f"--reuid={ALICE.pw_uid}"]
     start("command", *COMMAND, cwd=shared / "app", launcher=[sys.executable, "-c", forbid])
     attack_runtime_api("command", "bob")
-    result = subprocess.run(scene.command("bob", "--isolate"), env=variables, capture_output=True, text=True, check=False, timeout=60)
+    result = subprocess.run(scene.command("bob", "--isolate", *COMMAND), env=variables, capture_output=True, text=True, check=False, timeout=60)
     check(result.returncode != 0 and "--isolate: bubblewrap cannot" in result.stderr, result)
 
 for worker in workers.values():
