@@ -136,7 +136,13 @@ import Testing
         let code = "'FunctionName':'deployed','ZipFile':'AAAA'"
         #expect(scene.error("lambda:UpdateFunctionCode", code) == "")
         _ = map()
-        #expect(scene.error("lambda:UpdateFunctionCode", code).contains("placeholder"))
+        #expect(scene.error("lambda:UpdateFunctionCode", code) == "")
         #expect(scene.error("lambda:ReceiveInvocation", poll) == "")
+        let denial = "{'Version':'2012-10-17','Statement':[{'Effect':'Deny','Action':'sqs:*','Resource':'*'}]}"
+        scene.root(
+            "iam:PutUserPolicy",
+            "'UserName':'alice','PolicyName':'d','PolicyDocument':\(PipeScene.quoted(denial))"
+        )
+        #expect(scene.error("lambda:UpdateFunctionCode", code).contains("sqs:ReceiveMessage"))
     }
 }

@@ -78,9 +78,10 @@ import Testing
         var account: AccountDeclaration = AccountDeclaration(account: scene.api.accounts[0])
         account.principals = [user]
         scene.router.decider.directory = IdentityDirectory([account])
-        #expect(scene.error(update, "'FunctionName':'deployed',\(placeholder)").contains("logs:PutLogEvents"))
-        let new: String = "'FunctionName':'new',\(placeholder),\(DenyScene.code)"
-        #expect(scene.error("lambda:CreateFunction", "\(new),'LoggingConfig':{'LogGroup':'g'}").contains("logs:"))
-        #expect(scene.error("lambda:CreateFunction", new) == "")
+        let stored: String = "'FunctionName':'deployed',\(placeholder)"
+        #expect(scene.error(update, stored).contains("full rights"))
+        scene.root(update, stored)
+        #expect(scene.error(update, stored) == "")
+        #expect(scene.error(update, "\(stored),'LoggingConfig':{'LogGroup':'another'}").contains("logs:PutLogEvents"))
     }
 }
