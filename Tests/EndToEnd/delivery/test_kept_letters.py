@@ -86,7 +86,7 @@ def test_a_typo_loses_nothing(node):
     assert "exists already" in dlq(node, "export", KEPT, file, status=1)
     assert sorted(json.loads(json.loads(line)["event"])["id"] for line in file.read_text().splitlines()) == events
 
-    assert "The bus does not exist" in dlq(node, "redrive", KEPT, "--to", bus_arn(B, "typo"), status=1)
+    assert "is not authorized" in dlq(node, "redrive", KEPT, "--to", bus_arn(B, "typo"), status=1)
     assert "3 letters sent" in dlq(node, "redrive", KEPT, "--to", queue_arn(A, "orders"))
     assert arrived(tenant) == events
     assert dlq(node, "redrive", KEPT) == dlq(tenant, "peek", KEPT) == "There are no such letters.\n"
