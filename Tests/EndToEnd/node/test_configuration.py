@@ -43,7 +43,6 @@ listeners:
 admin:
   host: 127.0.0.1
   port: 0
-encryption: {{enabled: false}}
 accounts:
   - id: "{A}"
     keys:
@@ -98,13 +97,13 @@ def test_bad_file_is_refused(workspace, text, mistake):
 
 
 def test_only_a_new_store_needs_a_decision_about_encryption(workspace, text):
-    file, silent = workspace.path / "busbar.yaml", text.replace("encryption: {enabled: false}\n", "")
+    file, silent = workspace.path / "busbar.yaml", "".join(line for line in text.splitlines(keepends=True) if "encryption" not in line)
     assert "a new store needs a root key" in check(workspace, silent).succeeds().output
     for _ in range(2):
         result = workspace.busbar("serve", "--config", file, **VARIABLES)
         assert result.status != 0
         assert "encryption: {enabled: false}" in result.transcript
-    for content in (text, silent):
+    for content in (silent + "encryption: {enabled: false}\n", silent):
         file.write_text(content)
         node = workspace.start(BUSBAR, "serve", "--config", file, **VARIABLES)
         node.until("it serves", lambda node=node: "the node serves" in node.transcript)

@@ -1,11 +1,18 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeSettings
 
 /// What a configuration must say before a node shows events to the network or to readers of its disk.
 @Suite struct ExposureTests {
-    private static let users = "users: [{name: a, role: operator, certificates: [a.example.com]}]"
+    private let users: String
+
+    init() throws {
+        let token = try TemporaryFolders.make("busbar-exposure").appendingPathComponent("admin.token")
+        try Data(String(repeating: "a", count: 32).utf8).write(to: token)
+        users = "users: [{name: a, role: operator, tokenFile: '\(token.path)'}]"
+    }
 
     private func read(api: String = "", admin: String = "", more: String = "") throws -> ConfigurationFile.Reading {
         let text =
@@ -13,9 +20,12 @@ import Testing
         return try ConfigurationFile.read(text, file: "/main.yaml", environment: [:])
     }
 
-    private func expect(_ reading: ConfigurationFile.Reading, _ start: String, _ remedy: String = "") {
+    private func expect(_ reading: ConfigurationFile.Reading, _ start: String, _ remedy: String? = nil) {
         let problems = reading.problems.map(\.description)
-        #expect(problems.count == 1 && problems[0].hasPrefix(start) && problems[0].contains(remedy), "\(problems)")
+        #expect(
+            problems.count == 1 && problems[0].hasPrefix(start) && remedy.map { problems[0].contains($0) } != false,
+            "\(problems)"
+        )
     }
 
     @Test(arguments: ["0.0.0.0", "'::'", "192.0.2.7", "node.example.com", "127.example.com"])
@@ -23,11 +33,11 @@ import Testing
         let (host, plain) = ("host: \(name)", "plainHTTP: true")
         expect(try read(api: host), "line 2: listeners[0].tls is missing", plain)
         expect(try read(api: "\(host), plainHTTP: false"), "line 2: listeners[0].tls is missing", plain)
-        expect(try read(admin: "\(host), \(Self.users)"), "line 3: admin.tls is missing", plain)
+        expect(try read(admin: "\(host), \(users)"), "line 3: admin.tls is missing", plain)
         expect(try read(more: "webhooks: {port: 3, \(host)}"), "line 5: webhooks.tls is missing", plain)
         let others = "webhooks: {port: 3, \(host), \(plain)}\nmonitoring: {port: 4, \(host)}"
         #expect(
-            try read(api: "\(host), \(plain)", admin: "\(host), \(plain), \(Self.users)", more: others).problems == []
+            try read(api: "\(host), \(plain)", admin: "\(host), \(plain), \(users)", more: others).problems == []
         )
     }
 

@@ -142,7 +142,7 @@ import Testing
             node: central-1
             data: data
             trustDomain: busbar.local
-            listeners: [{host: &own 10.0.0.1, port: 443}]
+            listeners: [{host: &own 10.0.0.1, port: 443, plainHTTP: true}]
             admin:
               host: 127.0.0.1
               port: 9090

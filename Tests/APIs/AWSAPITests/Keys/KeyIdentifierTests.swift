@@ -36,7 +36,9 @@ import Testing
 
     /// The message with which each call fails; empty on success.
     private func messages(_ scene: DenyScene, naming identifier: String) -> [String] {
-        Self.calls(scene).map { call in
+        // The pattern of a schedule's key admits no slash in an alias.
+        let isNested = identifier.count { $0 == "/" } > 1
+        return Self.calls(scene).filter { !isNested || !$0.name.hasPrefix("scheduler") }.map { call in
             var message = "\(call.name) has no response"
             scene.begin(call.name, call.fields.replacing("@", with: identifier), asRoot: true) {
                 if case .failure(let error) = $0 { message = "\(call.name): \(error.message)" } else { message = "" }
@@ -64,7 +66,9 @@ import Testing
         let scene = DenyScene()
         let remedy = "busbar encryption enable"
         #expect(scene.error("kms:CreateKey", "").contains(remedy))
-        for message in messages(scene, naming: "alias/aws/sqs") { #expect(message.contains(remedy)) }
+        for alias in ["alias/aws/sqs", "alias/orders"] {
+            for message in messages(scene, naming: alias) { #expect(message.contains(remedy)) }
+        }
         #expect(scene.parts.resourcesAskingForEncryption(limit: 9) == [])
     }
 
