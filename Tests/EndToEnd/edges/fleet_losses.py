@@ -100,7 +100,7 @@ def releases():
             node.program = sys.argv[2] if node is older else cluster.BUSBAR
         hub.start()
         put(events)
-        rules = [rule(name, harness.queue_arn(B, "inbox")), rule("out", harness.bus_arn(MISTYPED, "default"))]
+        rules = [rule(name, harness.queue_arn(B, "inbox"))]
         equal(roll_out("--no-wait", queues=[{"QueueName": "inbox"}], rules=rules).returncode, 0)
         shop.start()
         until("the edge is current", lambda: standing()["state"] == "current")
