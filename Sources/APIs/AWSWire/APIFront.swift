@@ -141,6 +141,12 @@ public final class APIFront: HTTPRequestHandler {
         clock.turns.run(for: .node, as: "request") { take(request, reply) }
     }
 
+    /// A bearer token is for the admin API, which a development node serves on this listener.
+    private static func isUnsigned(_ request: HTTPRequest) -> Bool {
+        request.header("authorization").map { $0.utf8.prefix(7).lazy.map { $0 | 0x20 }.elementsEqual("bearer ".utf8) }
+            ?? true
+    }
+
     private func take(_ request: HTTPRequest, _ reply: any HTTPReply) {
         let requestID = EventID.make(using: &generator)
         let custom: [CustomRoute] = services.customRoutes
@@ -148,7 +154,7 @@ public final class APIFront: HTTPRequestHandler {
             return custom[index].handle(self, request, reply, requestID)
         }
         let target = request.header("x-amz-target")
-        if target == nil, request.header("authorization") == nil, fallback(request, reply) { return }
+        if target == nil, Self.isUnsigned(request), fallback(request, reply) { return }
         let parsed = request.prepared.map { .success($0.signed) } ?? SigV4Request.parse(request)
         let exchange = Exchange(
             request: request,

@@ -11,11 +11,11 @@ import ServiceKit
 extension AssembledNode {
     /// The ARNs of keys, and of the resources whose owners have asked for encryption. The schedule driver lists its own.
     package func resourcesAskingForEncryption(limit: Int) -> [String] {
-        var found: Set<String> = Set(resourcesWithKeys { _, _ in true })
-        found.formUnion(router.queues.askingForEncryption.map(\.description))
-        for account in router.catalog.state.accounts {
-            found.formUnion(router.keys.keys.keys(of: account).map(\.kmsARN))
-        }
+        var found: [String] = resourcesWithKeys { _, _ in true }
+        found += router.queues.askingForEncryption.filter {
+            router.queues.queue($0)?.attributes["KmsMasterKeyId"] == nil
+        }.map(\.description)
+        for account in router.catalog.state.accounts { found += router.keys.keys.keys(of: account).map(\.kmsARN) }
         return Array(found.sorted().prefix(limit))
     }
 

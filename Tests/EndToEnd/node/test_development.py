@@ -111,6 +111,9 @@ def test_the_options_for_a_container_serve_the_example(workspace):
         urllib.request.urlopen(f"{report['endpoint']}/doctor")
     with urllib.request.urlopen(urllib.request.Request(f"{report['endpoint']}/doctor", headers={"Authorization": f"Bearer {report['adminToken']}"})):
         assert f"BUSBAR_ADMIN_TOKEN_FILE={report['data']}/admin.token" in workspace.busbar("env", "--data", report["data"]).succeeds().output
+    presigned = client("sts", report, "shop", secret).generate_presigned_url("get_caller_identity", HttpMethod="GET")
+    with urllib.request.urlopen(presigned) as response:
+        assert C in response.read().decode()
     assert "2 passed" in run_example(workspace, BUSBAR_ENDPOINT=report["endpoint"], BUSBAR_SECRET=secret, BUSBAR="unused").succeeds().output
 
     events = client("events", report, "shop", secret)

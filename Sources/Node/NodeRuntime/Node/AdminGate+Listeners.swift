@@ -27,7 +27,9 @@ extension AdminGate {
     func fallback(to admin: AdminEndpoints) -> (HTTPRequest, any HTTPReply) -> Bool {
         { [self] request, reply in
             guard !(reply.carrier is GatewayClient) else { return false }
-            guard AdminRoutes.route(of: request) != nil || foreignRefusal(of: request) == nil else { return false }
+            // Presigned URLs and AssumeRoleWithWebIdentity come here too, and have no admin token.
+            guard AdminRoutes.route(of: request) != nil || !requiresCredentials && foreignRefusal(of: request) == nil
+            else { return false }
             guard let admitted = admit(request, reply, audit: admin.changes) else { return true }
             return admin.routes.answer(admitted, reply)
         }
