@@ -43,6 +43,7 @@ enum StringKeyTable {
         ],
         "InspectionAPI": ["readableSchedules", "seen"],
         "KeyManagement": ["addresses", "aliasesByKey", "entries", "found", "resources"],
+        "Letters": ["fields"],
         "Logs": ["byKey", "merged", "sources"],
         "MQTT": ["BrokerProblem", "BrokerURL"],
         "Membership": ["CellIdentity"],

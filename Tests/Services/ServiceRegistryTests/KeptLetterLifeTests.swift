@@ -163,6 +163,9 @@ import Testing
     @Test func aMoveDoesNotRestartTheRetention() throws {
         try TestCluster.run { cluster in
             let scene = try Scene(.bus, in: cluster)
+            let letters = scene.node.router.keptLetters
+            try scene.node.wait { letters.setRetention(seconds: 14 * 86_400, of: scene.client.account, completion: $0) }
+                .get()
             try scene.pass(days: 10)
             try scene.move()
             try scene.pass(days: 3)

@@ -117,8 +117,17 @@ package struct LetterQueues: JSONFields {
 }
 
 /// The values of a filter of letters. Its JSON is one text or a list.
-package struct LetterFilter: Decodable, Sendable, RawRepresentable {
+package struct LetterFilter: SelfDescribingField, Sendable, RawRepresentable {
+    package static var schema: JSONObject {
+        let text: JSONValue = .object(["type": "string"])
+        return ["oneOf": .array([text, .object(["type": "array", "items": text])])]
+    }
+
+    package static var sample: LetterFilter { LetterFilter(values: ["orders"]) }
+
     package let values: [String]
+
+    private init(values: [String]) { self.values = values }
 
     /// Nil without values.
     package init?(_ values: [String]) {
