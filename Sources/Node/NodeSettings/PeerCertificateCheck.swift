@@ -107,9 +107,11 @@ struct PeerCertificateCheck {
         // Each certificate has its length before it: five bytes in a handshake, and two in the messages of nodes.
         let handshake = sizes.reduce(4) { $0 + $1 + 5 }
         let message = sizes.reduce(0) { $0 + $1 + 2 }
+        let gossipBytes =
+            cluster.peers.registrar == nil ? MembershipLimits.portableChainBytes : MembershipLimits.chainBytes
         let limits = [
             (handshake, Self.handshakeBytes, "a connection"),
-            (cluster.gossip == nil ? 0 : message, MembershipLimits.chainBytes, "gossip"),
+            (cluster.gossip == nil ? 0 : message, gossipBytes, "gossip"),
             (cluster.uplink == nil ? 0 : message, EdgePresence.maximumChainBytes, "the announcement of an edge"),
         ]
         guard let (bytes, most, place) = limits.first(where: { $0.0 > $0.1 }) else { return nil }

@@ -111,7 +111,7 @@ import Testing
         let verdicts = [PeerVerdict](repeating: .accepted, count: 64)
         var encoder = CompactEncoder(zstd)
         let bytes = encoder.encode(ChannelMessage(.answer, number: 5, body: VerdictFrame(verdicts: verdicts).encoded()))
-        #expect(bytes == [0x81, 5, 1, 0, 1, 1, 0, 0, 64, 1, 0, 0, 0, 0, 0, 0])
+        #expect(bytes == [0x81, 5, 1, 0, 1, 1, 0, 2, 64, 1, 0, 0, 0, 0, 0, 0])
     }
 
     @Test func termsSkipWhatALaterReleaseAdds() throws {

@@ -29,7 +29,7 @@ import Testing
             verdicts: [.accepted, .throttled(retryAfter: .milliseconds(0x0102)), .denied("no")],
             message: "m"
         )
-        #expect(digits(answer.encoded()) == "564401000101110000030100000000000007000001020000030000000000026e6f00016d")
+        #expect(digits(answer.encoded()) == "564401000101110200030100000000000007000001020000030000000000026e6f00016d")
     }
 
     @Test func uplink() throws {

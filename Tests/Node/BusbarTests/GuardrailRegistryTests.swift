@@ -197,7 +197,7 @@ import Testing
         ]
         try book.publish(registry, reports: reports, signer: key, now: now)
         book.index()
-        #expect(book.places == [a: acme, d: .outside], "a report without places says nothing")
+        #expect(book.places == [a: acme], "a report without places says nothing")
         let digest = book.digest
         try book.publish(registry, reports: [:], signer: key, now: now + .seconds(5))
         book.index()

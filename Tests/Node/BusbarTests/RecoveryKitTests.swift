@@ -104,7 +104,7 @@ import Testing
         ("s3://backups --data d", "use --config"), ("s3://backups --kit k", "busbar recover"),
         ("s3://backups --config c --log l", "--log is only"), ("s3://backups --config c --until noon", "RFC 3339"),
         ("s3://backups --config c --follow --until 2026-12-22T10:04:00Z", "excludes"),
-        ("https://backups --config c", "s3://BUCKET"), ("backups --config c --follow", "need the URL"),
+        ("https://backups --config c", "s3://BUCKET"), ("backups --config c --follow", "needs the URL"),
     ])
     func aRestoreRefusesOptionsThatItWouldIgnore(arguments: String, reason: String) throws {
         let error = try #require(throws: (any Error).self) {

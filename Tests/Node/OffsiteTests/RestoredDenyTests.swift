@@ -149,7 +149,8 @@ import Testing
         }
         let result = AllowSet(in: [#"{"Statement":\#(statement(later))}"#])
             .narrowing(#"{"Statement":\#(statement(earlier))}"#)
-        #expect(result?.map(\.text) == expected.map { $0.isEmpty ? [] : [statement($0)] })
+        let wanted = try expected.map { try $0.isEmpty ? [] : [JSONValue(parsing: statement($0))] }
+        #expect(result?.map { DenySet.normalized($0).text } == wanted?.map { DenySet.normalized($0).text })
     }
 
     @Test func onlyWhatExistsWithoutARowGetsOne() throws {
