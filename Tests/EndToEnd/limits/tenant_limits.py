@@ -217,7 +217,7 @@ def fill(service, operation, fields):
 def catalog():
     large = {"X": [nested(10)] * 8_000}
     fill("events", "CreateEventBus", lambda name: {"Name": name, "LogConfig": large})
-    fill("sqs", "CreateQueue", lambda name: {"QueueName": name, "Attributes": {"KmsMasterKeyId": "k" * 2_000_000}})
+    tenant.refused("does not exist", "sqs", "CreateQueue", QueueName="full", Attributes={"KmsMasterKeyId": "k" * 2_000_000})
     tenant.refused("limits.catalogMegabytes", "events", "PutRule", Name="more", EventPattern=branches("d", 75))
     tenant.ok("events", "DeleteEventBus", Name="full0")
     tenant.ok("events", "CreateEventBus", Name="full0", LogConfig=large)
