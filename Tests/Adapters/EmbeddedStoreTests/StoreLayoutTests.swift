@@ -18,6 +18,8 @@ import Testing
             + "tables default due parked payload line visible age message content configuration archive",
         6: "journal 1, log 10, changes 1 [1, 2, 3, 4, 5], "
             + "tables default due parked payload line visible age message content configuration archive",
+        7: "journal 1, log 11, changes 1 [1, 2, 3, 4, 5], "
+            + "tables default due parked payload line visible age message content configuration archive",
     ]
 
     @Test func aFormatNumberNamesOneLayout() {
