@@ -217,6 +217,18 @@ extension AccountUsage {
         return (max(.milliseconds(1), until - now), refuse(.kilobytesPerSecond, quotas[.kilobytesPerSecond] ?? 0))
     }
 
+    /// The same for events that their sender retries beside newer ones. A large event would wait for good until the smaller ones
+    /// leave a whole second of the rate unused, so half of that is enough, and later events make up for the rest.
+    package func delay(receivingDelivery size: Int, now: Timestamp) -> (time: Duration, excess: QuotaExcess)? {
+        guard let half = quotas[.kilobytesPerSecond].map({ $0 << 9 }), half > 0, size > half else {
+            return delay(receiving: size, now: now)
+        }
+        if let delay = delay(receiving: half, now: now) { return delay }
+        bytes?.giveBack(half)
+        _ = bytes?.takeOnCredit(size, now: now)
+        return nil
+    }
+
     /// Returns the bytes of an event that ``delay(receiving:)`` has taken, because the event was refused.
     public func giveBack(received size: Int) { bytes?.giveBack(size) }
 

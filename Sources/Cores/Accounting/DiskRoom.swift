@@ -8,8 +8,6 @@ struct DiskRoom {
     let open: Int
 
     static let maximumReserve: Int = 64 << 20
-    /// One event of the largest size fits, so that a disk that something else has filled refuses by itself.
-    private static let minimumReserve: Int = 1 << 20
     /// The default size of a journal segment.
     private static let maximumMargin: Int = 64 << 20
 
@@ -19,7 +17,8 @@ struct DiskRoom {
         assert(free >= 0 && accounts >= 1, "\(accounts) accounts share \(free) bytes")
         let size: Int = free + max(0, used)
         let part: Int = min(Self.maximumReserve, size / 4 / accounts)
-        reserve = max(Self.minimumReserve, part)
+        // A full store refuses new data by itself, and lets the deliveries to small accounts go on.
+        reserve = free == 0 ? max(part, 1 << 20) : part
         unreserved = max(0, free - (accounts - 1) * part)
         open = max(0, unreserved - min(Self.maximumMargin, size / 8))
     }

@@ -295,7 +295,7 @@ private struct Scene {
             }
             return before - free
         }
-        let reserve = max(1 << 20, min(64 << 20, megabytes << 20 / 4 / accounts))
+        let reserve = min(64 << 20, megabytes << 20 / 4 / accounts)
         #expect(taken.allSatisfy { $0 > reserve - step }, "\(taken)")
         #expect(taken[0] >= megabytes << 20 * 5 / 8 - step, "a small disk stays useful")
     }

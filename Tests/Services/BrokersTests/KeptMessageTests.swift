@@ -46,9 +46,10 @@ import Testing
         source.publish(0..<1)
         source.wait()
         try source.call("RemovePermission", "'EventBusName':'b','RemoveAllPermissions':true", service: "events")
-        source.scene.store.faults.isFull = true
+        source.scene.store.faults.isUnreserved = true
         #expect(try call(source, "Redrive")["done"] == 0)
-        source.scene.store.faults.isFull = false
+        source.scene.store.faults.isUnreserved = false
+        source.scene.store.faults.isFull = true
         #expect(try call(source, "Redrive")["done"] == 1 && source.numbers() == [0])
     }
 

@@ -34,7 +34,7 @@ extension RouterContext: KeepingHost, PagingHost {
     /// Whether the owner has withdrawn the permission for a target, or the subscriber has cancelled its binding.
     func isWithdrawn(_ revision: TargetRevision) -> Bool {
         guard let subscription = revision.target.subscription else { return false }
-        if let failure = observer?.lastFailure(of: revision), !failure.isRetryable,
+        if let failure = observer?.lastFailure(of: revision),
             SubscriptionFault(message: failure.message.withoutQuotes) == .unbound
         {
             return true

@@ -246,7 +246,7 @@ final class PeerBatch {
             context.notice(.beyondRate(account: account.description, peer: authority.node.uri))
             return .later(delay)
         }
-        guard let delay = receiving?.delay(receiving: event.bytes.count, now: now) else { return nil }
+        guard let delay = receiving?.delay(receivingDelivery: event.bytes.count, now: now) else { return nil }
         receiver.quotas.giveBack(to: account)
         return .later(delay.time, delay.excess)
     }

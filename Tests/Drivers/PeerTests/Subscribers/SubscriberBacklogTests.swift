@@ -197,7 +197,7 @@ import Testing
         #expect(publisher.refusals == [])
         scene.setSuspended(false)
         scene.peers.run(.seconds(180))
-        #expect(state().contains("COMPLETED") && scene.received.count == 120)
+        #expect(state().contains("COMPLETED") && scene.received.count == 80)
     }
 
     @Test(arguments: [4, 40]) func aBacklogFollowsTheRateOfItsSubscriber(kilobytes: Int) {

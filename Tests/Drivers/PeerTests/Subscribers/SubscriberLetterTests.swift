@@ -111,10 +111,11 @@ import Testing
         } else {
             scene.permitRole(scene.inbox + "x")
         }
-        Publisher(scene).run(seconds: 150)
+        let publisher = Publisher(scene)
+        publisher.run(seconds: 150)
         scene.peers.run(.seconds(120))
         let waiting = scene.ownerRouter.targets.delivery.waiting.reduce(0) { $0 + Int($1.parked.count) }
-        let evicted = 600 - waiting - scene.keptCount()
+        let evicted = publisher.accepted.count - waiting - scene.keptCount()
         let health = try scene.call("inspect:ListTargetHealth", "", by: scene.owner).get()
         let discarded = try #require(health?["targets"]?.array?.first?.object?["discarded"]?.integer)
         // A count of the queue can miss a letter that arrives meanwhile.

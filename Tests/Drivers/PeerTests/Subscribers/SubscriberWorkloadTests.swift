@@ -2,9 +2,11 @@ import Accounting
 import Assembly
 import EventModel
 import Foundation
+import Queues
 import Router
 import SansIO
 import Simulation
+import StorePorts
 import TestSupport
 import Testing
 
@@ -49,6 +51,7 @@ private final class SubscriberWorkload {
     private let owner: AccountID
     private let ownerCell: Int
     private var subscribers: [Subscriber] = []
+    private var consumed: [AccountID: [String]] = [:]
     private var quotas: [AccountID: [Quota: Int]] = [:]
 
     init(seed: UInt64) throws {
@@ -158,7 +161,7 @@ private final class SubscriberWorkload {
             peers.run(.seconds(5))
             let lost = try subscriber.scene.expectNoSilentLoss(
                 of: publisher,
-                received: subscriber.scene.received,
+                received: consumed[subscriber.account, default: []] + subscriber.scene.received,
                 comment
             )
             if subscriber.trouble == .healthy { #expect(redriven == 0 && lost == 0, comment) }
@@ -166,9 +169,25 @@ private final class SubscriberWorkload {
         }
     }
 
+    /// Keeps the queue of a subscriber from filling the owner's disk.
+    private func consume(by account: AccountID) {
+        let messages = peers.drain(account, on: ownerCell, queue: "received")
+        consumed[account, default: []] += messages.compactMap {
+            (try? JSONValue(parsing: $0.content.body))?.object?["detail"]?.object?["n"]?.string
+        }
+        guard !messages.isEmpty else { return }
+        let queue = QueueKey(region: "us-east-1", account: account, name: "received")
+        peers.cell(ownerCell).router.queues.delete(messages.map(\.key), from: queue) { _ in }
+    }
+
     private func publish(by publisher: Publisher) throws {
         let refused = publisher.refusals.count
-        publisher.run(seconds: 90, kilobytes: 16)
+        for _ in 0..<30 {
+            publisher.run(seconds: 3, kilobytes: 16)
+            for subscriber in subscribers where subscriber.place == .sameCell && subscriber.trouble == .healthy {
+                consume(by: subscriber.account)
+            }
+        }
         let troubled = subscribers.filter { $0.trouble != .healthy }
         #expect(peers.cell(ownerCell).router.ledger[owner].ownBytes < 10_000, comment)
         guard publisher.refusals.count > refused else { return }
