@@ -31,6 +31,17 @@ import Testing
         #expect(try health.notices().map { $0["detail"]?.object?["discarded"] } == [3])
     }
 
+    @Test func deadLettersExpireOnlyWithARetentionOfTheirQueue() throws {
+        try health.call("sqs:CreateQueue", "'QueueName':'q','Attributes':{'MessageRetentionPeriod':'600'}")
+        let fields: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(health.queue("q"))])]
+        health.route("r", to: HealthScene.hook, fields)
+        health.script.always(Script.refused)
+        health.put()
+        health.wait(10)
+        let letters = try health.targets().first?["letters"]?.array?.first?.object
+        #expect((letters?["expires"]?.integer ?? 0) - (letters?["oldest"]?.integer ?? 0) == 600_000)
+    }
+
     @Test func keptMessagesAreAnnounced() throws {
         health.scene.createQueue("q")
         try send(2)

@@ -108,8 +108,7 @@ import Testing
         #expect(found == ["letters 0 [250]"])
         let letters = try health.targets().first?["letters"]?.array?.first?.object
         #expect(letters?["queue"]?.string == (hasQueue ? queue : health.queue("kept:bus/default")))
-        let lifetime = (letters?["expires"]?.integer ?? 0) - (letters?["oldest"]?.integer ?? 0)
-        #expect(lifetime == (hasQueue ? 4 : 14) * 86_400_000)
+        #expect(letters?["oldest"]?.integer != nil && letters?["expires"] == nil)
     }
 
     @Test func aCrashRightAfterALetterKeepsItsFailure() throws {

@@ -11,6 +11,7 @@ import Testing
     @Test func theyAreRedrivenInTheirOrderAfterAMove() throws {
         try TestCluster.run { cluster in
             cluster.isEncrypted = true
+            cluster.isEncrypted = true
             var node = try TestNode("east", hosting: Set(cluster.accounts), in: cluster)
             var client: TestClient { TestClient(cluster.accounts[0], at: node) }
             let key = try #require(
