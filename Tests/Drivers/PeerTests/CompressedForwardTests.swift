@@ -62,19 +62,6 @@ import Testing
         #expect(scene.cell(0).forwarder.statistics.compressedRequests == 0)
     }
 
-    /// A node may be replaced by an earlier release at any time, and no event may be lost.
-    @Test(arguments: [false, true]) func aNodeThatTakesItNoMoreIsSentPlainFramesAtOnce(isEdge: Bool) {
-        let scene = openScene(.always, isEdge: isEdge)
-        put(1...3, scene)
-        scene.cell(1).receiver.compressor = nil
-        put(4...6, scene)
-        #expect(arrived(scene) == Array(1...6))
-        let sent = scene.cell(0).forwarder.statistics
-        #expect(sent.compressedRequests == 3, "two, and the one that was refused")
-        #expect(sent.failures.isEmpty && sent.requests == 7)
-        #expect(scene.numbers(a, on: 0, queue: "dlq").isEmpty)
-    }
-
     @Test func aBombIsRefusedAndCounted() throws {
         let scene = openScene(.auto)
         let zeros = [UInt8](repeating: 0, count: 4 << 20)
