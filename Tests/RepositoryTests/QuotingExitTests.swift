@@ -34,7 +34,7 @@ import Testing
         #expect(uses(of: "QuotingText(plain:") == made)
         let converted: [Substring: Int] = [
             "DeliveryFailure+Keys": 1, "DeliveryFailure+Redaction": 1, "DeliveryFailure+Verdicts": 3,
-            "QueuePoller+Status": 1, "RuleTarget": 1, "TargetSender": 1,
+            "QueuePoller+Status": 1, "RuleTarget": 1, "TargetDispatcher+Standstill": 1, "TargetSender": 1,
         ]
         #expect(uses(of: "quotingNothing") == converted)
     }

@@ -37,6 +37,7 @@ enum StringKeyTable {
         ],
         "Gateway": ["byAddress"],
         "HTTPTargets": ["regions", "repeats", "seen", "services", "waiting"],
+        "Health": ["holders", "listeners"],
         "IAM": [
             "NamedPolicy", "arns", "attachedPolicies", "formerNames", "found", "groups", "ids", "inlinePolicies",
             "keys", "openKeys", "principalIDs", "referrers", "textMap",
@@ -65,7 +66,8 @@ enum StringKeyTable {
             "obstaclesOfSchedules", "partitions", "regions", "rules", "schedules", "verdicts", "waitingForKeys",
         ],
         "RuleCatalog": [
-            "BusAddress", "ScheduledTarget", "buses", "namesByTarget", "noticeRules", "numbers", "regions", "rules",
+            "BusAddress", "ScheduledTarget", "buses", "names", "namesByTarget", "noticeRules", "numbers", "regions",
+            "rules",
             "undecodable",
         ],
         "SansIO": [
