@@ -62,8 +62,8 @@ struct ReplacedStore {
             let isLinked: Bool = (name.hasSuffix(".sst") || name.hasSuffix(".blob")) && link(source, target) == 0
             if !isLinked { try files.copyItem(atPath: source, toPath: target) }
         }
-        if files.fileExists(atPath: path + "/journal") {
-            try files.copyItem(atPath: path + "/journal", toPath: scratch.directory + "/journal")
+        for name in ["journal", "sequence", "changes", "format"] where files.fileExists(atPath: "\(path)/\(name)") {
+            try files.copyItem(atPath: "\(path)/\(name)", toPath: "\(scratch.directory)/\(name)")
         }
         let store: StandbyStore = try StandbyStore.open(configuration: scratch)
         defer { store.close() }

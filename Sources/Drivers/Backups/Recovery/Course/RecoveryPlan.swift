@@ -48,7 +48,8 @@ package struct RecoveryPlan: Sendable {
         if cells.contains(where: \.isDirectory) {
             let advice: String = ". If the cell's bucket has later changes, recover from its URL, which keeps them"
             plan.losses.append(
-                "revocations and rotations after the backup are undone" + (options.isWithoutBucket ? "" : advice)
+                "revocations that neither the bucket nor a replaced store knows, and rotations after the backup are undone"
+                    + (options.isWithoutBucket ? "" : advice)
             )
         }
         if roster.names.count > 1, cells.contains(where: \.isDirectory) {
