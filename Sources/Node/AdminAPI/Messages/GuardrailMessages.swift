@@ -46,7 +46,7 @@ extension GuardrailInput {
         }
         let advisor: PolicyTreeAdvice = PolicyTreeAdvice(attachment: .guardrail, vocabulary: decider.vocabulary)
         let warnings: [String] = advisor.all(on: policy).map { "\n\($0)" }
-        throw AdminRefusal("\(fault). Correct or remove that part. Nothing is changed." + warnings.joined())
+        throw AdminRefusal("nothing is changed, because \(fault)" + warnings.joined())
     }
 }
 

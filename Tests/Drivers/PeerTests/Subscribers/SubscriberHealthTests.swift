@@ -54,7 +54,8 @@ import Testing
         listen(scene, as: scene.subscriber)
         let queue = "arn:aws:sqs:us-east-1:\(scene.subscriber):dead"
         let policy = SubscriptionScene.policy(
-            "'Effect':'Allow','Principal':{'Service':'events.amazonaws.com'},'Action':'sqs:SendMessage','Resource':'*'"
+            "'Effect':'Allow','Principal':{'Service':'events.amazonaws.com'},'Action':'sqs:SendMessage','Resource':'*',"
+                + "'Condition':{'ArnEquals':{'aws:SourceArn':'\(scene.rule)'}}"
         )
         scene.must("sqs:CreateQueue", "'QueueName':'dead','Attributes':{'Policy':\(policy)}")
         scene.must("events:PutTargets", scene.target(nil, ",'DeadLetterConfig':{'Arn':'\(queue)'}"))
