@@ -156,6 +156,8 @@ import Testing
     }
 
     @Test func aCorrectedTargetShowsWhatWaitsForItsFormerDefinition() throws {
+        // Otherwise its retries would become letters.
+        try health.call("inspect:SetLetterKeeping", "'enabled':false")
         health.script.outcome = { arn, _ in arn == HealthScene.hook ? Script.unavailable : .delivered }
         health.put(5)
         health.route("r", to: HealthScene.hook + "2")

@@ -225,6 +225,8 @@ import Testing
 
     @Test func aBindingLastsWhileDeliveriesWait() {
         let scene = SubscriptionScene(.twoCells)
+        // Otherwise the retries of the removed target would become letters.
+        scene.must("inspect:SetLetterKeeping", "'enabled':false", by: scene.owner)
         let cell = scene.cell(of: scene.subscriber)
         #expect(scene.outcome() == "delivered")
         scene.peers.directory.routes[scene.subscriber] = nil
