@@ -37,7 +37,7 @@ import Testing
         #expect(try health.summary() == ["letters 0 [1]"] && health.noticeTypes() == ["Letters Kept"])
 
         #expect(try health.call("inspect:RedriveDeadLetters", "'queue':'kept:bus/default'")["done"] == 1)
-        let missed = try scene.objects("q").map { $0["detail"]?.object?["missed"] }
+        let missed = try scene.objects("q").compactMap { $0["detail"]?.object?["missed"] }
         #expect(missed == [.object(["from": "2026-01-15T13:00:00Z", "until": "2026-01-15T17:00:00Z", "count": 5])])
     }
 

@@ -113,7 +113,9 @@ import Testing
         scene.world.network.heal([scene.machines[0]], [scene.machines[1]])
         scene.restart(0)
         let before = service(scene, 1).customers.total.accepted
-        #expect(try !put(scene)[0].isRefused)
+        guard case .refused("InvalidStateException", _) = try put(scene)[0] else {
+            return #expect(Bool(false), "the new source is not accepted")
+        }
         scene.run(.seconds(70))
         #expect(state(scene) == "PENDING" && service(scene, 1).customers.total.accepted == before)
     }

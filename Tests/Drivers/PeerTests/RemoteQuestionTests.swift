@@ -74,7 +74,7 @@ import Testing
         #expect(step.lines.first?.hasSuffix("refused there") == true)
         #expect(!scene.notices[1].contains { $0.kind == "denied" }, "nobody was refused anything")
         #expect(scene.book(b, on: 1).denied == 0)
-        #expect(try walk(scene, to: scene.bus(b, "none")).outcome == .dropped)
+        #expect(try walk(scene, to: scene.bus(b, "none")).outcome == .refusedRemotely)
         #expect(scene.cell(1).router.statistics.unknownBus == 0)
     }
 
@@ -175,7 +175,7 @@ import Testing
         guard case .denied(let text) = refused.verdict else { throw ExpectedDenial() }
         #expect(text.contains("not authorized to perform: events:PutEvents") && !refused.isOpen, "\(text)")
         let missing = try explain(scene, scene.bus(b, "none"), by: a.description)
-        #expect(missing.verdict == .denied("There is no such bus.") && !missing.isOpen)
+        #expect(missing.verdict == .denied(text.replacing("/default", with: "/none")) && !missing.isOpen)
         #expect(scene.cell(1).router.statistics.peers.questions == 3)
         #expect(scene.book(b, on: 1) == before && scene.numbers(b, on: 1).isEmpty, "nothing was sent")
     }

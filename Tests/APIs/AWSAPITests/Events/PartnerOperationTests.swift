@@ -157,7 +157,8 @@ import Testing
         }
         let results = put(entry(detail: "["), "{}", entry(), entry("aws.partner/other/x"), entry(name + "2"))
         let codes = [
-            "MalformedDetail", "InvalidArgument", "", "NotAuthorizedForSourceException", "ResourceNotFoundException",
+            "MalformedDetail", "InvalidArgument", "InvalidStateException", "NotAuthorizedForSourceException",
+            "ResourceNotFoundException",
         ]
         #expect(results.map { $0["ErrorCode"]?.string ?? "" } == codes)
     }
