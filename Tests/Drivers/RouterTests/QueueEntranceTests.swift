@@ -11,9 +11,10 @@ import Testing
 /// The messages of rules follow the rules of SendMessage.
 @Suite struct QueueEntranceTests {
     private let scene = RouterScene()
-    private let text: JSONObject = [
-        "InputTransformer": .object(["InputPathsMap": .object(["t": "$.detail.t"]), "InputTemplate": "is <t>"])
-    ]
+
+    private func transformer(_ template: JSONValue) -> JSONObject {
+        ["InputTransformer": .object(["InputPathsMap": .object(["t": "$.detail.t"]), "InputTemplate": template])]
+    }
 
     private func route(to targets: [(String, JSONObject)]) {
         scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: targets)
@@ -42,13 +43,14 @@ import Testing
     }
 
     @Test func aTextWithInvalidCharactersBecomesADeadLetterWithItsEvent() throws {
-        var fields = text
+        // Several strings, one a line, are not JSON.
+        var fields = transformer("\"is\"\n\"<t>\"")
         fields["DeadLetterConfig"] = .object(["Arn": .string(scene.createQueue("dead"))])
         route(to: [(scene.createQueue("work"), fields)])
         scene.put("shop", detail: "{\"t\":\"\u{FFFF}\"}")
         scene.put("shop", detail: #"{"t":"fine"}"#)
         scene.shard.advance(by: .seconds(1))
-        #expect(scene.bodies("work") == ["is fine"])
+        #expect(scene.bodies("work").map { $0.contains("\"fine\"") } == [true])
         let letter = try #require(scene.drain("dead").first)
         #expect(letter.attribute("ERROR_CODE") == "INVALID_PARAMETER")
         #expect(MessageCharacters.areValid(in: letter.content.body[...]))
@@ -72,13 +74,13 @@ import Testing
     }
 
     @Test func aMessageThatIsTooLongHoldsUpNoOther() {
-        route(to: [(scene.createQueue("work"), text)])
+        route(to: [(scene.createQueue("work"), transformer("\"<t>\""))])
         scene.router.queues.update(scene.queueKey("work"), attributes: [("MaximumMessageSize", "1024")]) { _ in }
         scene.shard.run()
-        for count in [1_021, 1_022, 1] {
+        for count in [1_022, 1_023, 1] {
             scene.put("shop", detail: #"{"t":"\#(String(repeating: "x", count: count))"}"#)
         }
         scene.shard.advance(by: .seconds(1))
-        #expect(scene.bodies("work").map(\.utf8.count) == [1_024, 4] && scene.book(scene.bus()).kept == 1)
+        #expect(scene.bodies("work").map(\.utf8.count) == [1_024, 3] && scene.book(scene.bus()).kept == 1)
     }
 }
