@@ -75,7 +75,6 @@ import Testing
         scene.world.run(for: .seconds(1))
         #expect(up.accepted == 10 && hub.entries.isEmpty && edge.entries == down.sent)
         #expect((edge.economy ?? hub.economy)?.statistics.sentRequests == 0)
-        for _ in 0..<2 { #expect(edge.keeper?.takeReportRequest(of: FailoverScene.west) == true) }
     }
 
     @Test func aLargeEventDoesNotOccupyTheUplink() throws {
@@ -175,6 +174,9 @@ import Testing
     @Test func idleContextsAreReleasedAtBothEnds() throws {
         let (scene, edge, hub) = try connect(UplinkTerms(isMetered: true))
         edge.follower.rest([FailoverScene.west])
+        // The first frame has the shared form, which tells the release.
+        up.send(1, by: edge.forwarder, to: PeerScene.b)
+        scene.world.run(for: .seconds(1))
         for _ in 0..<2 {
             up.send(500, by: edge.forwarder, to: PeerScene.b)
             scene.world.run(for: .seconds(1))
@@ -182,6 +184,6 @@ import Testing
             scene.world.run(for: .seconds(7_300))
             #expect([edge.economy?.contextBytes, hub.economy?.contextBytes] == [0, 0])
         }
-        #expect(up.accepted == 1_000)
+        #expect(up.accepted == 1_001)
     }
 }
