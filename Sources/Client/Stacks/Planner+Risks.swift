@@ -27,7 +27,7 @@ extension Planner {
         var warnings: Warnings = Warnings(notes: notesOnPossibleGaps(), risks: risksOfSteps)
         warnings.risks += try risksOfDetachedPolicies()
         warnings.risks += try risksOfTakeovers()
-        warnings.risks += risksOfOutsideTargets() + risksOfStaleReferences()
+        warnings.risks += risksOfOutsideTargets() + risksOfStaleReferences() + risksOfMovedEvents()
         warnings.add(try warningsOfRenamings())
         warnings.add(try warningsOfWaitingEvents())
         for step in steps where step.change != nil { warnings.add(try warningsOfFilters(of: step)) }
@@ -49,6 +49,20 @@ extension Planner {
             notes.append("A Deny of these changes or goes, perhaps before all that it restricts does: \(ids).")
         }
         return notes
+    }
+
+    /// Between the updates of two rules that each gain and lose, an event that moves from one to the other may reach neither.
+    private func risksOfMovedEvents() -> [String] {
+        let rules: [(id: String, exchange: RuleChange.Exchange)] = steps.compactMap { step in
+            step.matching?.exchange.map { (step.resource.logicalID, $0) }
+        }
+        return rules.compactMap { giver -> String? in
+            guard let taker = rules.first(where: { $0.id != giver.id && giver.exchange.handsOver(to: $0.exchange) })
+            else { return nil }
+            return
+                "\(taker.id) takes over events from \(giver.id), and both gain and lose something, so an event could reach neither. "
+                + "To avoid that, first deploy them with both their former and their new events and targets."
+        }
     }
 
     /// A resource that spells out the ARN of another, or that is skipped, does not notice its deletion or replacement.

@@ -131,6 +131,9 @@ import Testing
         SQS::Queue | {"DelaySeconds":901} | from 0 to 900
         SQS::Queue | {"RedrivePolicy":"!{hush"} | RedrivePolicy is not JSON
         SQS::Queue | {"RedrivePolicy":{"deadLetterTargetArn":"?"}} | maxReceiveCount
+        SQS::Queue | {"RedrivePolicy":{"deadLetterTarget":"","maxReceiveCount":""}} | must have exactly
+        SQS::Queue | {"KmsMasterKeyId":{}} | KmsMasterKeyId: expected
+        SQS::Queue | {"KmsMasterKeyId":[]} | KmsMasterKeyId: expected
         SQS::Queue | {"QueueName":"!hush"} | cannot be a secret
         SQS::Queue | {"QueueName":""} | 1 to 80 characters
         SQS::Queue | {"QueueName":"a.fifo"} | must end in .fifo

@@ -81,6 +81,7 @@ import Testing
         var evidence: [String] {
             var words: [String] = []
             if hasMessage, !wanted.hasSpare { words.append("Spare holds 1 message") }
+            if lastingSources.contains(where: movesBetweenExchangingRules) { words.append("could reach neither") }
             guard former.deny != .nowhere else { return words }
             if former.scope == .tag, former.commit != wanted.commit { words.append("The tag commit of Shared changes") }
             // A policy that is deleted outlasts the queue.
@@ -91,8 +92,12 @@ import Testing
             return words
         }
 
-        /// Those of both templates, unless they move between two rules that each both gain and lose something.
+        /// Those of both templates.
         var lastingSources: [Int] {
+            former.routes.indices.filter { former.routes[$0] != nil && wanted.routes[$0] != nil }
+        }
+
+        private func movesBetweenExchangingRules(_ source: Int) -> Bool {
             func gainsAndLoses(_ rule: Int) -> Bool {
                 let (before, after) = (former.sources(of: rule), wanted.sources(of: rule))
                 guard former.ruleNames[rule] == wanted.ruleNames[rule], !before.isEmpty, !after.isEmpty else {
@@ -100,10 +105,8 @@ import Testing
                 }
                 return former.queue != wanted.queue || (!before.isSubset(of: after) && !after.isSubset(of: before))
             }
-            return former.routes.indices.filter {
-                guard let giver = former.routes[$0], let taker = wanted.routes[$0] else { return false }
-                return giver == taker || !gainsAndLoses(giver) || !gainsAndLoses(taker)
-            }
+            guard let giver = former.routes[source], let taker = wanted.routes[source] else { return false }
+            return giver != taker && gainsAndLoses(giver) && gainsAndLoses(taker)
         }
     }
 

@@ -43,6 +43,33 @@ import Testing
         #expect(try bench.call(.sqs, "ReceiveMessage", "'QueueUrl':'\(url)'")["Messages"]?.array?.count == 1)
     }
 
+    private func pair(_ first: String, _ second: String) -> String {
+        Self.queues + rule("A", first) + rule("B", second, to: "Other")
+    }
+
+    @Test func twoRulesExchangeEventsInTwoDeployments() throws {
+        try bench.deploy(pair("'x'", "'y'"))
+        let failure = bench.failure { try bench.deploy(pair("'y'", "'x'"), consent: EngineBench.yes) }
+        #expect(failure.hasPrefix("needsConsent") && failure.contains("B takes over events from A"), "\(failure)")
+        try bench.deploy(pair("'x','y'", "'x','y'"), consent: EngineBench.yes)
+        try bench.deploy(pair("'y'", "'x'"), consent: EngineBench.yes)
+    }
+
+    @Test func onlyWhatMovesBetweenTwoRulesIsARisk() throws {
+        try bench.deploy(pair("'x'", "'y'"))
+        #expect(try risks(pair("'v'", "'w'")) == [])
+        #expect(try risks(pair("{'prefix':'v'}", "{'prefix':'w'}")) == [])
+        #expect(try risks(pair("'v'", "{'prefix':'x'}")).count == 1)
+        #expect(try risks(Self.queues + rule("A", "'x'", to: "Other") + rule("B", "'y'")) == [])
+
+        try bench.deploy(pair("'x'", "'x'"))
+        #expect(try risks(pair("'v'", "'v'")) == [])
+        #expect(try risks(Self.queues + rule("A", "'x'", to: "Other") + rule("B", "'x'")).count == 2)
+
+        try bench.deploy(pair("{'numeric':['<',10]}", "{'numeric':['>=',10]}"))
+        #expect(try risks(pair("{'numeric':['<',20]}", "{'numeric':['>=',20]}")).count == 1)
+    }
+
     private func consumer(_ id: String, _ more: String = "") -> String {
         "\n\(id) Lambda::Function 'Runtime':'python3.12','Handler':'a.b','Code':'src','Role':@R.Arn\(more)"
     }
