@@ -70,6 +70,7 @@ extension FunctionService {
         var output = version.configuration(reference)
         output["LaunchId"] = .string(functions.workers.launchID(name, version))
         output["LogGroupName"] = .string(Self.logGroup(in: version.settings, reference.function))
+        output["OpenAdminOn"] = functions.workers.machineWithOpenAdmin().map(JSONValue.string)
         // A placeholder role has all rights of its account, so it gets no session.
         guard let role = router.decider.role(version.role) else { return respond(.success(output)) }
         let claims = SessionClaims(

@@ -11,6 +11,8 @@ package struct FunctionJob: Sendable {
     package var handler: String?
     /// Set for deployed code, and for a command that is isolated.
     package var workspace: Workspace?
+    /// Whether deployed code may run on a machine where it can use a node's admin API.
+    package var allowsOpenAdmin: Bool = false
     /// Tells something to the person who runs the command.
     var say: @Sendable (String) -> Void
 
@@ -30,5 +32,12 @@ package struct FunctionJob: Sendable {
         self.initTimeout = initTimeout
         self.handler = handler
         self.say = say
+    }
+
+    /// Why deployed code must not run here, if the node says that its admin API is open to the processes of `machine`.
+    func refusal(ofOpenAdminOn machine: String?) -> String? {
+        guard !allowsOpenAdmin, machine?.lowercased() == Program.hostName.lowercased() else { return nil }
+        return "the node on this machine has no admin.users, so the code could read the events of all accounts. "
+            + "Add a user and reload the node, run the worker on another machine, or pass --allow-open-admin"
     }
 }

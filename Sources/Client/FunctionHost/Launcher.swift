@@ -52,6 +52,9 @@ final class Launcher {
         node.call("launch", ["Version": .string(version)]) { [self] result in
             let fields: JSONObject
             do throws(FunctionNode.Failure) { fields = try result.get() } catch { return completion(.failure(error)) }
+            if let refusal = job.refusal(ofOpenAdminOn: fields["OpenAdminOn"]?.string) {
+                return completion(.failure(.permanent(refusal)))
+            }
             guard let hash = fields["CodeSha256"]?.string, let size = fields["CodeSize"]?.integer,
                 size <= FunctionCode.maximumZipBytes
             else { return completion(.failure(.permanent("the node does not describe the code"))) }

@@ -54,6 +54,8 @@ struct FunctionCommand: AsyncParsableCommand {
                 "Run deployed code without bubblewrap. It can then read the files of its user, such as the worker's key."
         )
         var noSandbox: Bool = false
+        @Flag(help: "Run deployed code although the node on this machine has an admin API without users.")
+        var allowOpenAdmin: Bool = false
         @Flag(help: "Give each copy of a program behind -- its own processes and temporary files, with bubblewrap.")
         var isolate: Bool = false
         @Option(help: "The URL of the node's API listener.")
@@ -89,6 +91,9 @@ struct FunctionCommand: AsyncParsableCommand {
                 throw ValidationError("Use only one of --proxy and --proxy-from-environment.")
             }
             guard command.isEmpty || user == nil else { throw ValidationError("--user applies only to deployed code.") }
+            guard command.isEmpty || !allowOpenAdmin else {
+                throw ValidationError("--allow-open-admin applies only to deployed code.")
+            }
             let allowsPaths: Bool = !(allowRead + allowWrite).isEmpty
             guard command.isEmpty || !(allowsPaths || noSandbox) else {
                 throw ValidationError("--allow-read, --allow-write and --no-sandbox apply only to deployed code.")
@@ -127,6 +132,7 @@ struct FunctionCommand: AsyncParsableCommand {
                 // A terminal or a pipe that is gone must not end the worker.
                 StandardStreams.say("busbar function \(name): \(line)")
             }
+            job.allowsOpenAdmin = allowOpenAdmin
             if command.isEmpty || isolate {
                 let allowed: AllowedPaths? = noSandbox ? nil : AllowedPaths(readable: allowRead, writable: allowWrite)
                 job.workspace = try Workspace(for: job, user: user, allowing: allowed, variables: variables)

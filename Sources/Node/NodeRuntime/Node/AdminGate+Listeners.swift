@@ -1,4 +1,6 @@
 import AdminAPI
+import Assembly
+import Functions
 import Gateway
 import NodeSettings
 import NodeSupport
@@ -10,6 +12,12 @@ extension AdminGate {
         -> any HTTPRequestHandler
     {
         GatedHandler(handler) { [self] in admit($0, $1, audit: audit()) }
+    }
+
+    /// Lets workers know while the admin listener needs no credentials. A development node has no such listener.
+    func informWorkers(of core: NodeCore) {
+        guard core.configuration.admin != nil else { return }
+        core.parts.functions.workers.machineWithOpenAdmin = { [self] in requiresCredentials ? nil : HostCheck.machine }
     }
 
     /// The handler of the monitoring listener, which needs no credentials. On loopback, it refuses web pages too.

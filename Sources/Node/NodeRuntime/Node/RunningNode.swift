@@ -70,6 +70,7 @@ package final class RunningNode: Sendable {
         let gate: AdminGate = AdminGate(configuration, log: log)
         try await eventLoop.submit { core.value.openOwnRotations(file: file, gate: gate, on: eventLoop, log: log) }
             .get()
+        try await eventLoop.submit { gate.informWorkers(of: core.value) }.get()
         try await eventLoop.submit { core.value.admin.keepTenants(in: file) }.get()
         let listeners = try await NodeListeners.open(
             configuration,
@@ -124,6 +125,8 @@ package final class RunningNode: Sendable {
             on: eventLoop,
             log
         )
+        let gate: AdminGate = listeners.gate
+        try await eventLoop.submit { gate.informWorkers(of: core.value) }.get()
         return try await serve(configuration, listeners, certificates, core, on: eventLoop, log)
     }
 

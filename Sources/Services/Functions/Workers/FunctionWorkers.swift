@@ -11,6 +11,9 @@ import SansIO
 /// So an invocation can run twice: after a restart, nobody knows that a worker still runs it. If that worker reports success, it
 /// counts for whichever attempt there is by then.
 public final class FunctionWorkers {
+    /// The name of the node's machine while any process there can use its admin API, as deployed code could.
+    package var machineWithOpenAdmin: () -> String? = { nil }
+
     private let clock: any ClockPort
     let settings: WorkerSettings
     /// Whether an account is moving to another cell, so that none of its invocations may run on.

@@ -1,5 +1,6 @@
 import AWSWire
 import Accounting
+import Assembly
 import EventModel
 import Functions
 import MemoryPorts
@@ -96,6 +97,12 @@ import Testing
         let resources = "['\(scene.arn("lambda", "function:deployed"))','\(scene.role)']"
         scene.permit("{'Effect':'Allow','Action':[\(actions)],'Resource':\(resources)}")
         #expect(error("LaunchFunction") == "")
+    }
+
+    @Test func aWorkerLearnsWhereTheAdminAPIIsOpen() {
+        #expect(call("LaunchFunction")["OpenAdminOn"] == nil)
+        scene.api.parts.functions.workers.machineWithOpenAdmin = { "node-1" }
+        #expect(call("LaunchFunction")["OpenAdminOn"] == "node-1")
     }
 
     @Test func aWorkerWithTheVersionReadyIsPreferredAndGetsNoTimeToStart() {
