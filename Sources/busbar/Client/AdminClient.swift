@@ -171,9 +171,42 @@ struct AdminClient {
         return HTTPResponse(status: status, headers: headers, body: [UInt8](answer[end.upperBound...]))
     }
 
+    private static let plainVariable: String = "BUSBAR_ADMIN_PLAIN_HTTP"
+
+    /// Whether a connection between two IP addresses stays on this machine, or the user does without TLS.
+    static func allowsPlainHTTP(from own: String?, to peer: String, environment: [String: String]) -> Bool {
+        peer == own || HostCheck.isLoopback(peer) || environment[plainVariable] == "true"
+    }
+
+    /// The IP address of one end of a connection.
+    private static func address(
+        of descriptor: Int32,
+        _ read: (Int32, UnsafeMutablePointer<sockaddr>?, UnsafeMutablePointer<socklen_t>?) -> Int32
+    ) -> String? {
+        var storage: sockaddr_storage = sockaddr_storage()
+        var size: socklen_t = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        var text: [CChar] = [CChar](repeating: 0, count: 128)
+        let isKnown: Bool = withUnsafeMutablePointer(to: &storage) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                read(descriptor, $0, &size) == 0 && getnameinfo($0, size, &text, 128, nil, 0, NI_NUMERICHOST) == 0
+            }
+        }
+        let bytes: [UInt8] = text.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }
+        return isKnown ? String(decoding: bytes, as: UTF8.self) : nil
+    }
+
     private func exchange(_ request: Data) throws -> Data {
         let descriptor = try connect()
         defer { close(descriptor) }
+        let (own, peer) = (Self.address(of: descriptor, getsockname), Self.address(of: descriptor, getpeername))
+        // A connection that has lost its peer fails below.
+        if let peer, !Self.allowsPlainHTTP(from: own, to: peer, environment: ProcessInfo.processInfo.environment) {
+            throw Denied(
+                description:
+                    "\(url): tokens and keys are not sent over plain HTTP to another machine. Use https or an SSH "
+                    + "tunnel, or set \(Self.plainVariable)=true if the network is protected otherwise"
+            )
+        }
         let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: false)
         do {
             try handle.write(contentsOf: request)

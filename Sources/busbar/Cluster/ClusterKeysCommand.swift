@@ -35,9 +35,8 @@ extension ClusterCommand {
             discussion: CommandScope.group.help(
                 """
                 Name one member of every cell, and every single node. Nothing changes if a known node is omitted or \
-                down. Gossip does not pause. If a step fails, repeat the command. The key travels unencrypted to http \
-                addresses, so use loopback or a tunnel. A skipped cell needs the new key ring before it starts. If the \
-                nodes have different tokens, give --token-file once for each --admin.
+                down. Gossip does not pause. If a step fails, repeat the command. A skipped cell needs the new key \
+                ring before it starts. If the nodes have different tokens, give --token-file once for each --admin.
                 """
             )
         )

@@ -29,6 +29,9 @@ class Member(cluster.Node):
     def __init__(self, name, host, ports):
         super().__init__(CELL, name, [ACCOUNT])
         self.host, self.ports, self.everyone, self.is_alone = host, ports, [], False
+        if not host.startswith("127."):
+            # Commands reach the admin address in another network namespace.
+            os.environ["BUSBAR_ADMIN_PLAIN_HTTP"] = "true"
         # Further keys of the section `cell`.
         self.cell_keys = {}
 

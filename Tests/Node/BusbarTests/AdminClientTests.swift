@@ -22,6 +22,17 @@ import Transport
         }
     }
 
+    @Test func plainHTTPLeavesTheMachineOnlyOnRequest() {
+        for (own, peer) in [("127.0.0.1", "127.0.0.2"), ("::1", "::1"), ("192.0.2.1", "192.0.2.1")] {
+            #expect(AdminClient.allowsPlainHTTP(from: own, to: peer, environment: [:]))
+        }
+        for value in [nil, "", "false", "true"] {
+            let environment = value.map { ["BUSBAR_ADMIN_PLAIN_HTTP": $0] } ?? [:]
+            let isAllowed = AdminClient.allowsPlainHTTP(from: "192.0.2.1", to: "192.0.2.2", environment: environment)
+            #expect(isAllowed == (value == "true"))
+        }
+    }
+
     @Test func anAddressWithTLSIsAskedAndVerified() async throws {
         let files = TestNodeFiles.shared
         let tls = try TLSContext(
