@@ -75,12 +75,16 @@ extension APIFront {
         record.address = origin
         record.userAgent = record.address
         record.requestID = call.requestID
+        // The input of a schedule may be under a key, which the log would outlive. Responses and errors may repeat it.
+        let isKeyed: Bool = call.caller.sendsKeyedData
+        if isKeyed { record.parameters = ["input": AuditMembers.hiddenValue] }
         switch result {
         case .success(let output):
-            record.response = Self.shown(output, audited.rule)
+            record.response = isKeyed ? nil : Self.shown(output, audited.rule)
             trail.keep(record, completion: then)
         case .failure(let error):
-            record.error = Self.text((error.kind.shape, error.message), audited.rule)
+            let message: String = isKeyed ? AuditMembers.hiddenValue.string ?? "" : error.message
+            record.error = Self.text((error.kind.shape, message), audited.rule)
             let kind = RefusalGate.Kind(who: call.caller.arn, what: called.name, code: error.kind.shape)
             trail.refuse(kind, isKnown: true) { record }
             then()

@@ -5,12 +5,12 @@ import IdentityAPI
 import MemoryPorts
 import Queues
 import QueuesAPI
-import Router
 import SansIO
 import SchedulerAPI
 import Testing
 
 @testable import AWSWire
+@testable import Router
 
 /// What the audit log records of calls (docs/reference/audit-log.md).
 @Suite struct AuditTests {
@@ -91,6 +91,26 @@ import Testing
         #expect(lines.texts.count == 5)
         #expect(lines.texts.allSatisfy { !$0.contains(secret) }, "\(lines.texts)")
         #expect(text(lines.last("PutTargets")).contains("HIDDEN_DUE_TO_SECURITY_REASONS"))
+    }
+
+    @Test(arguments: [false, true], ["S3cret", "S3cret!"])
+    func theInputOfAScheduleWithAKeyNeverAppears(isUnderKey: Bool, name: String) throws {
+        let arn = try #require(ARN("arn:aws:scheduler:::aws-sdk:sqs:createQueue"))
+        let call = OperationCall(
+            name: try #require(OperationName(arn)),
+            input: ["QueueName": .string(name)],
+            bytes: 32,
+            role: "arn:aws:iam::111122223333:role/r",
+            session: "s",
+            account: scene.accounts[0],
+            region: "us-east-1",
+            source: "arn:aws:scheduler:us-east-1:111122223333:schedule/default/s",
+            isUnderKey: isUnderKey
+        )
+        scene.front.run(call) { _ in }
+        scene.shard.run()
+        #expect(lines.last("CreateQueue")["sourceIPAddress"] == "scheduler.amazonaws.com")
+        #expect(lines.texts.contains { $0.contains("S3cret") } == !isUnderKey, "\(lines.texts)")
     }
 
     @Test func aFloodOfRefusalsIsCounted() {
