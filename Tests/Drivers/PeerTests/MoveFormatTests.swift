@@ -3,6 +3,7 @@ import EventModel
 import MemoryPorts
 import PeerProtocol
 import Router
+import RuleCatalog
 import ServiceKit
 import Simulation
 import StorePorts
@@ -12,36 +13,13 @@ import Testing
 
 /// Moves between cells of different versions.
 @Suite struct MoveFormatTests {
-    private struct Row: ResourceRecord {
-        static let kind = ResourceKey.Kind("later-row")
-        static let restoration = Restoration.goesBack
-        static let pluralName = "later rows"
-        let minimumLogFormat: UInt8
-
-        init(format: UInt8) { minimumLogFormat = format }
-        init?(_ object: JSONObject) { self.init(format: UInt8(object["format"]?.integer ?? 0)) }
-        var object: JSONObject { ["format": .integer(minimumLogFormat)] }
-    }
-
     private let scene = AccountMoveScene()
-    private var tables: [ResourceTable<Row>] = []
 
-    init() {
-        tables = (0...1).map { index in
-            let router = scene.peers.cell(index).router
-            let table = ResourceTable<Row>(router.resourceStorage, quota: 1)
-            router.durableServices.add(table)
-            return table
-        }
-    }
-
-    private var key: ResourceKey { tables[0].key("r", of: scene.a, region: "us-east-1") }
-
-    private func put(format: UInt8) {
-        tables[0].put(key) { (_: Row?) throws(ResourceError) in
-            Row(format: format)
-        } completion: { (_: Result<Row, ResourceError>) in
-        }
+    /// A paused rule needs format 7.
+    private func setPaused(_ isPaused: Bool) {
+        let rule = TaggedResource.rule("collect", scene.peers.bus(scene.a))
+        let tag = EventModel.Tag(key: RulePause.tag, value: "\(isPaused)")
+        scene.peers.cell(0).router.catalog.changeTags(of: rule, set: [tag], remove: []) { _ in }
         scene.peers.run(.seconds(1))
     }
 
@@ -53,21 +31,25 @@ import Testing
 
     @Test func onlyAnAccountWithLaterRowsWaitsForTheUpgradeOfAllMembers() throws {
         scene.peers.machines[1].store.faults.commonFormat = StoreMark.oldestMemberFormat
-        put(format: StoreMark.newestFormat)
+        setPaused(true)
         var findings: MoveFindings?
         scene.peers.cell(0).parts.moves.check(scene.a, to: "c1") { findings = $0 }
         scene.peers.run(.seconds(2))
         #expect(findings?.obstacles.joined().contains("Upgrade all its members first") == true)
         #expect(try move().contains("Upgrade all its members first") && scene.hosts == [0])
-        put(format: 0)
-        #expect(try move().contains("has moved") && tables[1][key]?.minimumLogFormat == 0)
+        setPaused(false)
+        #expect(try move().contains("has moved") && scene.hosts == [1])
     }
 
-    @Test(arguments: [StoreMark.newestFormat, StoreMark.newestFormat + 1])
-    func aCellTakesTheFormatsThatItReads(format: UInt8) throws {
-        put(format: format)
-        _ = try move()
-        #expect(scene.hosts == [format > StoreMark.newestFormat ? 0 : 1])
+    @Test func aCellTakesOnlyTheFormatsThatItReads() throws {
+        var offer = scene.peers.cell(0).parts.moves.offer(for: scene.a)
+        offer.services["store-format"] = StoreMark.newestFormat + 1
+        var refusal: String?
+        scene.peers.cell(1).parts.moves.refusal(of: offer, for: scene.a) { refusal = $0 }
+        scene.peers.run(.seconds(1))
+        #expect(refusal?.contains("Upgrade all its members first") == true)
+        setPaused(true)
+        #expect(try move().contains("has moved") && scene.hosts == [1])
     }
 
     @Test func theFeaturesThatTheLastReleaseNamesAreAccepted() {
