@@ -54,7 +54,7 @@ enum ModuleTable {
         "Replication": ["Synchronization"],
         "MemoryPorts": ["Synchronization"],
         "HTTP2": system.union(["CNghttp2"]),
-        "InputFiles": ["Glibc"],
+        "InputFiles": ["Foundation", "Glibc"],
         "TLS": system.union(["COpenSSL", "NIOCore", "NIOPosix"]),
         "Transport": networking,
         "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),
