@@ -286,11 +286,11 @@ import Testing
             try bench.fail("CancelMessageMoveTask", ["TaskHandle": "x"])
                 == AWSError(.invalidParameterValue, "Value for parameter TaskHandle is invalid.")
         )
+        try bench.create("idle")
+        let unknown = #"{"taskId":"01234567-89ab-4def-8123-456789abcdef","sourceArn":"\#(bench.key("idle"))"}"#
         #expect(
-            try bench.fail(
-                "CancelMessageMoveTask",
-                ["TaskHandle": "MDEyMzQ1NjctODlhYi00ZGVmLTgxMjMtNDU2Nzg5YWJjZGVm"]
-            ) == AWSError(.queueResourceNotFound, "Task does not exist.")
+            try bench.fail("CancelMessageMoveTask", ["TaskHandle": .string(Base64.encode(Array(unknown.utf8)))])
+                == AWSError(.queueResourceNotFound, "Task does not exist.")
         )
         #expect(try bench.fail("ListMessageMoveTasks", [:]).kind == .missingParameter)
     }
