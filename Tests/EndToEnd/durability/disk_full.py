@@ -20,7 +20,6 @@ disk = sys.argv[1]
 filler = f"{disk}/filler"
 store = {"journalSegmentMegabytes": 4, "journalLimitMegabytes": 64, "minimumFreeMegabytes": RESERVE}
 node = cluster.Node("main", "main-1", [A, B], extra={"data": f"{disk}/data", "store": store})
-cluster.issue([node])
 node.start()
 idle, owner = Tenant(node, A), Tenant(node, B)
 events, sqs = node.client("events", B), node.client("sqs", B)

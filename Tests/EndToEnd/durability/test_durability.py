@@ -53,7 +53,7 @@ def test_refuses_while_full_and_goes_on_afterwards(workspace):
     disk = workspace.folder()
     workspace.run("mount", "-t", "tmpfs", "-o", "size=320m", "busbar-test", disk).succeeds()
     try:
-        workspace.script("disk_full.py", disk)
+        workspace.script("disk_full.py", disk, nodes=["main/main-1=111122223333,444455556666"])
     finally:
         workspace.run("umount", "--lazy", disk).succeeds()
 
