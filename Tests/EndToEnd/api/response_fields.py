@@ -140,6 +140,7 @@ events("DeauthorizeConnection DescribeConnection ListConnections DeleteConnectio
 source = "aws.partner/example.com/1/s"
 events("CreatePartnerEventSource DescribePartnerEventSource DescribeEventSource ListEventSources", Name=source, Account=A)
 events("ListPartnerEventSources ListPartnerEventSourceAccounts", NamePrefix=source, EventSourceName=source)
+events("CreateEventBus", Name=source, EventSourceName=source)
 events("PutPartnerEvents", Entries=[entry(1, source=source), {"Source": source}])
 events("ListRules DescribeRule", Name=events("ListRules", NamePrefix="Events-Archive")["Rules"][0]["Name"])
 
