@@ -4,6 +4,8 @@ import EventModel
 package struct IgnoredField: Sendable {
     /// What happens instead of the effect that the field has at AWS.
     package let consequence: String
+    /// Whether the field has its effect on an encrypted store.
+    let needsEncryption: Bool
     private let steps: [String]
     private let applies: @Sendable (_ value: JSONValue, _ parent: JSONObject) -> Bool
 
@@ -14,14 +16,17 @@ package struct IgnoredField: Sendable {
     /// - Parameters:
     ///   - path: field names joined by dots. `*` stands for every key of a map; a list needs no step.
     ///   - consequence: what happens instead.
+    ///   - needsEncryption: whether it is ignored only while the store is not encrypted.
     ///   - applies: whether a value asks for something that Busbar does not do. Null, false and empty texts and lists never do.
     package init(
         _ path: String,
         _ consequence: String,
+        needsEncryption: Bool = false,
         when applies: @escaping @Sendable (_ value: JSONValue, _ parent: JSONObject) -> Bool = { _, _ in true }
     ) {
         steps = path.split(separator: ".").map(String.init)
         self.consequence = consequence
+        self.needsEncryption = needsEncryption
         self.applies = applies
     }
 

@@ -12,6 +12,7 @@ package final class IgnoredFieldWarnings {
     }
 
     package var report: (Warning) -> Void = { _ in }
+    package var isStoreEncrypted: () -> Bool = { false }
     private var lastReported: [Warning: Timestamp] = [:]
 
     private static let interval: Duration = .seconds(3_600)
@@ -30,7 +31,8 @@ package final class IgnoredFieldWarnings {
     private func watching(_ run: @escaping APIOperation, named name: String, for fields: [IgnoredField]) -> APIOperation
     {
         { [self] call, respond in
-            let warnings = fields.filter { $0.isSet(in: call.input) }.map {
+            let warnings = fields.filter { $0.isSet(in: call.input) && !($0.needsEncryption && isStoreEncrypted()) }.map
+            {
                 Warning(account: call.caller.account, operation: name, field: $0.path, consequence: $0.consequence)
             }
             guard !warnings.isEmpty else { return run(call, respond) }

@@ -1,4 +1,5 @@
 import AWSWire
+import EventModel
 import Queues
 
 /// The rules for the attributes of queues (spec: control §13.2).
@@ -6,7 +7,12 @@ enum QueueAttributeRules {
     typealias Given = [(key: String, value: String)]
 
     static let ignored: [IgnoredField] = [
-        IgnoredField("Attributes.KmsDataKeyReusePeriodSeconds", "the key is checked at every call")
+        IgnoredField("Attributes.KmsDataKeyReusePeriodSeconds", "the key is checked at every call"),
+        IgnoredField("Attributes.SqsManagedSseEnabled", "the store is not encrypted", needsEncryption: true) {
+            value,
+            _ in
+            value.string?.lowercased() == "true"
+        },
     ]
 
     /// Attributes that GetQueueAttributes accepts.

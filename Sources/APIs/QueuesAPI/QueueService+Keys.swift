@@ -26,9 +26,6 @@ extension QueueService {
         change: @escaping (@escaping Respond) -> Void
     ) {
         guard let keys else { return change(reply) }
-        if changes.contains(where: { $0.name == "SqsManagedSseEnabled" && $0.value == "true" }) {
-            keys.warnIfUnencrypted(queue.description)
-        }
         let request = KeyRequest(
             changes.last { $0.name == "KmsMasterKeyId" }.map { $0.value ?? "" },
             former: driver.queue(queue)?.attributes["KmsMasterKeyId"],

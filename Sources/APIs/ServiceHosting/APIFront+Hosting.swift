@@ -1,6 +1,7 @@
 import AWSWire
 import AccessPolicy
 import Authorization
+import KeyManagement
 import Router
 
 extension APIFront {
@@ -14,6 +15,7 @@ extension APIFront {
             let message = "a request sets a field that has no effect"
             router?.notice(.service(ServiceNotice(kind: "ignored \(warning.field)", .warning, message, fields: fields)))
         }
+        ignoredFields.isStoreEncrypted = { [weak router] in router?.keys.isStoreEncrypted == true }
         for api in apis {
             let model: ServiceModel = api.model
             serve(api, model: model)

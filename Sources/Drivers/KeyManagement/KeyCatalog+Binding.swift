@@ -92,11 +92,6 @@ extension KeyCatalog {
         return !isBound && !identifier.isEmpty && !ResourceKey.aliasesOfAWS.contains(path)
     }
 
-    package func warnIfUnencrypted(_ resource: String) {
-        guard !isStoreEncrypted else { return }
-        warn("a resource asks for encryption, but the store is not encrypted", ["resource": resource])
-    }
-
     /// Creates or updates a bus, a queue, an archive or a log group together with its binding.
     ///
     /// The binding is written first, so that a resource never shows a key that it does not have. If the change fails, the binding

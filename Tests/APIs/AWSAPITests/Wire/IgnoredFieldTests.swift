@@ -33,6 +33,21 @@ import Testing
         #expect(inventory.isEmpty)
     }
 
+    @Test(arguments: [false, true]) func managedEncryptionIsIgnoredOnlyOnAnUnencryptedStore(isEncrypted: Bool) {
+        let scene = APIScene()
+        if isEncrypted { scene.encrypt() }
+        var fields: [String] = []
+        scene.onNotice = {
+            if case .service(let notice) = $0, let field = notice.fields["field"] { fields.append(field) }
+        }
+        let off = #"{"QueueName":"off","Attributes":{"SqsManagedSseEnabled":"false"}}"#
+        #expect(scene.queues("CreateQueue", off).status == 200)
+        #expect(fields.isEmpty)
+        let on = #"{"QueueName":"on","Attributes":{"SqsManagedSseEnabled":"true"}}"#
+        #expect(scene.queues("CreateQueue", on).status == 200)
+        #expect(fields == (isEncrypted ? [] : ["Attributes.SqsManagedSseEnabled"]))
+    }
+
     @Test func aSuccessfulCallWarnsOnceAnHour() {
         let scene = DenyScene()
         var fields: [String] = []
