@@ -41,6 +41,7 @@ final class MemberDoctor {
         let (others, own, cell) = (setup.others, setup.configuration.node, setup.configuration.cell)
         var (diagnosis, facts, left) = (Diagnosis(), [String: MemberFacts](), others.count + 1)
         var failures: [Finding] = []
+        let checks = CellChecks(status: setup.board.status, cell: cell)
         let take = { (name: String, report: Report?) in
             if let report { diagnosis.add(report.diagnosis) }
             facts[name] = report?.facts
@@ -57,7 +58,9 @@ final class MemberDoctor {
         for other in others {
             links.exchange([], path: Self.path, with: other.address, timeout: Self.timeout) { result in
                 let report = try? JSONDecoder().decode(Report.self, from: Data(result.get().body))
-                if report == nil { failures.append(Self.finding(of: other, result)) }
+                if report == nil {
+                    failures.append(checks.outdatedFinding(of: other.name) ?? Self.finding(of: other, result))
+                }
                 take(other.name, report)
             }
         }

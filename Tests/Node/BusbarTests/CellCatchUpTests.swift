@@ -55,6 +55,17 @@ struct CellCatchUpTests {
         #expect(findings[0].remedy.hasPrefix("Free that much space in the data directory of west-3"))
     }
 
+    @Test(arguments: [false, true]) func theDoctorNamesTheUpgradeOfAnOutdatedMember(votes: Bool) throws {
+        var status = CellStatus.active(3)
+        status.members[2].member.votes = votes
+        status.members[2].isOutdated = true
+        let checks = CellChecks(status: status, cell: "west")
+        let finding = try #require(checks.outdatedFinding(of: "west-3"))
+        #expect(finding.problem.hasPrefix("it runs a version before 0.5.0: upgrade"))
+        #expect(checks.findings.filter { $0.subject == "west-3" } == [finding])
+        #expect(checks.outdatedFinding(of: "west-2") == nil)
+    }
+
     @Test(arguments: [false, true]) func forcingSaysWhetherThereWasAPurge(isPurging: Bool) {
         let control = ScriptedControl(.active(3))
         control.isPurging = isPurging

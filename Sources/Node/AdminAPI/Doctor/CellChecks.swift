@@ -1,5 +1,6 @@
 import Consensus
 import Replication
+import StorePorts
 
 /// Checks what a member knows of its cell.
 package struct CellChecks {
@@ -23,6 +24,18 @@ package struct CellChecks {
         let mapping = actual.map { "\($0.name): \"\($0.endpoint)\"" }.joined(separator: ", ")
         let problem = "cell.members in its configuration does not name the present members"
         return [Finding(.warning, "members", status.node, problem, remedy: "Write members: {\(mapping)}")]
+    }
+
+    /// Nil unless that member is refused for its version.
+    package func outdatedFinding(of name: String) -> Finding? {
+        guard status.members.contains(where: { $0.member.name == name && $0.isOutdated }) else { return nil }
+        return Finding(
+            .error,
+            "member",
+            name,
+            "it \(StoreMark.outdatedMember)",
+            remedy: "See docs/operations/upgrades.md."
+        )
     }
 
     private var ownFindings: [Finding] {
@@ -55,7 +68,9 @@ package struct CellChecks {
         var findings: [Finding] = []
         for other in status.members where !other.isActive {
             let name = other.member.name
-            if let progress = other.catchUp, other.member.votes || progress.stage == .space,
+            if let finding = outdatedFinding(of: name) {
+                findings.append(finding)
+            } else if let progress = other.catchUp, other.member.votes || progress.stage == .space,
                 status.trouble(of: other) == progress.text
             {
                 findings.append(Self.finding(progress, of: name))
