@@ -1,3 +1,5 @@
+import EventModel
+
 /// Finds the parts of a guardrail's Deny that can never match, so that it would let through what its author wants stopped.
 ///
 /// A mistake in a negated element only denies more, and stays a warning.
@@ -9,13 +11,19 @@ struct DeadDeny {
         .associatedResourceARN,
     ]
 
+    /// The services whose actions have only resources of the same service. ``StatementAdvisor`` judges those of `events`.
+    private static let selfContained: Set<String> = ["lambda", "sqs"]
+
     private let original: PolicyStatement
     /// Without its negated resources, principals and conditions.
     private var statement: PolicyStatement
     private let version: PolicyDocument.Version
     private let vocabulary: PolicyVocabulary
+    private let knownRegions: Set<String>?
 
-    init(_ given: PolicyStatement, version: PolicyDocument.Version, vocabulary: PolicyVocabulary) {
+    init(_ given: PolicyStatement, version: PolicyDocument.Version, vocabulary: PolicyVocabulary, regions: Set<String>?)
+    {
+        knownRegions = regions
         original = given
         statement = given
         self.version = version
@@ -31,6 +39,47 @@ struct DeadDeny {
         let warnings: [PolicyAdvice.Warning] = StatementAdvisor(statement: statement, version: version)
             .warnings(with: vocabulary)
         return warnings.lazy.map(vocabulary.suggesting).first(where: isFatal)?.description
+            ?? serviceFault ?? regionFault
+    }
+
+    /// All resources are of other services than the actions.
+    private var serviceFault: String? {
+        let services: Set<String> = Set(statement.actions.values.map(PolicyVocabulary.service(of:)))
+        guard !statement.actions.isNegated, !statement.resources.values.isEmpty,
+            services.isSubset(of: Self.selfContained)
+        else { return nil }
+        for resource in statement.resources.values {
+            guard let parts = PolicyARN.parts(of: Array(resource.utf8), variables: version == .v2012),
+                !parts[2].contains(where: { "*?$".utf8.contains($0) }),
+                !services.contains(String(decoding: parts[2], as: UTF8.self))
+            else { return nil }
+        }
+        return PolicyAdvice.Warning.noActionForResource.description
+    }
+
+    /// A region that is well formed, but does not exist. Of a pattern, only the text before the first wildcard is judged.
+    private var regionFault: String? {
+        guard let knownRegions else { return nil }
+        var arns: [String] = statement.resources.values
+        for condition in statement.conditions where [.arnEquals, .arnLike].contains(condition.comparison.comparison) {
+            arns += condition.values
+        }
+        for region in requestedRegions + arns.compactMap(region(in:)) {
+            let start: String = String(region.prefix { !"*?$".contains($0) })
+            // AWS does not publish all regions of its isolated partitions.
+            if start.isEmpty || ARN.partition(of: start).hasPrefix("aws-iso") { continue }
+            if knownRegions.contains(where: { start == region ? $0 == region : $0.hasPrefix(start) }) { continue }
+            return "\"\(region)\" is no region of AWS or of this cell. Correct it, or add it to the setting `regions`"
+        }
+        return nil
+    }
+
+    /// An earlier wildcard can match colons, so after one, only a part that looks like a region is taken for it.
+    private func region(in arn: String) -> String? {
+        guard let parts = PolicyARN.parts(of: Array(arn.utf8), variables: version == .v2012) else { return nil }
+        let mayBeShifted: Bool = parts[0...2].contains { $0.contains(UInt8(ascii: "*")) }
+        let looksLikeRegion: Bool = parts[3].contains(UInt8(ascii: "-")) && parts[3].last.map(Bytes.isDigit) == true
+        return mayBeShifted && !looksLikeRegion ? nil : String(decoding: parts[3], as: UTF8.self)
     }
 
     private var fieldFault: String? {
@@ -60,7 +109,7 @@ struct DeadDeny {
         return regions.first { !Self.mayBeRegion($0) }.map { "\"\($0)\" is no region: write it like us-east-1" }
     }
 
-    private var regions: [String] {
+    private var requestedRegions: [String] {
         var found: [String] = []
         for condition in statement.conditions where ConditionKey(condition.key).known == .requestedRegion {
             switch condition.comparison.comparison {
@@ -69,6 +118,11 @@ struct DeadDeny {
             default: break
             }
         }
+        return found
+    }
+
+    private var regions: [String] {
+        var found: [String] = requestedRegions
         for resource in statement.resources.values {
             guard let parts = PolicyARN.parts(of: Array(resource.utf8), variables: version == .v2012),
                 !parts[0...2].contains(where: { $0.contains(UInt8(ascii: "*")) && $0.count > 1 })
@@ -108,9 +162,12 @@ struct DeadDeny {
 
 extension PolicyDocument {
     /// Why a Deny of a guardrail, or a value that it lists, can never match; nil if all can.
-    package func deadDeny(with vocabulary: PolicyVocabulary) -> String? {
+    ///
+    /// `regions` are all that exist; nil if any may.
+    package func deadDeny(with vocabulary: PolicyVocabulary, regions: Set<String>?) -> String? {
         for (index, statement) in statements.enumerated() where statement.effect == .deny {
-            guard let fault = DeadDeny(statement, version: version, vocabulary: vocabulary).fault else { continue }
+            let deny = DeadDeny(statement, version: version, vocabulary: vocabulary, regions: regions)
+            guard let fault = deny.fault else { continue }
             return "statement \(index + 1) has a part that can never match: \(fault)"
         }
         return nil
@@ -118,6 +175,8 @@ extension PolicyDocument {
 }
 
 extension Guardrail {
-    /// See ``PolicyDocument/deadDeny(with:)``. A new guardrail is refused for it, and a stored one stays in force.
-    package func deadDeny(with vocabulary: PolicyVocabulary) -> String? { policy?.document.deadDeny(with: vocabulary) }
+    /// See ``PolicyDocument/deadDeny(with:regions:)``. A new guardrail is refused for it, and a stored one stays in force.
+    package func deadDeny(with vocabulary: PolicyVocabulary, regions: Set<String>?) -> String? {
+        policy?.document.deadDeny(with: vocabulary, regions: regions)
+    }
 }

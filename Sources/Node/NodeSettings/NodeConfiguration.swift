@@ -204,7 +204,7 @@ package struct NodeConfiguration: Sendable {
 
 extension NodeConfiguration {
     /// The default regions: those of AWS in the partitions `aws`, `aws-cn`, `aws-us-gov` and `aws-eusc`.
-    static let commonRegions = [
+    package static let commonRegions: [String] = [
         "us-east-1", "us-east-2", "us-west-1", "us-west-2", "ca-central-1", "ca-west-1", "mx-central-1", "sa-east-1",
         "sa-west-1", "eu-west-1", "eu-west-2", "eu-west-3", "eu-central-1", "eu-central-2", "eu-north-1",
         "eu-south-1", "eu-south-2", "ap-south-1", "ap-south-2", "ap-northeast-1", "ap-northeast-2", "ap-northeast-3",

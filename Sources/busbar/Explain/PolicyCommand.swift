@@ -52,7 +52,9 @@ struct PolicyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let document = try PolicyCommand.parse(file, kind, mode: .new)
-            if kind.attachment == .guardrail, let fault = document.deadDeny(with: PolicyCommand.vocabulary()) {
+            if kind.attachment == .guardrail,
+                let fault = document.deadDeny(with: PolicyCommand.vocabulary(), regions: nil)
+            {
                 throw ValidationError("\(file): \(fault).")
             }
             let count = document.statements.count

@@ -4,6 +4,7 @@ import Authorization
 import EventModel
 import MemoryNode
 import MemoryPorts
+import NodeSupport
 import Queues
 import Router
 import RuleCatalog
@@ -27,7 +28,9 @@ import Testing
     init() throws {
         (a, b) = (try #require(AccountID("111122223333")), try #require(AccountID("444455556666")))
         let environment = MemoryEnvironment(clock: shard, store: MemoryStore { [shard] in shard.post($0) }, seed: 1)
-        parts = AssembledNode(hosting: [a, b], AssemblySettings(), in: environment)
+        var settings = AssemblySettings()
+        settings.router.regions = ["us-east-1", "plant-1"]
+        parts = AssembledNode(hosting: [a, b], settings, in: environment)
         parts.start { _ in }
         shard.run()
     }
@@ -84,19 +87,32 @@ import Testing
             "has no value"
         ),
         ("'Principal':{'Service':'event.amazonaws.com'},\(any)", "matches no caller"),
+        ("\(any),'Condition':{'StringEquals':{'aws:RequestedRegion':'us-esat-1'}}", "no region of AWS"),
+        ("\(any),'Condition':{'StringLike':{'aws:RequestedRegion':'us-esat-*'}}", "no region of AWS"),
+        ("'Action':'*','Resource':'arn:aws:events:us-esat-1:*:event-bus/default'", "no region of AWS"),
+        ("'Action':'*','Resource':'arn:aws:*:us-esat-1:*:*'", "no region of AWS"),
+        ("'Action':'sqs:SendMessage','Resource':'arn:aws:events:*:*:event-bus/x'", "none of the actions"),
+        ("'Action':'sqs:SendMessage','Resource':'arn:aws:lambda:*:*:function:f'", "none of the actions"),
+        ("'Action':'lambda:InvokeFunction','Resource':'arn:aws:sqs:*:*:q'", "none of the actions"),
     ])
     func aDenyThatCannotMatchIsRefusedAndAStoredOneIsListed(fields: String, reason: String) throws {
-        let error = #expect(throws: (any Error).self) { try input(fields).guardrail(checkedBy: router.decider) }
+        let error = #expect(throws: (any Error).self) { try input(fields).guardrail(checkedBy: router) }
         #expect(String(describing: error).contains(reason), "\(String(describing: error))")
         let stored = try input(fields).guardrail()
         router.decider.enforce(GuardrailSet([stored]), places: NoPlaces())
-        #expect(try input(fields).guardrail(checkedBy: router.decider) == stored)
+        #expect(try input(fields).guardrail(checkedBy: router) == stored)
         #expect(findings().map(\.subject) == ["guardrail g"])
     }
 
     @Test(arguments: [
         "\(any),'Condition':{'StringEquals':{'aws:RequestedRegion':['us-east-1','eu-central-2']}}",
         "\(any),'Condition':{'StringNotEquals':{'aws:RequestedRegion':'us\u{2011}east\u{2011}1'}}",
+        "\(any),'Condition':{'StringNotEquals':{'aws:RequestedRegion':'us-esat-1'}}",
+        "\(any),'Condition':{'StringLike':{'aws:RequestedRegion':['plant-1','eu-*','us-iso-east-1']}}",
+        "'Action':'sqs:SendMessage','NotResource':'arn:aws:events:us-esat-1:*:event-bus/x'",
+        "'Action':['sqs:SendMessage','lambda:InvokeFunction'],'Resource':'arn:aws:sqs:plant-1:*:q'",
+        "'Action':'sqs:*','Resource':'arn:aws:*:eu-west-1:*:*'",
+        "'NotAction':'sqs:*','Resource':'arn:aws:lambda:*:*:function:f'",
         "'NotAction':'events:PutEvent','Resource':'*'",
         "'Action':['s3:*','sns:Publish'],'Resource':'*'",
         "'Action':'*','Resource':'arn:aws:events:*:*:event-bus/*'",
@@ -105,7 +121,14 @@ import Testing
         "\(any),'Condition':{'BoolIfExists':{'aws:MultiFactorAuthPresent':'false'}}",
     ])
     func aDenyThatCanMatchIsAccepted(fields: String) throws {
-        #expect(try input(fields).guardrail(checkedBy: router.decider).name == "g")
+        #expect(try input(fields).guardrail(checkedBy: router).name == "g")
+    }
+
+    @Test func aRefusalHasItsWarningsInOneLine() {
+        let given = input("'Action':'events:PutEvent','Resource':'*'")
+        let refusal = #expect(throws: AdminRefusal.self) { try given.guardrail(checkedBy: router) }
+        let text = refusal?.text ?? ""
+        #expect(text.contains("(line 1: statement 1: ") && !text.contains("\n"), "\(text)")
     }
 
     @Test func listsTheTargetsThatNoLongerDeliver() {

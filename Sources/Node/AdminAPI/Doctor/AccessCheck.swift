@@ -43,7 +43,7 @@ package final class AccessCheck {
     }
 
     private func examine(_ guardrail: Guardrail) {
-        guard let fault = guardrail.deadDeny(with: router.decider.vocabulary) else { return }
+        guard let fault = guardrail.deadDeny(in: router) else { return }
         warn(
             "guardrail \(guardrail.name)",
             "it is in force, but \(fault)",

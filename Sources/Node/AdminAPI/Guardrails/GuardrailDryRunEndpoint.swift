@@ -14,7 +14,7 @@ struct GuardrailDryRunEndpoint {
     func serve(_ routes: AdminDispatcher) {
         routes.serve(\.guardrailDryRun) { input, reply in
             try AccountEndpoints.requireServing(node.router)
-            let guardrail: Guardrail = try input.guardrail(checkedBy: node.router.decider)
+            let guardrail: Guardrail = try input.guardrail(checkedBy: node.router)
             let warnings: [String] = advise(guardrail)
             GuardrailSurvey(of: guardrail, in: node).run { result in
                 switch result {

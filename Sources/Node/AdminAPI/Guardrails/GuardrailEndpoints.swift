@@ -27,7 +27,7 @@ package struct GuardrailEndpoints {
     package func serve(_ routes: AdminDispatcher) {
         routes.serve(\.guardrails) { _, reply in reply.send(listing) }
         routes.serve(\.putGuardrail) { input, reply in
-            let guardrail: Guardrail = try input.guardrail(checkedBy: router.decider)
+            let guardrail: Guardrail = try input.guardrail(checkedBy: router)
             let put: ([String]) -> Void = { openings in
                 keeper.put(guardrail) { result in
                     reply.conclude(result.map { Self.view($0, warnings: warnings(about: guardrail) + openings) })

@@ -2,7 +2,10 @@ import AccessPolicy
 import Advice
 import Authorization
 import EventModel
+import NodeSettings
 import NodeSupport
+import Router
+import RuleCatalog
 
 /// The request of `POST /guardrails/put`.
 package struct GuardrailInput: AdminBody {
@@ -38,15 +41,28 @@ package struct GuardrailInput: AdminBody {
 
 extension GuardrailInput {
     /// The same, and it also refuses a Deny that can never match, unless the guardrail is stored like this already.
-    func guardrail(checkedBy decider: PolicyDecider) throws -> Guardrail {
+    func guardrail(checkedBy router: EventRouter) throws -> Guardrail {
+        let decider: PolicyDecider = router.decider
         let given: Guardrail = try guardrail()
-        guard !decider.guardrails.guardrails.contains(given), let fault = given.deadDeny(with: decider.vocabulary)
+        guard !decider.guardrails.guardrails.contains(given), let fault = given.deadDeny(in: router)
         else {
             return given
         }
         let advisor: PolicyTreeAdvice = PolicyTreeAdvice(attachment: .guardrail, vocabulary: decider.vocabulary)
-        let warnings: [String] = advisor.all(on: policy).map { "\n\($0)" }
-        throw AdminRefusal("nothing is changed, because \(fault)" + warnings.joined())
+        let warnings: [String] = advisor.all(on: policy).map(\.description)
+        // Commands escape the line breaks of a refusal.
+        let details: String = warnings.isEmpty ? "" : " (\(warnings.joined(separator: "; ")))"
+        throw AdminRefusal("nothing is changed, because \(fault)\(details)")
+    }
+}
+
+extension Guardrail {
+    /// Why a Deny can never match, given the actions of a node, its regions and those of AWS; nil if all can.
+    func deadDeny(in router: EventRouter) -> String? {
+        deadDeny(
+            with: router.decider.vocabulary,
+            regions: router.catalog.state.regions?.union(NodeConfiguration.commonRegions)
+        )
     }
 }
 
