@@ -26,7 +26,7 @@ struct SubscriptionPause {
         parts.home.conclude("The subscription \(parts.name) is resumed.")
     }
 
-    func warnIfPaused() throws(CallFailure) {
+    func warnIfPaused(hasNewReceiver: Bool) throws(CallFailure) {
         let tags: [JSONValue]
         do { tags = try parts.home.list(.events, "ListTagsForResource", resource, "Tags") } catch {
             // Creating a subscription needs no permission to read tags.
@@ -36,7 +36,13 @@ struct SubscriptionPause {
         let isPaused: Bool = tags.contains {
             $0.object?["Key"] == .string(RulePause.tag) && $0.object?["Value"] == "true"
         }
-        if isPaused { parts.home.warn("The subscription stays paused until you run `\(resumeCommand)`.") }
+        guard isPaused else { return }
+        parts.home.warn("The subscription stays paused until you run `\(resumeCommand)`.")
+        guard hasNewReceiver else { return }
+        parts.home.warn(
+            "The events that wait for the former receiver then become dead letters. `busbar dlq list` shows where, and "
+                + "`busbar dlq redrive` delivers them to the new one."
+        )
     }
 
     func warnIfDisabled(_ rule: JSONObject?) {

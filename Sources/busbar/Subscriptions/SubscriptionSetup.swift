@@ -24,7 +24,8 @@ struct SubscriptionSetup {
         try checkOwnership(of: local)
         try receiver.check(for: parts)
         if local.role == nil { try warnOfFirstRole() }
-        do { try apply(outer, local) } catch let failure as CallFailure {
+        let receiverARN: JSONValue?
+        do { receiverARN = try apply(outer, local) } catch let failure as CallFailure {
             throw SubscriptionFailure(
                 failure.description,
                 "Fix the cause and repeat the command, or remove the subscription with:",
@@ -33,14 +34,17 @@ struct SubscriptionSetup {
         }
         let pause: SubscriptionPause = SubscriptionPause(parts: parts)
         for rule in [outer, local.rule] { pause.warnIfDisabled(rule?.fields) }
-        if local.rule != nil { try pause.warnIfPaused() }
+        if let rule = local.rule {
+            try pause.warnIfPaused(hasNewReceiver: rule.target.map { $0["Arn"] != receiverARN } ?? false)
+        }
         home.conclude(
             "The subscription \(parts.name) is set up. To see its state:",
             "  busbar subscription show \(parts.outerRule.arn)"
         )
     }
 
-    private func apply(_ outer: SubscriptionRule.State?, _ local: SubscriptionParts.Local) throws {
+    /// Returns the ARN of the receiver.
+    private func apply(_ outer: SubscriptionRule.State?, _ local: SubscriptionParts.Local) throws -> JSONValue? {
         let rule: JSONObject = ["EventPattern": .string(pattern), "Description": parts.mark]
         // A rule without a target gets no events. If the owner refuses it, nothing is left behind.
         if outer == nil { try onOwnersBus { try parts.outerRule.put(rule.adding(["OnlyIfNew": true])) } }
@@ -63,6 +67,7 @@ struct SubscriptionSetup {
         }
         if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try putRolePolicy(grants) }
         try receiver.deleteLeftovers(of: parts, local)
+        return prepared.target["Arn"]
     }
 
     /// Adds the remedy to a refusal by the policy of the bus.
