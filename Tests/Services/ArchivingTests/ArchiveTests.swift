@@ -197,6 +197,23 @@ import Testing
         #expect(scene.parts.archives.archives.total.events == 1)
     }
 
+    @Test func writtenEventsCountUntilTheyAreMeasured() {
+        let usage = scene.router.ledger[RouterScene.a]
+        let written = { scene.archived().reduce(0) { $0 + $1.envelope.count } }
+        scene.createArchive()
+        scene.put("shop")
+        scene.gather()
+        #expect(scene.parts.archives.archives.total == .zero)
+        #expect(usage.archivedBytes > 0 && usage.archivedBytes == written())
+        scene.shard.advance(by: .seconds(61))
+        #expect(scene.parts.archives.archives.total.events == 1 && usage.archivedBytes == written())
+        scene.put("shop")
+        scene.gather()
+        #expect(usage.archivedBytes == written())
+        scene.deleteArchive()
+        #expect(usage.archivedBytes == 0)
+    }
+
     @Test func aFullArchiveRefusesEvents() {
         let queue = scene.createQueue("q")
         scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
@@ -204,8 +221,9 @@ import Testing
         scene.router.ledger.apply([RouterScene.a: [.archivedMegabytes: 1]])
         let filling = #"{"x":"\#(String(repeating: "x", count: 600_000))"}"#
         for _ in 0..<2 { scene.put("shop", detail: filling) }
-        // The sizes of archives are looked up once a minute.
-        scene.shard.advance(by: .seconds(60))
+        // Long before the periodic look at the sizes.
+        scene.gather()
+        #expect(scene.parts.archives.archives.total.events == 2)
         guard case .failure(let failure)? = scene.put("shop") else { return #expect(Bool(false), "the quota is used") }
         #expect(failure.text.contains("archivedMegabytes is 1"))
         scene.gather()

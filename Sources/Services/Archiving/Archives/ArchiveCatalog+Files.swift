@@ -70,7 +70,7 @@ extension ArchiveCatalog {
         let count = events.count
         let write = ArchiveWrite(archive: archive.number, day: context.clock.now.day, events: events, durable: true)
         context.store.archive(write) { [self] result in
-            if case .success = result { archives.writer.onWrite(archive.number) }
+            if case .success = result { archives.writer.onWrite(archive.number, write.events) }
             completion(result.map { count }.mapError { ImportFault(text: $0.reason) })
         }
     }

@@ -124,7 +124,7 @@ final class ArchiveData: DurableService {
         )
         move.totals.archivedEvents += UInt64(events.count)
         context.store.archive(write) { [writer = contents.writer] result in
-            completion(result.map { writer.onWrite(number) }.mapError(MoveFault.init))
+            completion(result.map { writer.onWrite(number, events) }.mapError(MoveFault.init))
         }
     }
 

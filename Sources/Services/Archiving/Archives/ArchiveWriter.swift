@@ -30,8 +30,8 @@ final class ArchiveWriter {
     private static let trialsAfterDamage = 10
     /// Whether an archive still exists.
     var isKept: (UInt64) -> Bool = { _ in true }
-    /// Receives the number of an archive that has new events.
-    var onWrite: (UInt64) -> Void = { _ in }
+    /// Receives the number of an archive that has new events, and these.
+    var onWrite: (UInt64, [ArchivedEvent]) -> Void = { _, _ in }
     var onFailure: (StoreError) -> Void = { _ in }
 
     init(store: any StorePort, clock: any ClockPort, memory: MemoryLedger, settings: ArchiveSettings) {
@@ -170,7 +170,7 @@ final class ArchiveWriter {
             switch result {
             case .success:
                 end(batch, .settled)
-                onWrite(batch.archive)
+                onWrite(batch.archive, batch.events)
             case .failure(let error):
                 onFailure(error)
                 retry(batch, after: error)

@@ -16,6 +16,8 @@ public final class Archives {
     private(set) var sizes: [UInt64: ArchiveSize] = [:]
     /// The archives that have changed since then.
     private var changed: Set<UInt64> = []
+    /// The bytes that were written since then, before compression. They count for the owner until the next look.
+    private var unmeasured: [UInt64: Int] = [:]
     private var isStopped = false
     let settings: ArchiveSettings
     private var state: CatalogState { context.catalog.state }
@@ -32,7 +34,7 @@ public final class Archives {
             settings: settings
         )
         writer.isKept = { [unowned context] in context.catalog.state.owner(ofArchive: $0) != nil }
-        writer.onWrite = { [weak self] in self?.changed.insert($0) }
+        writer.onWrite = { [weak self] in self?.noteWritten($1, to: $0) }
         writer.onFailure = { [weak self] in self?.context.notice(.storeFailed($0)) }
     }
 
@@ -121,8 +123,20 @@ public final class Archives {
         }
     }
 
+    /// Each megabyte causes a look, because events take much less on the disk.
+    private func noteWritten(_ events: [ArchivedEvent], to number: UInt64) {
+        changed.insert(number)
+        guard !isStopped, let owner = state.owner(ofArchive: number) else { return }
+        let bytes: Int = events.reduce(0) { $0 + $1.envelopeBytes }
+        let before: Int = unmeasured[number] ?? 0
+        unmeasured[number] = before + bytes
+        context.ledger[owner].archivedBytes += bytes
+        if (before + bytes) >> 20 > before >> 20 { measure(number) }
+    }
+
     private func note(_ size: ArchiveSize, of number: UInt64, _ owner: AccountID) {
-        context.ledger[owner].archivedBytes += Int(size.bytes) - Int(sizes[number]?.bytes ?? 0)
+        let estimate: Int = unmeasured.removeValue(forKey: number) ?? 0
+        context.ledger[owner].archivedBytes += Int(size.bytes) - Int(sizes[number]?.bytes ?? 0) - estimate
         sizes[number] = size == .zero ? nil : size
     }
 

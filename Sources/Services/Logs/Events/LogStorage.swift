@@ -36,6 +36,8 @@ final class LogStorage: DurableService {
     var onStart: () -> Void = {}
     /// The bytes on the disk by archive, as of the last look.
     private(set) var sizes: [UInt64: Int] = [:]
+    /// The bytes that were written since then, before compression. They count for the owner until the next look.
+    private var unmeasured: [UInt64: Int] = [:]
     /// The accounts that have had rows since the start.
     private(set) var accounts: Set<AccountID> = []
     private(set) var isStopped: Bool = false
@@ -82,14 +84,22 @@ final class LogStorage: DurableService {
         completion: @escaping StoreCompletion<Void>
     ) {
         writes[account, default: 0] += 1
+        let bytes: Int = events.reduce(0) { $0 + $1.envelopeBytes }
         context.store.archive(ArchiveWrite(archive: number, day: day, events: events, durable: true)) { [self] result in
             writes[account] = writes[account].flatMap { $0 > 1 ? $0 - 1 : nil }
-            if measuring.insert(number).inserted {
-                _ = context.clock.schedule(after: Self.measuringDelay, for: .account(account)) { [weak self] in
-                    self?.measure(number)
-                }
+            if case .success = result, context.storageOwners[.archive(number)] != nil {
+                unmeasured[number, default: 0] += bytes
+                context.ledger[account].archivedBytes += bytes
             }
+            measureSoon(number, of: account)
             completion(result)
+        }
+    }
+
+    private func measureSoon(_ number: UInt64, of account: AccountID) {
+        guard measuring.insert(number).inserted else { return }
+        _ = context.clock.schedule(after: Self.measuringDelay, for: .account(account)) { [weak self] in
+            self?.measure(number)
         }
     }
 
@@ -104,15 +114,17 @@ final class LogStorage: DurableService {
     func measure(_ number: UInt64) {
         measuring.remove(number)
         context.store.archiveDays(number) { [weak self] result in
-            guard let self, let days = try? result.get(), let owner = context.storageOwners[.archive(number)] else {
-                return
+            guard let self, let owner = context.storageOwners[.archive(number)] else { return }
+            switch result {
+            case .success(let days): note(days.reduce(0) { $0 + Int($1.size.bytes) }, of: number, owner.account)
+            case .failure: if !isStopped { measureSoon(number, of: owner.account) }
             }
-            note(days.reduce(0) { $0 + Int($1.size.bytes) }, of: number, owner.account)
         }
     }
 
     private func note(_ bytes: Int, of number: UInt64, _ account: AccountID) {
-        context.ledger[account].archivedBytes += bytes - (sizes[number] ?? 0)
+        let estimate: Int = unmeasured.removeValue(forKey: number) ?? 0
+        context.ledger[account].archivedBytes += bytes - (sizes[number] ?? 0) - estimate
         sizes[number] = bytes > 0 ? bytes : nil
     }
 

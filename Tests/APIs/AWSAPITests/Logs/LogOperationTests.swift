@@ -122,7 +122,9 @@ import Testing
         scene.base.router.ledger.apply([usage.account: [.archivedMegabytes: 1]])
         let fill = {
             for _ in 0..<2 { scene.put(String(repeating: "x", count: 600_000)) }
+            let estimate = usage.archivedBytes
             scene.wait(6)
+            #expect(estimate > 1 << 20 && usage.archivedBytes == estimate)
             #expect(scene.error("PutLogEvents", LogScene.events([(scene.now, "m")])).contains("archivedMegabytes"))
         }
         fill()
