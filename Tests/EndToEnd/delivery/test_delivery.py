@@ -39,7 +39,7 @@ def test_webhooks_and_their_failures(dev):
     secret = "a-password-that-nobody-sees"
     dev.script("endpoints.py", BUSBAR, secret)
     log = dev.stop().errors
-    assert "no luck with ***" in log
+    assert "SDK_CLIENT_ERROR" in log and "no luck" not in log
     assert secret not in log
 
 

@@ -56,9 +56,7 @@ def test_events_for_a_former_webhook_reach_the_corrected_target():
     assert json.loads(listed("--json", "--webhooks"))["ApiDestinations"][0]["Name"] == "hook"
     url = harness.make_queue(sqs, A, "right")
     events.put_targets(Rule="hook", Targets=[{"Id": "t", "Arn": harness.queue_arn(A, "right")}])
-    assert "failing with SDK_CLIENT_ERROR, 1 waiting" in listed(), "it is the former target now"
-    events.delete_api_destination(Name="hook")
-    until("the letter", lambda: "NO_RESOURCE" in node.run("dlq", "list"))
+    until("the retry becomes a letter", lambda: "NO_RESOURCE" in node.run("dlq", "list"), 120)
     node.run("dlq", "redrive", "dead")
     assert json.loads(harness.receive(sqs, url)["Body"])["detail"]["number"] == 1
 

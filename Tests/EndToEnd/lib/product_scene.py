@@ -12,6 +12,8 @@ from measured_node import Failure, start_destination
 from mock_broker import Broker
 from resource_kinds import Kind
 
+PARTNER_SOURCE = "aws.partner/example.com/r0"
+
 
 class Survey:
     """What the scenes of a run share: the mocks, and the calls that the first scene has found to be valid."""
@@ -103,6 +105,7 @@ class ProductScene(Scene):
         harness.until("a subscription", self.survey.broker.subscribers)
         self.must("events:PutEvents", **self.fields(self.operations["events:PutEvents"]))
         self.is_learning = False
+        self.must("events:CreateEventBus", Name=PARTNER_SOURCE, EventSourceName=PARTNER_SOURCE)
 
     def enter(self, region):
         """Goes on in another region, with copies of the resources that are regional and refer to no generated id."""
