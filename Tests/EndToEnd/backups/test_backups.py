@@ -22,6 +22,7 @@ def test_a_promoted_copy_supersedes_all_members(workspace):
     workspace.script("promotion.py", nodes=members())
 
 
+@pytest.mark.long
 def test_a_mistake_is_taken_back_with_a_backup_and_the_log(workspace):
     workspace.script("cell_history.py", nodes=members("*"))
 

@@ -14,6 +14,7 @@ def test_nothing_is_lost_while_members_fail(workspace):
 
 
 @pytest.mark.deadline(960)
+@pytest.mark.long
 def test_a_lone_node_becomes_a_cell_and_alone_again(workspace):
     workspace.script("cell_forming.py", nodes=members())
 
@@ -32,6 +33,7 @@ def test_a_corrupt_member_heals_from_the_others(workspace):
 
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_200)
+@pytest.mark.long
 def test_nothing_is_lost_while_links_and_disks_fail(workspace):
     workspace.script("cell_network.py", nodes=members())
 
@@ -102,5 +104,6 @@ def test_the_runbooks_work_as_written_with_and_without_gossip(workspace):
     plain.succeeds()
 
 
+@pytest.mark.long
 def test_drains_and_join_tokens_hold_across_failovers(workspace):
     workspace.script("cell_operations.py", nodes=members("*"))

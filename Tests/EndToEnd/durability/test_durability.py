@@ -49,6 +49,7 @@ def test_resident_messages_keep_their_state(workspace, options):
 
 
 @pytest.mark.needs("mounts")
+@pytest.mark.long
 def test_refuses_while_full_and_goes_on_afterwards(workspace):
     disk = workspace.folder()
     workspace.run("mount", "-t", "tmpfs", "-o", "size=320m", "busbar-test", disk).succeeds()

@@ -26,10 +26,12 @@ def test_a_thin_link_carries_a_large_event_once(workspace, round_trip):
 
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(800)
+@pytest.mark.long
 def test_an_operator_applies_resumes_and_rolls_back(workspace):
     workspace.script("fleet_commands.py")
 
 
+@pytest.mark.long
 def test_tokens_and_revocations_hold_across_failovers(workspace):
     workspace.script("edge_enrollment.py", "failover", nodes=members())
 
