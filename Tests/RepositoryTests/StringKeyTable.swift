@@ -9,7 +9,7 @@ enum StringKeyTable {
         ],
         "AccessPolicy": [
             "BusPermission", "Condition", "Patterns", "PolicyAction", "PolicyError", "Statement", "UnreadableValue",
-            "partialServices", "services",
+            "knownRegions", "partialServices", "services",
         ],
         "AccountMigration": ["found", "leftOut"],
         "Archiving": ["ArchiveAddress", "ReplayAddress", "byRule", "ruleNames"],

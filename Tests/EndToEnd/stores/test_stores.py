@@ -56,6 +56,10 @@ def test_a_store_of_format6_opens_whole(workspace):
     workspace.script("subscriber_store.py")
 
 
+def test_a_store_of_format7_opens_whole(workspace):
+    workspace.script("keeping_store.py")
+
+
 @pytest.mark.needs("mounts", "networks")
 def test_a_store_with_the_record_of_a_group_opens_whole(workspace):
     workspace.script("record_store.py")
