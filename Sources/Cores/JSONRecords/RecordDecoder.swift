@@ -34,8 +34,9 @@ package struct RecordDecoder: Decoder, SingleValueDecodingContainer {
 
     package func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
         guard let object = value.object else { throw Mismatch() }
-        let fields: [TextKey: JSONValue] = Dictionary(object.members.map { (TextKey($0.key), $0.value) }) { first, _ in
-            first
+        // Of a repeated field, Foundation's decoder takes the first value, and `JSONObject` the last.
+        let fields: [TextKey: JSONValue] = Dictionary(object.members.map { (TextKey($0.key), $0.value) }) {
+            strictness == .exact ? $0 : $1
         }
         return KeyedDecodingContainer(Fields<Key>(fields: fields, strictness: strictness))
     }

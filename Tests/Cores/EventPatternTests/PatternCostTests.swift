@@ -82,7 +82,7 @@ import Testing
         for _ in 0..<500 {
             var expected: [[String: String]] = [[:]]
             let text = object("", 0, &expected)
-            let pattern = try Pattern.parse(text)
+            let pattern = try Pattern.parse(text, mode: .stored, work: .unlimited)
             let found = pattern.branches.map { $0.conditions.map { pattern.conditions[Int($0)] } }
             let sorted = expected.map { $0.sorted { $0.key < $1.key } }
             #expect(found.map { $0.map { pattern.paths[$0.path] } } == sorted.map { $0.map { Array($0.key.utf8) } })

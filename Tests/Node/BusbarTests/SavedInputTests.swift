@@ -142,7 +142,7 @@ import Testing
                 "it is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8"
             ),
             ([0xFF, 0xFE, 0x61, 0x00], "a"),
-            ([0x00, 0x61, 0x00, 0x0A], "a\n"),
+            ([0xFE, 0xFF, 0x00, 0x61, 0x00, 0x0A], "a\n"),
         ] as [([UInt8], String)]
     )
     func aTextIsDecodedOrItsEncodingIsNamed(bytes: [UInt8], expected: String) {

@@ -39,7 +39,7 @@ struct SecretFileTests {
         #expect(try fleet("secrets: \(folder), trimSecrets: false").secret("till").get().text == " a b ")
     }
 
-    @Test(arguments: [[0xFF, 0xFE, 0x61, 0x00], [0x00, 0x61]] as [[UInt8]])
+    @Test(arguments: [[0xFF, 0xFE, 0x61, 0x00], [0xFE, 0xFF, 0x00, 0x61]] as [[UInt8]])
     func anEdgeReadsASecretInUTF16(bytes: [UInt8]) throws {
         #expect(try fleet("secrets: \(try folder(with: Data(bytes)))").secret("till").get().text == "a")
     }
