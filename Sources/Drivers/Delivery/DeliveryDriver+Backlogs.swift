@@ -23,8 +23,9 @@ extension DeliveryDriver {
         return since
     }
 
-    /// The bytes in the retry queue of a target, which ``evict(_:from:)`` can free.
-    package func evictableBytes(of target: UInt64) -> Int { Int(queues[target]?.backlog.size.bytes ?? 0) }
+    /// The bytes of a target that ``evict(_:from:)`` can free: those in its retry queue, and those in memory once they get there.
+    /// Attempts over a link that has gone silent take long to fail.
+    package func evictableBytes(of target: UInt64) -> Int { Int(backlog(of: target).bytes) }
 
     /// Deletes the oldest deliveries of a retry queue until it has so many bytes fewer than now. That begins in a later turn.
     package func evict(_ bytes: Int, from target: UInt64) {
