@@ -5,6 +5,8 @@ extension MemoryStore {
     /// Adds events to an archive, and finishes or settles the deliveries that brought them.
     public func archive(_ write: ArchiveWrite, completion: @escaping StoreCompletion<Void>) {
         let first = takeSequences(write.events.count)
+        // Events that may use the reserve of a full disk still need their sequences.
+        if let unreserved { return run(.lazy, completion) { () throws(StoreError) in throw unreserved } }
         replace(
             write.settling,
             write.finishing,
