@@ -60,9 +60,11 @@ import Testing
         mistype()
         router.context.knownAccounts.note([c])
         correct()
+        #expect(review() == 50, "nothing ends before its next retry")
         scene.restartAll()
+        #expect(router.context.knows(c))
         #expect(router.unknownAccounts(ofRevisions: router.catalog.retiredRevisions) == [])
-        #expect(review() == 50)
+        #expect(review() == 0 && router.keptLetterTotal == 50, "the retries of a replaced target become letters")
     }
 
     @Test func eventsThatWouldNotBeKeptGoOnWaiting() {

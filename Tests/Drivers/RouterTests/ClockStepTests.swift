@@ -84,7 +84,7 @@ import Testing
         #expect(receive().map(\.receiveCount) == [2])
     }
 
-    /// The retention of a queue is four days unless it was set.
+    /// The retention of a queue is four days unless it was set. The message then becomes a kept letter.
     @Test(arguments: [10, -10]) func messagesAreKeptForTheirRetention(days: Int64) {
         send("m")
         scene.shard.setClock(forwardBy: .seconds(days * 86_400))
@@ -92,7 +92,7 @@ import Testing
         #expect(receive().count == 1)
         scene.shard.advance(by: .seconds(86_400 + 120))
         #expect(receive().isEmpty)
-        #expect(scene.router.queues.statistics.expired == 1)
+        #expect(scene.router.queues.statistics.expired == 0 && scene.router.keptLetterTotal == 1)
     }
 
     @Test func theOperatorHearsOfTheStep() {

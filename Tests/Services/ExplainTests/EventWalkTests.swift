@@ -66,7 +66,10 @@ import Testing
     @Test func theFirstBusMayRefuseOrBeMissing() throws {
         let scene = RouterScene()
         let orders = scene.bus("orders", of: RouterScene.b)
-        #expect(try walk(scene, orders).outcome == .dropped)
+        #expect(try walk(scene, orders).outcome == .refused)
+        var settings = RouterSettings()
+        settings.strictCompatibility = true
+        #expect(try walk(RouterScene(settings: settings), orders).outcome == .dropped)
         scene.createBus(orders)
         let refused = try walk(scene, orders)
         #expect(refused.outcome == .refused)

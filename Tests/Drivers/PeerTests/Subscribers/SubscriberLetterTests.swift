@@ -89,6 +89,8 @@ import Testing
 
     @Test func theLettersOfARemovedTargetGoBeforeTheOwnerIsRefused() {
         let scene = SubscriptionScene(.oneCell)
+        // Only the reserve of another account refuses the owner before the disk is full.
+        scene.ownerRouter.ledger.hostedAccounts = 2
         scene.limitDisk()
         scene.permitRole(scene.inbox + "x")
         Publisher(scene).run(seconds: 40)
