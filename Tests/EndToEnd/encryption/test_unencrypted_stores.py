@@ -45,7 +45,10 @@ def test_a_cell_is_founded_only_with_a_decision_and_joined_without(workspace):
     joiner.wipe()
     joiner.extra["encryption"] = None
     joiner.start()
-    until("it has joined", lambda: joiner.view().get("role") == "standby", 60)
-    until("it leads", lambda: joiner.is_active or workspace.busbar("cell", "hand-over", joiner.name, "--admin", joiner.admin_url).status == 0, 90)
+    cell.await_obstacle(joiner)
+    leader.run("cell", "remove", joiner.name)
+    leader.run("cell", "add", joiner.name, joiner.peer_address)
+    cell.await_whole()
+    leader.run("cell", "hand-over", joiner.name)
     assert cell.await_active([joiner]).service("sqs").get_queue_url(QueueName="kept")
     cell.kill()
