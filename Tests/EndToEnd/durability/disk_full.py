@@ -111,11 +111,15 @@ free()
 
 part("a tenant takes all that it may, and the other keeps its reserve")
 sent = 0
+# The shares follow the free space only at its next measurement.
+while sent <= 150:
+    until("the share has grown back", lambda: send() is None, 60)
+    sent += 1
 while (refusal := send()) is None:
     sent += 1
     check(sent < 1_000, "the queue takes more than there is")
 print(f"{sent} messages of 240 KB: {refusal}", file=sys.stderr)
-check("storedMegabytes" in refusal and sent > 150, sent, refusal)
+check("storedMegabytes" in refusal, sent, refusal)
 idle.client("sqs").send_message(QueueUrl="idle", MessageBody="x" * 200_000)
 
 part("a file takes the rest; the consumer takes everything, and the node accepts data again by itself")
