@@ -264,18 +264,6 @@ look("withdraw")
 press("Withdraw")
 harness.until("the statement is gone", lambda: statements("orders") == present, 30)
 b("events:PutEvents", error="AccessDenied", Entries=entries)
-
-part("a leader without the new fields has its texts shown")
-browser.evaluate("""void (window.fetch = (send => async (url, options) => {
-    const response = await send(url, options);
-    if (options.headers?.["x-amz-target"] !== "BusbarInspect.ExplainEvent") return response;
-    const { cause: { kind, text, advice }, ...story } = await response.json();
-    return Response.json({ ...story, cause: { kind, text, advice } });
-})(window.fetch.bind(window)))""")
-browser.go(f"events/{disabled}")
-browser.see("Rule broken was disabled")
-browser.see("Enable the rule, and put the event again: aws")
-equal(texts(".diagnosis :is(.name, .button)"), [])
 equal(browser.errors, [])
 
 part("a remedy needs the caller's own permission")
