@@ -3,4 +3,5 @@
 @_exported import Deduplication
 @_exported import History
 @_exported import Letters
+@_exported import RetainedModel
 @_exported import RuleCatalog

@@ -1,0 +1,65 @@
+import EventModel
+import RetainedModel
+import RuleCatalog
+import SansIO
+
+/// What a subscriber asks besides events. Each can be repeated.
+package enum FeedRequest: Equatable, Sendable {
+    /// Makes the subscriber known, or changes what the owner knows. The bus's policy must allow a new subscriber or filter.
+    case attach(FeedAttachment, FeedStart)
+    /// Finds a point of the log, and holds the log from there. The subscriber may go there, as for a rewind.
+    case seek(StartingPoint)
+    /// Tells the position before which the subscriber needs nothing any more, and asks how far behind that is.
+    case report(BusPosition)
+    /// The subscriber is deleted.
+    case detach
+}
+
+/// Where a subscriber that attaches is.
+package enum FeedStart: Equatable, Sendable {
+    /// For a new subscriber.
+    case point(StartingPoint)
+    case position(BusPosition)
+}
+
+/// What the owner of a bus knows of a subscriber.
+package struct FeedAttachment: Equatable, Sendable {
+    /// Who has created the subscriber or last changed its filter. The bus's policy must go on allowing that principal.
+    package var author: Subscription
+    package var filter: FeedFilter
+    package var targetARN: String
+    package var isOrdered: Bool
+    package var isRunning: Bool
+
+    package init(author: Subscription, filter: FeedFilter, targetARN: String, isOrdered: Bool, isRunning: Bool) {
+        (self.author, self.filter, self.targetARN) = (author, filter, targetARN)
+        (self.isOrdered, self.isRunning) = (isOrdered, isRunning)
+    }
+}
+
+/// The patterns of a subscriber, by scope. An event must match all.
+package struct FeedFilter: Hashable, Sendable {
+    package var data: String?
+    package var metadata: String?
+    package var systemMetadata: String?
+
+    package init(data: String? = nil, metadata: String? = nil, systemMetadata: String? = nil) {
+        (self.data, self.metadata, self.systemMetadata) = (data, metadata, systemMetadata)
+    }
+}
+
+/// Where a subscriber is in the log. Times are those of the wall clock.
+package struct FeedStatus: Equatable, Sendable {
+    /// The position that the request has named or found, in the present epoch.
+    package var position: BusPosition
+    /// The position behind the newest event. The difference is the lag in events, matching or not.
+    package var head: BusPosition
+    /// When the bus took the event at ``position``; nil at the head.
+    package var oldestTime: Timestamp?
+    /// When the retention deletes that event; nil if the log is held for the subscriber, or at the head.
+    package var expiry: Timestamp?
+
+    package init(position: BusPosition, head: BusPosition, oldestTime: Timestamp? = nil, expiry: Timestamp? = nil) {
+        (self.position, self.head, self.oldestTime, self.expiry) = (position, head, oldestTime, expiry)
+    }
+}
