@@ -28,6 +28,12 @@ extension QueueService {
                 .purgeQueueInProgress,
                 "Only one PurgeQueue operation on \(name) is allowed every 60 seconds."
             )
+        case .attemptEnded(let id):
+            return AWSError(
+                .invalidParameterValue,
+                "Value \(id) for parameter ReceiveRequestAttemptId is invalid. Reason: The receiveRequestAttemptId is not valid "
+                    + "anymore since the receive call is not retryable."
+            )
         case .overLimit(let count):
             return AWSError(
                 .queueOverLimit,

@@ -103,6 +103,17 @@ extension EmbeddedStore {
         )
     }
 
+    /// Does a part of a change of the delay.
+    public func changeDelay(queue: UInt64, _ change: DelayChange, completion: @escaping StoreCompletion<DelayChange?>) {
+        submit(
+            .whenSynchronised,
+            at: .queue(queue),
+            bytes: Self.turnBytes,
+            { engine throws(StoreError) in try engine.changeDelay(queue: queue, change) },
+            completion: completion
+        )
+    }
+
     /// Removes every message of a queue.
     public func purge(queue: UInt64, completion: @escaping StoreCompletion<Void>) {
         submit(

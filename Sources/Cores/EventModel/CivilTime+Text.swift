@@ -40,14 +40,35 @@ extension CivilTime {
 
     private static let months = Array("JanFebMarAprMayJunJulAugSepOctNovDec".utf8)
 
-    /// Parses the form of HTTP, such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110 §5.6.7). The weekday is not checked.
-    public init?(httpDate text: Span<UInt8>) {
-        self.init(text, form: "???, 22 ??? 0000 33:44:55 GMT")
+    /// Parses the three forms of HTTP (RFC 9110 §5.6.7). The weekday is not checked, and a leap second reads as the one before it.
+    ///
+    /// - Parameters:
+    ///   - text: `Sun, 06 Nov 1994 08:49:37 GMT`, `Sunday, 06-Nov-94 08:49:37 GMT` or `Sun Nov  6 08:49:37 1994`.
+    ///   - currentYear: a year of two digits is the latest that is at most 50 years after this one.
+    public init?(httpDate text: Span<UInt8>, currentYear: Int) {
+        let monthStart: Int
+        if let time: CivilTime = CivilTime(text, form: "???, 22 ??? 0000 33:44:55 GMT") {
+            (self, monthStart) = (time, 8)
+        } else if let time: CivilTime = CivilTime(text, form: "??? ??? 22 33:44:55 0000") {
+            (self, monthStart) = (time, 4)
+        } else if let time: CivilTime = CivilTime(text, form: "??? ???  2 33:44:55 0000") {
+            (self, monthStart) = (time, 4)
+        } else if (30...33).contains(text.count),
+            let time: CivilTime = CivilTime(text.extracting(last: 27), form: "day, 22-???-00 33:44:55 GMT")
+        {
+            (self, monthStart) = (time, text.count - 19)
+            year = currentYear + 50 - (currentYear + 50 - year) % 100
+        } else {
+            return nil
+        }
         let months = Self.months
         for place in stride(from: 0, to: 36, by: 3)
-        where months[place] == text[8] && months[place + 1] == text[9] && months[place + 2] == text[10] {
+        where months[place] == text[monthStart] && months[place + 1] == text[monthStart + 1]
+            && months[place + 2] == text[monthStart + 2]
+        {
             month = place / 3 + 1
         }
+        if second == 60 { second = 59 }
     }
 
     /// Parses a text of a fixed form; nil if the text has another form. ``secondsSince1970`` tells whether the date and

@@ -45,7 +45,7 @@ public struct InputTransformer: Sendable, Equatable {
         text = try TemplateText(template)
         for placeholder in text.placeholders {
             guard let reserved = ReservedPlaceholder(rawValue: placeholder.name), reserved.isObject else { continue }
-            guard text.kind == .object, text.isFieldValue(placeholder) else {
+            guard text.kind == .object && text.isFieldValue(placeholder) || text.isOnly(placeholder) else {
                 throw TargetInputError(.onlyInObjectTemplate(placeholder: placeholder.name))
             }
         }

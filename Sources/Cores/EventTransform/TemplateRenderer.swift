@@ -77,7 +77,7 @@ struct TemplateRenderer {
 
     private mutating func write(text: String, _ part: TemplatePart) {
         let isObject = transformer.text.kind == .object
-        guard isObject else {
+        guard isObject || part.isWholeValue else {
             output.append(Array(text.utf8))
             return
         }
@@ -99,10 +99,10 @@ struct TemplateRenderer {
             writeString(range, isQuoted: part.isQuoted)
         case .value(.container, let range):
             if part.isQuoted { needsCheck = true }
-            output.appendCompact(event, range, dropsQuotes: !isObject)
+            output.appendCompact(event, range, dropsQuotes: !isObject && !part.isWholeValue)
         case .list(let ranges):
             if part.isQuoted { needsCheck = true }
-            output.appendCompact(event, listOf: ranges, dropsQuotes: !isObject)
+            output.appendCompact(event, listOf: ranges, dropsQuotes: !isObject && !part.isWholeValue)
         }
     }
 

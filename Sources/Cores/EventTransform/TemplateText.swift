@@ -110,6 +110,11 @@ struct TemplateText: Sendable {
         return next < probe.count && probe[next] == UInt8(ascii: ":")
     }
 
+    /// Whether the template has nothing but this placeholder and white space.
+    func isOnly(_ placeholder: Placeholder) -> Bool {
+        placeholder.isWholeValue && EventScanner.skipWhiteSpace(bytes, 0) == placeholder.start
+    }
+
     /// Whether the placeholder is the unquoted value of an object's field.
     func isFieldValue(_ placeholder: Placeholder) -> Bool {
         guard placeholder.isWholeValue else { return false }

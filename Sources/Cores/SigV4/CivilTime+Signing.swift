@@ -7,9 +7,9 @@ extension CivilTime {
         CivilTime(text.utf8.span, form: "00001122T334455Z")?.secondsSince1970.map(Int64.init)
     }
 
-    /// Parses the form of RFC 1123, e.g. `Thu, 15 Jan 2026 12:34:56 GMT`. The weekday is not checked.
+    /// Parses the forms of HTTP, e.g. `Thu, 15 Jan 2026 12:34:56 GMT`. A year of two digits is one from 2000 to 2099.
     static func parseRFC1123(_ text: String) -> Int64? {
-        CivilTime(httpDate: text.utf8.span)?.secondsSince1970.map(Int64.init)
+        CivilTime(httpDate: text.utf8.span, currentYear: 2049)?.secondsSince1970.map(Int64.init)
     }
 
     /// `YYYYMMDD`

@@ -263,7 +263,8 @@ public struct QueueCounts: Sendable, Equatable {
 }
 
 extension QueueReceipt {
-    /// Restores the order of keys if a second pass of a receive has added messages to the `count` of the first.
+    /// Restores the order of keys if a second pass of a receive has added messages to the `count` of the first. It is not for
+    /// messages with groups, which stay in the order of their turns.
     package mutating func sortMessages(after count: Int) {
         if count > 0, messages.count > count { messages.sort { $0.key < $1.key } }
     }

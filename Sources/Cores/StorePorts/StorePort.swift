@@ -162,6 +162,9 @@ public protocol StorePort: AnyObject {
         completion: @escaping StoreCompletion<Bool>
     )
 
+    /// Does a part of a change of the delay durably; completes with the rest, or with nil at the end.
+    func changeDelay(queue: UInt64, _ change: DelayChange, completion: @escaping StoreCompletion<DelayChange?>)
+
     /// Removes every message of a queue durably.
     func purge(queue: UInt64, completion: @escaping StoreCompletion<Void>)
 

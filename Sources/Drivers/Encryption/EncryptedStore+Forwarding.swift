@@ -64,6 +64,11 @@ extension EncryptedStore: StorePort {
         )
     }
 
+    package func changeDelay(queue: UInt64, _ change: DelayChange, completion: @escaping StoreCompletion<DelayChange?>)
+    {
+        base.changeDelay(queue: queue, change, completion: completion)
+    }
+
     package func purge(queue: UInt64, completion: @escaping StoreCompletion<Void>) {
         base.purge(queue: queue, completion: completion)
     }

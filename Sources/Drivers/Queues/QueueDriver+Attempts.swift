@@ -44,20 +44,21 @@ struct ReceiveAttempts {
 }
 
 extension QueueDriver {
-    /// Answers a receive of a FIFO queue that repeats an earlier one with the same messages, and hides them anew. Completes with
-    /// nil if one of them was deleted, became visible or had its visibility changed since.
+    /// Answers a receive of a FIFO queue that repeats an earlier one with the same messages, and hides them anew. It fails if one
+    /// of them was deleted or had its visibility changed since, and completes with nil if their timeout has passed.
     func repeatReceive(
         _ id: String,
         from state: QueueState,
         hiddenFor timeout: Duration,
         in memory: any ReservedMemory,
-        completion: @escaping ([ReceivedQueueMessage]?) -> Void
+        completion: @escaping (Result<[ReceivedQueueMessage], QueueFault>?) -> Void
     ) {
         let now = clock.now
         guard let attempt = state.attempts.attempt(id, at: now) else { return completion(nil) }
         var messages: [ReceivedQueueMessage] = []
         func read(_ rest: ArraySlice<ReceiveAttempts.Receipt>) {
             guard let receipt = rest.first else {
+                guard messages.count == attempt.receipts.count else { return completion(nil) }
                 for message in messages {
                     store.changeVisibility(
                         queue: state.queue.number,
@@ -68,7 +69,7 @@ extension QueueDriver {
                     ) { _ in }
                 }
                 state.attempts.extend(id, until: now + timeout)
-                return completion(messages)
+                return completion(.success(messages))
             }
             let before = receipt.key.predecessor
             store.messages(
@@ -77,26 +78,28 @@ extension QueueDriver {
                 limit: 1,
                 within: ReadReservation(bytes: 0, in: memory)
             ) { [weak self] result in
+                guard let self else { return completion(nil) }
+                if case .failure(let error) = result { return completion(.failure(.store(error))) }
+                guard case .success(let found) = result, let message = found.first, message.key == receipt.key
+                else { return completion(.failure(.attemptEnded(id))) }
                 // A concurrent repetition may have extended the deadline.
                 let deadlines = [attempt.hiddenUntil, state.attempts.attempt(id, at: now)?.hiddenUntil]
-                guard let self, case .success(let found) = result, let message = found.first,
-                    message.key == receipt.key,
-                    message.receiveCount == receipt.receiveCount, message.visibleAt > now,
-                    deadlines.contains(message.visibleAt),
-                    let firstReceivedAt = message.firstReceivedAt,
-                    let received = self.message(
-                        from: ReceivedMessage(
-                            key: message.key,
-                            sentAt: message.sentAt,
-                            receiveCount: message.receiveCount,
-                            firstReceivedAt: firstReceivedAt,
-                            content: message.content
-                        ),
-                        in: state,
-                        receivedAt: attempt.at
-                    )
-                else { return completion(nil) }
-                messages.append(received)
+                let isHeld: Bool = message.receiveCount == receipt.receiveCount && message.visibleAt > now
+                guard isHeld, deadlines.contains(message.visibleAt), let firstReceivedAt = message.firstReceivedAt
+                else {
+                    let wasChanged: Bool = isHeld || attempt.hiddenUntil > clock.now
+                    return wasChanged ? completion(.failure(.attemptEnded(id))) : read(rest.dropFirst())
+                }
+                let stored: ReceivedMessage = ReceivedMessage(
+                    key: message.key,
+                    sentAt: message.sentAt,
+                    receiveCount: message.receiveCount,
+                    firstReceivedAt: firstReceivedAt,
+                    content: message.content
+                )
+                if let received = self.message(from: stored, in: state, receivedAt: attempt.at) {
+                    messages.append(received)
+                }
                 read(rest.dropFirst())
             }
         }

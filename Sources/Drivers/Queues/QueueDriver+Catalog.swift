@@ -68,7 +68,8 @@ extension QueueDriver {
         completion: @escaping (Result<Void, QueueFault>) -> Void
     ) {
         let setsRetention: Bool = changed.contains { $0.name == "MessageRetentionPeriod" }
-        modify(key, usesReserve: setsRetention, completion) { [self] queue in
+        let setsDelay: Bool = changed.contains { $0.name == "DelaySeconds" }
+        modify(key, usesReserve: setsRetention, setsDelay: setsDelay, completion) { [self] queue in
             for attribute in changed {
                 queue.attributes[attribute.name] = attribute.value
             }
@@ -222,6 +223,7 @@ extension QueueDriver {
     private func modify(
         _ key: QueueKey,
         usesReserve: Bool = false,
+        setsDelay: Bool = false,
         _ completion: @escaping (Result<Void, QueueFault>) -> Void,
         _ edit: @escaping (inout Queue) -> Void
     ) {
@@ -241,8 +243,28 @@ extension QueueDriver {
                     noteSource(state.queue, queue)
                     state.queue = queue
                     onRecord(entry.key, bytes, key.account)
+                    if setsDelay, queue.attributes.isFIFO {
+                        return apply(DelayChange(to: queue.attributes.delay, now: clock.now), to: state, done)
+                    }
                 }
                 done(result.mapError { .store($0) })
+            }
+        }
+    }
+
+    /// The delay of a FIFO queue also holds for the messages that it has (spec: control §13.2). If this fails, the caller's
+    /// repetition does the rest.
+    private func apply(
+        _ change: DelayChange,
+        to state: QueueState,
+        _ done: @escaping (Result<Void, QueueFault>) -> Void
+    ) {
+        store.changeDelay(queue: state.queue.number, change) { [self] result in
+            wake(state)
+            switch result {
+            case .success(let rest?): apply(rest, to: state, done)
+            case .success(nil): done(.success(()))
+            case .failure(let error): done(.failure(.store(error)))
             }
         }
     }

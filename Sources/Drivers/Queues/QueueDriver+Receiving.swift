@@ -148,9 +148,10 @@ extension QueueDriver {
                 return budget.release(reservation) { [self] in finish(waiter, .failure(fault)) }
             }
             repeatReceive(attempt, from: state, hiddenFor: waiter.visibilityTimeout, in: reservation) {
-                [self] messages in
-                budget.release(reservation, resultBytes: messages == nil ? 0 : bytes) { [self] in
-                    if let messages { return finish(waiter, .success(messages)) }
+                [self] result in
+                let hasMessages: Bool = if case .success = result { true } else { false }
+                budget.release(reservation, resultBytes: hasMessages ? bytes : 0) { [self] in
+                    if let result { return finish(waiter, result) }
                     state.attempts.forget(attempt)
                     if !waiter.isDone { begin(waiter) }
                 }

@@ -17,6 +17,8 @@ public enum QueueFault: Error, Sendable, Equatable {
     case tooLarge(String)
     /// The queue was purged less than a minute ago.
     case purgeInProgress
+    /// A message of the receive with this id was deleted, or had its visibility changed, so the receive cannot be repeated.
+    case attemptEnded(String)
     /// The queue has reached its limit of messages in flight.
     case overLimit(inFlight: Int)
     /// Too many receives wait, or too many catalog changes.

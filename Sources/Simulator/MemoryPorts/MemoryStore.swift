@@ -343,6 +343,14 @@ public final class MemoryStore: StorePort {
         }
     }
 
+    /// Does a whole change of the delay.
+    public func changeDelay(queue: UInt64, _ change: DelayChange, completion: @escaping StoreCompletion<DelayChange?>) {
+        run(.durable, completion) { () throws(StoreError) -> DelayChange? in
+            state.changeDelay(queue, to: change.delay, now: change.now)
+            return nil
+        }
+    }
+
     /// Removes every message of a queue.
     public func purge(queue: UInt64, completion: @escaping StoreCompletion<Void>) {
         run(.durable, completion) { () throws(StoreError) in state.purge(queue) }

@@ -62,7 +62,7 @@ extension MemoryStoreState {
             let firstCount: Int = receiving.receipt.messages.count
             returnVisible(queue, now, except: receiving.receipt.messages)
             takeVisible(&receiving)
-            receiving.receipt.sortMessages(after: firstCount)
+            if !receiving.hasGroups { receiving.receipt.sortMessages(after: firstCount) }
         }
         var receipt = receiving.receipt
         if receipt.messages.count < limit {
@@ -122,6 +122,7 @@ extension MemoryStoreState {
             return
         }
         if row.firstReceivedAt == nil { message.earlierReceipts = row.receiveCount }
+        if row.group != nil { receiving.hasGroups = true }
         message.receiveCount &+= 1
         message.firstReceivedAt = message.firstReceivedAt ?? receiving.now
         message.visibleAt = receiving.hiddenUntil
@@ -175,6 +176,22 @@ extension MemoryStoreState {
         message.visibleAt = visibleAt > now ? visibleAt : .ready
         change(message, at: key, in: queue)
         return true
+    }
+
+    mutating func changeDelay(_ queue: UInt64, to delay: Duration, now: Timestamp) {
+        var changed: [(key: MessageKey, message: Message)] = []
+        queues[queue]?.rows.visit { key, message in
+            guard message.group?.isOrdered == true, message.firstReceivedAt == nil, message.receiveCount == 0,
+                message.visibleAt > now || message.sentAt + delay > now && delay > .zero
+            else { return }
+            changed.append((key, message))
+        }
+        // All of them leave first, so that their groups forget the former delay.
+        for (key, _) in changed { change(Message?.none, at: key, in: queue) }
+        for (key, var message) in changed {
+            message.visibleAt = message.sentAt + delay
+            change(message, at: key, in: queue)
+        }
     }
 
     mutating func expireMessages(_ queue: UInt64, sentBefore: Timestamp) -> UInt64 {
@@ -272,6 +289,7 @@ private struct MemoryReceiving {
     let redrive: QueueRedrive?
     var receipt = QueueReceipt(messages: [])
     var movedBytes = 0
+    var hasGroups: Bool = false
 
     var hasMovedMuch: Bool { movedBytes >= QueueRedrive.bytesPerReceive }
     var isOpen: Bool { receipt.messages.count < limit && !hasMovedMuch }

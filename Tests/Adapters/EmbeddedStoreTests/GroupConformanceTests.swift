@@ -1,4 +1,5 @@
 import MemoryPorts
+import SansIO
 import StorePorts
 import Testing
 
@@ -34,6 +35,69 @@ struct GroupConformanceTests {
         #expect(try test.delete(4, [key(2), key(3), key(4), key(5)]) == [true, true, true, true])
         try send(test, messages([6], group: 7))
         #expect(try test.receive(4, now: 21, hiddenUntil: 60).messages.map(\.key.major) == [6])
+    }
+
+    /// Does a change of the delay, or only so many of its pieces.
+    private func changeDelay(_ test: StoreUnderTest, to delay: Int64, now: Int64, pieces: Int = 100) throws {
+        var rest: DelayChange? = DelayChange(to: Timestamp.at(delay) - .at(0), now: .at(now))
+        for _ in 0..<pieces {
+            guard let change = rest else { return }
+            rest = try test.shard.wait { test.store.changeDelay(queue: 4, change, completion: $0) }
+        }
+    }
+
+    private func send(_ test: StoreUnderTest, _ number: UInt64, group: UInt64, at time: Int64, delay: Int64) throws {
+        let group = MessageGroup(number: group, isOrdered: true)
+        try send(test, [.sample(number, sentAt: time, visibleAt: time + delay, group: group)])
+    }
+
+    @Test(arguments: StoreKind.allCases)
+    func aGroupThatWasNotSeenComesFirst(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        try send(test, messages([1], group: 7) + messages([2], group: 8))
+        #expect(try test.receive(4, now: 5, limit: 1, hiddenUntil: 5).messages.map(\.key.major) == [1])
+        #expect(try test.receive(4, now: 5, limit: 2, hiddenUntil: 5).messages.map(\.key.major) == [2, 1])
+    }
+
+    @Test(arguments: StoreKind.allCases)
+    func aNewDelayHoldsForMessagesThatWereNeverReceived(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        try send(test, 1, group: 9, at: 1, delay: 0)
+        #expect(try test.receive(4, now: 1, hiddenUntil: 5_000).messages.count == 1)
+        try send(test, 2, group: 7, at: 1, delay: 900)
+        try send(test, 3, group: 7, at: 5, delay: 900)
+        try changeDelay(test, to: 20, now: 10)
+        try test.reopen()
+        try send(test, 4, group: 7, at: 11, delay: 20)
+        #expect(try test.counts(4, now: 20) == QueueCounts(visible: 0, inFlight: 1, delayed: 3))
+        #expect(try test.counts(4, now: 31) == QueueCounts(visible: 3, inFlight: 1, delayed: 0))
+        #expect(try test.receive(4, now: 31, limit: 1, hiddenUntil: 5_000).messages.map(\.key.major) == [2])
+        #expect(try test.delete(4, [key(2)]) == [true])
+        try changeDelay(test, to: 30, now: 35)
+        #expect(try test.counts(4, now: 35) == QueueCounts(visible: 1, inFlight: 1, delayed: 1))
+        try changeDelay(test, to: 100, now: 36)
+        #expect(try test.receive(4, now: 36, hiddenUntil: 5_000).messages.isEmpty)
+        try changeDelay(test, to: 0, now: 37)
+        try send(test, 5, group: 7, at: 37, delay: 0)
+        #expect(try test.receive(4, now: 37, hiddenUntil: 5_000).messages.map(\.key.major) == [3, 4, 5])
+    }
+
+    @Test(arguments: StoreKind.allCases, [1, 2, 3, 100])
+    func anUnfinishedChangeOfTheDelayKeepsTheOrder(kind: StoreKind, pieces: Int) throws {
+        let test = try StoreUnderTest(kind)
+        let group = MessageGroup(number: 7, isOrdered: true)
+        let times = (1...2_100).map { (UInt64($0), Int64($0 / 7 + 1)) }
+        try send(test, times.map { .sample($0, sentAt: $1, visibleAt: $1 + 900, group: group) })
+        try changeDelay(test, to: 0, now: 400, pieces: pieces)
+        try send(test, 2_101, group: 7, at: 400, delay: 0)
+        let first = try test.receive(4, now: 400, limit: 1, hiddenUntil: 401).messages
+        #expect(first.map(\.key.major) == [1])
+        #expect(try test.delete(4, [key(1)]) == [true])
+        try changeDelay(test, to: 0, now: 400)
+        #expect(try test.counts(4, now: 400) == QueueCounts(visible: 2_100, inFlight: 0, delayed: 0))
+        try changeDelay(test, to: 800, now: 410, pieces: pieces)
+        let next = try test.receive(4, now: 410, limit: 1, hiddenUntil: 411).messages.map(\.key.major)
+        #expect(next == [] || next == [2] && pieces < 100)
     }
 
     @Test(arguments: StoreKind.allCases)

@@ -46,6 +46,24 @@ import Testing
         #expect([time.hour, time.minute, time.second, time.millisecond] == [13, 45, 59, 7])
     }
 
+    /// RFC 9110 §5.6.7
+    @Test(
+        arguments: [
+            ("Sunday, 06-Nov-94 08:49:37 GMT", "1994-11-06T08:49:37Z"),
+            ("Sun Nov  6 08:49:37 1994", "1994-11-06T08:49:37Z"),
+            ("Wed Nov 16 08:49:37 1994", "1994-11-16T08:49:37Z"),
+            ("Wednesday, 01-Jan-76 00:00:00 GMT", "2076-01-01T00:00:00Z"),
+            ("Saturday, 01-Jan-77 00:00:00 GMT", "1977-01-01T00:00:00Z"),
+            ("Sat, 31 Dec 2016 23:59:60 GMT", "2016-12-31T23:59:59Z"),
+            ("Sunday, 06-Nvo-94 08:49:37 GMT", nil), ("Sun Nov 6 08:49:37 1994", nil),
+            ("day, 06-Nov-94 08:49:37 GMT", nil),
+        ] as [(String, String?)]
+    )
+    func otherDatesOfHTTP(_ text: String, _ expected: String?) {
+        let seconds = CivilTime(httpDate: text.utf8.span, currentYear: 2026)?.secondsSince1970
+        #expect(seconds.map { CivilTime(seconds: $0).iso8601 } == expected)
+    }
+
     @Test(arguments: [
         (784_111_777, "Sun, 06 Nov 1994 08:49:37 GMT"), (0, "Thu, 01 Jan 1970 00:00:00 GMT"),
         (951_782_399, "Mon, 28 Feb 2000 23:59:59 GMT"), (4_107_542_400, "Mon, 01 Mar 2100 00:00:00 GMT"),
@@ -53,7 +71,7 @@ import Testing
     ])
     func datesOfHTTP(_ seconds: Int, _ text: String) {
         #expect(Timestamp(milliseconds: Int64(seconds) * 1000).httpDate == text)
-        #expect(CivilTime(httpDate: text.utf8.span)?.secondsSince1970 == seconds)
+        #expect(CivilTime(httpDate: text.utf8.span, currentYear: 2026)?.secondsSince1970 == seconds)
     }
 
     @Test(arguments: [

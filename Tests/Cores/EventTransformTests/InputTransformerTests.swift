@@ -64,7 +64,6 @@ import Testing
         (#""<q>""#, #""say "hi"""#),
         ("[<n>,<m>,2]", "[7,,2]"),
         ("[<id>]", "[A1]"),
-        ("<o>", "{k:v}"),
     ])
     func breaks(template: String, text: String) throws {
         #expect(try Self.render(template) == .invalid(text))
@@ -80,7 +79,6 @@ import Testing
         ("<ok>", .payload("true")),
         ("<z>", .payload("null")),
         ("<id>", .invalid("A1")),
-        ("<l>", .invalid("[p,q]")),
         ("\"<l>\"\n\n\"<o>\"", .payload("\"[p,q]\"\n\n\"{k:v}\"")),
         ("\"<q>\"\n\"b\"", .invalid("\"say \"hi\"\"\n\"b\"")),
         (#"[{"a":<n>},"<l>"]"#, .payload(#"[{"a":7},"[p,q]"]"#)),
@@ -93,6 +91,21 @@ import Testing
     ])
     func substitutes(template: String, expected: Outcome) throws {
         #expect(try Self.render(template) == expected)
+    }
+
+    @Test(arguments: [
+        ("<o>", #"{"k":"v"}"#), (" <l>\n", " [\"p\",\"q\"]\n"), (#"[<o>,{"l":<l>}]"#, #"[{"k":"v"},{"l":["p","q"]}]"#),
+        ("<aws.events.event.json>\n", event + "\n"), ("[<aws.events.rule-name>]", #"["r\"1"]"#),
+    ])
+    func keepsWholeValuesAsJSON(template: String, expected: String) throws {
+        #expect(try Self.render(template) == .payload(expected))
+    }
+
+    @Test(arguments: ["", "\n", "\r\n"]) func takesTheEventAsTheWholeTemplate(end: String) throws {
+        guard case .payload(let field) = try Self.render(#"{"e":<aws.events.event>}"#) else {
+            throw TargetInputError(.emptyTemplate)
+        }
+        #expect(try Self.render("<aws.events.event>" + end) == .payload(field.dropFirst(5).dropLast() + end))
     }
 
     /// spec: patterns §4.4

@@ -111,7 +111,7 @@ import Testing
     /// spec: patterns §4.6, §4.7
     @Test(
         arguments: ["aws.events.event", "aws.events.event.json"],
-        ["[\"<N>\"]", "\"<N>\"", "<N>", "[<N>]", "{\"a\":[<N>]}", "{\"a\":\"<N>\"}", "{\"a\":-<N>}", "\"a\"\n\"<N>\""]
+        ["[\"<N>\"]", "\"<N>\"", "[<N>]", "{\"a\":[<N>]}", "{\"a\":\"<N>\"}", "{\"a\":-<N>}", "\"a\"\n\"<N>\""]
     )
     func refusesTheEventOutsideFieldValues(name: String, shape: String) {
         let template = replaceName(shape, with: name)

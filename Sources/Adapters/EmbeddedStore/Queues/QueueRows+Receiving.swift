@@ -15,6 +15,8 @@ struct QueueReceiving {
     var movedBytes = 0
     /// Whether hidden messages whose time has come return to their places first.
     var returnsDue: Bool = true
+    /// Whether it has taken a message with a group.
+    var hasGroups: Bool = false
 
     /// Whether the receive has moved as much to the dead-letter queue as it may.
     var hasMovedMuch: Bool {
@@ -54,7 +56,7 @@ extension RocksEngine {
         receiving.returnsDue = true
         receiving.receipt.nextVisibleAt = nil
         _ = try takeVisible(&receiving)
-        receiving.receipt.sortMessages(after: firstCount)
+        if !receiving.hasGroups { receiving.receipt.sortMessages(after: firstCount) }
         return receiving.receipt
     }
 
@@ -276,6 +278,7 @@ extension RocksEngine {
             receiving.movedBytes += content.plaintextCount
             return
         }
+        if row.group != nil { receiving.hasGroups = true }
         var changed = row
         changed.visibleAt = receiving.hiddenUntil
         if row.firstReceivedAt == nil { changed.earlierReceipts = row.receiveCount }

@@ -14,7 +14,8 @@ package enum RetryAfter: Equatable {
         }
         // More seconds than a number can have.
         if !text.isEmpty, text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) { return .wait(.seconds(86_400 * 365)) }
-        guard let seconds = CivilTime(httpDate: text.utf8.span)?.secondsSince1970 else { return nil }
+        let date: CivilTime? = CivilTime(httpDate: text.utf8.span, currentYear: CivilTime(now).year)
+        guard let seconds = date?.secondsSince1970 else { return nil }
         return .wait(max(.zero, Timestamp(milliseconds: Int64(seconds) * 1_000) - now))
     }
 }
