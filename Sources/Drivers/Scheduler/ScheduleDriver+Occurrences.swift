@@ -87,6 +87,7 @@ extension ScheduleDriver {
             turns.end(entry.key.path.text)
             due.finish(entry)
             readAgainLater()
+            if case .unknownZone(let zone) = error, missingZones.insert(zone).inserted { onMissingZone(zone) }
             return nil
         }
     }

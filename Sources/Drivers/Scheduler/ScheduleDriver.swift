@@ -62,6 +62,9 @@ public final class ScheduleDriver {
     public var refuseGrowth: (AccountID, Int) -> String? = { _, _ in nil }
     /// Is told when a schedule is not run or listed, because its record cannot be decoded.
     public var onUndecodable: (StoreError) -> Void = { _ in }
+    /// Is told once of each time zone that a due schedule needs and this machine lacks.
+    package var onMissingZone: (String) -> Void = { _ in }
+    var missingZones: Set<String> = []
     /// Figures for metrics.
     public internal(set) var statistics = ScheduleStatistics()
 

@@ -255,6 +255,26 @@ import Testing
         #expect(ahead.records.first?.delay ?? 0 >= 55 * 60)
     }
 
+    @Test func namesTheSchedulesWhoseZoneIsMissing() throws {
+        let rules = ZoneTransitions(initialOffset: 0, transitions: [])
+        let scene = ScheduleScene(zones: TableZones(["Test/Land": rules, "Test/Gone": rules]))
+        for (name, zone) in [("a", "UTC"), ("b", "Test/Land"), ("c", "Test/Gone"), ("d", "Test/Gone")] {
+            scene.create(name, "cron(0 9 * * ? *)") {
+                $0.zone = zone
+                $0.isEnabled = name != "d"
+            }
+        }
+        var missing: [String] = []
+        scene.driver.onMissingZone = { missing.append($0) }
+        scene.zones.zones["Test/Gone"] = nil
+        scene.advance(minutes: 600)
+        #expect(missing == ["Test/Gone"] && scene.minutes(of: "c").isEmpty)
+        var found: [(arn: String, zone: String)] = []
+        scene.driver.waitingForZones(limit: 9) { found = (try? $0.get()) ?? [] }
+        scene.advance(minutes: 1)
+        #expect(found.map(\.zone) == ["Test/Gone"] && found.allSatisfy { $0.arn.hasSuffix("/c") })
+    }
+
     @Test func onlyANewScheduleRunsItsRateAtOnce() {
         let scene = ScheduleScene()
         scene.create("s", "rate(6 hours)")

@@ -87,4 +87,31 @@ import Testing
         }
         #expect(scene.zones.refusal(of: "ß").hasSuffix("such as Europe/Berlin or UTC."))
     }
+
+    /// As on Debian 13 without `tzdata-legacy`.
+    @Test func followsTheLinksThatHaveNoFile() throws {
+        let scene = try Scene()
+        try scene.install("America-New_York", as: "America/New_York")
+        try scene.install("Europe-Berlin", as: "Europe/Brussels")
+        try scene.install("Asia-Tokyo", as: "Asia/Tokyo")
+        let first = scene.zones.edition
+        #expect(scene.offset("CET") == 3_600 && scene.offset("EST5EDT") == -18_000)
+        #expect(scene.offset("US/Eastern") == nil)
+        let list = """
+            # version 2025b
+            Z CET 1 c CE%sT
+            L America/New_York US/Eastern
+            L US/Eastern Twice
+            L Asia/Tokyo Japan
+            L Asia/Tokyo Europe/Brussels
+            L Round Round
+            L Asia/../Asia/Tokyo Outside
+            L Short
+            """
+        try Data(list.utf8).write(to: scene.folder.appendingPathComponent("tzdata.zi"))
+        scene.now += .seconds(60)
+        #expect(scene.zones.edition != first, "schedules that wait for a zone are looked at again")
+        let names = ["US/Eastern", "Twice", "Japan", "Europe/Brussels", "Round", "Outside", "Short", "tzdata.zi"]
+        #expect(names.map(scene.offset) == [-18_000, -18_000, 32_400, 3_600, nil, nil, nil, nil])
+    }
 }

@@ -191,6 +191,7 @@ package final class RouterContext {
         duplicates.onCallNote = { [callMemory] in callMemory.take(note: $0, recovered: $1) }
         callMemory.onFailure = duplicates.onFailure
         schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
+        schedules.onMissingZone = { [weak self] in self?.notice(.missingZone($0)) }
         if let history {
             catalog.onChange = { deltas, state in history.note(deltas, before: state) }
             queues.onConsumption = { history.note($0) }

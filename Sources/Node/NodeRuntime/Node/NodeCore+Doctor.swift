@@ -67,7 +67,10 @@ extension NodeCore {
             diagnosis.findings += findings
             AccessCheck(router, cell: configuration.cell).run { [self] findings in
                 diagnosis.findings += findings
-                diagnosePolicies(adding: diagnosis, completion: completion)
+                TimeZoneCheck.run(router.schedules, cell: configuration.cell) { [self] findings in
+                    diagnosis.findings += findings
+                    diagnosePolicies(adding: diagnosis, completion: completion)
+                }
             }
         }
     }

@@ -12,6 +12,8 @@ package final class SystemTimeZones: TimeZones {
     private var knownEdition = ""
     private var hasZones = false
     private var cache: [String: ZoneTransitions] = [:]
+    /// Read when the first name has no file.
+    private var links: ZoneLinks?
 
     /// The database has about 600 names; a zone takes 1 to 4 KB.
     private static let maximumCached = 1_000
@@ -35,9 +37,7 @@ package final class SystemTimeZones: TimeZones {
         guard name != "UTC" else { return .utc }
         look()
         if let zone = cache[name] { return zone }
-        guard ZoneDatabase.isZoneName(name), let bytes = database.read(name),
-            let zone = ZoneTransitions(zoneFile: bytes)
-        else { return nil }
+        guard let zone: ZoneTransitions = read(name) ?? readLink(name) else { return nil }
         if cache.count >= Self.maximumCached { cache = [:] }
         cache[name] = zone
         return zone
@@ -53,6 +53,17 @@ package final class SystemTimeZones: TimeZones {
         let candidates = [name.uppercased(), Self.capitalized(name)]
         if let meant = candidates.first(where: { zone($0) != nil }) { return "\(fault) Write: \(meant)" }
         return "\(fault) Zones have IANA names, such as Europe/Berlin or UTC."
+    }
+
+    private func read(_ name: String) -> ZoneTransitions? {
+        guard ZoneDatabase.isZoneName(name), let bytes: [UInt8] = database.read(name) else { return nil }
+        return ZoneTransitions(zoneFile: bytes)
+    }
+
+    private func readLink(_ name: String) -> ZoneTransitions? {
+        let known: ZoneLinks = links ?? ZoneLinks(database.read(ZoneLinks.file) ?? [])
+        links = known
+        return known.chain(from: name).compactMap(read).first
     }
 
     /// The name as most zones are written: each word begins with a capital letter.
@@ -73,7 +84,8 @@ package final class SystemTimeZones: TimeZones {
         guard found.value != stamp, !hasZones || !found.names.isEmpty else { return }
         stamp = found.value
         cache = [:]
+        links = nil
         hasZones = !found.names.isEmpty
-        knownEdition = String(database.digest(of: found.names), radix: 16)
+        knownEdition = String(database.digest(of: found.names + [ZoneLinks.file]), radix: 16)
     }
 }

@@ -54,7 +54,7 @@ package struct ZoneDatabase {
             let times = [facts.st_mtim, facts.st_ctim].flatMap { [$0.tv_sec, $0.tv_nsec] }
             for number in times + [Int(facts.st_ino), Int(facts.st_size)] { hash.add(number) }
             sum &+= hash.value
-            names.append(name)
+            if name != ZoneLinks.file { names.append(name) }
         }
         return (sum, names)
     }
@@ -70,7 +70,7 @@ package struct ZoneDatabase {
         }
     }
 
-    /// Visits the zones' files in no order.
+    /// Visits the zones' files and the list of links, in no order.
     private func visit(_ body: (String, stat) -> Void) {
         var folders = [""]
         var rest = Self.maximumFiles
@@ -78,7 +78,7 @@ package struct ZoneDatabase {
             try? DirectoryEntry.each(in: "\(directory)/\(folder)") { entry in
                 let name = folder + entry.name
                 var facts = stat()
-                guard rest > 0, Self.isZoneName(name), stat("\(directory)/\(name)", &facts) == 0 else { return }
+                guard rest > 0, Self.isZoneName(name) || name == ZoneLinks.file, stat("\(directory)/\(name)", &facts) == 0 else { return }
                 rest -= 1
                 if facts.st_mode & S_IFMT == S_IFDIR {
                     folders.append(name + "/")
