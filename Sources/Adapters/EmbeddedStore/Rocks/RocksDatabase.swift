@@ -357,8 +357,9 @@ final class RocksDatabase {
         let isBadSector = text.contains("While pread") && text.contains("Input/output error")
         let isMissing = text.contains("No such file") && (text.contains("for random read") || text.contains("for size"))
         let isLostTable = text.contains(".sst") && (isBadSector || isMissing)
+        // RocksDB has no status for EDQUOT, and reports it as any other I/O error.
         let code: StoreError.Code =
-            if text.contains("No space left") || text.contains("NoSpace") {
+            if text.contains("No space left") || text.contains("NoSpace") || text.contains("Disk quota exceeded") {
                 .full
             } else if text.utf8.starts(with: "Corruption".utf8) || isLostTable {
                 .corrupt
