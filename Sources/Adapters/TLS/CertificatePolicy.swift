@@ -31,6 +31,8 @@ public struct CertificatePolicy: Sendable, Hashable {
     /// Whether the other side is a web server, which is verified as curl does it: a certificate without an extended key usage has any
     /// purpose (RFC 5280 §4.2.1.12), and every trusted certificate is an anchor, also an intermediate one (RFC 5280 §6.1.1).
     var isForWebServers: Bool = false
+    /// Directories with further trusted authorities, under the names that `openssl rehash` gives them.
+    var authorityDirectories: [String] = []
 
     /// The defaults.
     public init() {}

@@ -2,6 +2,14 @@ import COpenSSL
 
 /// X25519 (RFC 7748) of OpenSSL.
 package struct OpenSSLKeyAgreement: KeyAgreementPort {
+    /// False in FIPS mode, whose providers lack X25519 or mark it as unapproved.
+    static let isAvailable: Bool = {
+        defer { ERR_clear_error() }
+        guard let exchange: OpaquePointer = EVP_KEYEXCH_fetch(nil, "X25519", nil) else { return false }
+        EVP_KEYEXCH_free(exchange)
+        return true
+    }()
+
     package init() {}
 
     package func publicKey(of secret: [UInt8]) -> [UInt8]? {

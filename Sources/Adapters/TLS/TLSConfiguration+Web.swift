@@ -1,28 +1,23 @@
-import COpenSSL
-import Glibc
-
 extension TLSConfiguration {
     /// The configuration for a client of web servers: TLS 1.2 or newer, HTTP/2 before HTTP/1.1, and verified servers.
     ///
-    /// - Parameter authorityFile: PEM file of the authorities to trust; nil for the system's.
+    /// - Parameter authorityFile: PEM file of the authorities to trust; nil for the system's, which may be none.
     /// - Returns: the configuration.
     public static func web(authorityFile: String? = nil) -> TLSConfiguration {
+        if let authorityFile { return web(files: [authorityFile], directories: []) }
+        let system: SystemAuthorities = .current
+        return web(files: system.file.map { [$0] } ?? [], directories: system.directories)
+    }
+
+    /// The same with these CAs. Without any, every server is refused.
+    package static func web(files: [String], directories: [String]) -> TLSConfiguration {
         var configuration = TLSConfiguration(
             certificateChainFile: nil,
             privateKeyFile: nil,
-            peerVerification: .required(caFile: authorityFile ?? systemAuthorityFile)
+            peerVerification: .required(caFiles: files)
         )
         configuration.policy.isForWebServers = true
+        configuration.policy.authorityDirectories = directories
         return configuration
-    }
-
-    /// The file with the system's trusted authorities: the one that `SSL_CERT_FILE` names, OpenSSL's default, or that of the
-    /// common distributions.
-    public static var systemAuthorityFile: String {
-        var candidates: [String] = []
-        if let name = getenv("SSL_CERT_FILE") { candidates.append(String(cString: name)) }
-        if let name = X509_get_default_cert_file() { candidates.append(String(cString: name)) }
-        candidates += ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"]
-        return candidates.first { access($0, R_OK) == 0 } ?? candidates[0]
     }
 }

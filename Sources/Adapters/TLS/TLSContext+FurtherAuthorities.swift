@@ -1,12 +1,7 @@
 extension TLSContext {
     /// A client of web servers that trusts the CAs of this context, and those of a PEM text.
     package func webClient(alsoTrusting pem: String) throws(TLSError) -> TLSContext {
-        var configuration: TLSConfiguration = TLSConfiguration(
-            certificateChainFile: nil,
-            privateKeyFile: nil,
-            peerVerification: .required(caFiles: [])
-        )
-        configuration.policy.isForWebServers = true
+        let configuration: TLSConfiguration = .web(files: [], directories: authorityDirectories)
         let further: [X509Certificate] = try X509Certificate.parse(pem, name: "the CAs")
         let material: TLSMaterial = try TLSMaterial(
             CertificateFiles(certificateChainFile: nil, privateKeyFile: nil),

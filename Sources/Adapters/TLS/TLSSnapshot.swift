@@ -65,7 +65,8 @@ final class TLSSnapshot: @unchecked Sendable {
             ),
             "cipher suites"
         )
-        try check(busbar_SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384"), "groups")
+        let groups: String = OpenSSLKeyAgreement.isAvailable ? "X25519:P-256:P-384" : "P-256:P-384"
+        try check(busbar_SSL_CTX_set1_groups_list(context, groups), "groups")
         SSL_CTX_set_security_level(context, CertificatePolicy.Strength.bits112.rawValue)
         busbar_SSL_CTX_set_safe_options(context)
         busbar_SSL_CTX_set_mode(

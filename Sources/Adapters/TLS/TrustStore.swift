@@ -34,6 +34,7 @@ final class TrustStore: @unchecked Sendable {
         revokedNames = RevokedNames(revocationLists)
         var works = true
         for authority in authorities { works = works && X509_STORE_add_cert(store, authority.pointer) == 1 }
+        for path in policy.authorityDirectories { works = works && X509_STORE_load_path(store, path) == 1 }
         for list in revocationLists { works = works && X509_STORE_add_crl(store, list.pointer) == 1 }
         var flags: Int32 = 0
         if !revocationLists.isEmpty || policy.requiresCurrentRevocationLists {

@@ -18,13 +18,13 @@ struct CodeView: Sendable {
     private static let systemFolders: [String] =
         ["", "/usr", "/usr/local"].flatMap { prefix in
             ["bin", "sbin", "lib", "lib32", "lib64", "libexec", "share"].map { "\(prefix)/\($0)" }
-        } + ["/nix/store", "/sys/devices/system/cpu", "/sys/fs/cgroup"]
+        } + ["/nix/store", "/sys/devices/system/cpu", "/sys/fs/cgroup", "/var/lib/ca-certificates"]
     /// What programs need of `/etc` to load libraries, resolve names and verify certificates.
     private static let systemSettings: [String] = [
         "alternatives", "ca-certificates", "crypto-policies", "fonts", "gai.conf", "group", "host.conf", "hosts",
         "ld.so.cache", "localtime", "mime.types", "nsswitch.conf", "os-release", "passwd", "pki/ca-trust",
         "pki/tls/cert.pem", "pki/tls/certs", "pki/tls/openssl.cnf", "protocols", "resolv.conf", "services",
-        "ssl/cert.pem", "ssl/certs", "ssl/openssl.cnf", "timezone",
+        "ssl/ca-bundle.pem", "ssl/cert.pem", "ssl/certs", "ssl/openssl.cnf", "timezone",
     ].map { "/etc/\($0)" }
     /// The variables that name files with the worker's credentials.
     private static let credentialVariables: [String] = [

@@ -252,8 +252,7 @@ import Transport
     }
 
     @Test func theSystemsAuthoritiesCanBeLoaded() throws {
-        let file = TLSConfiguration.systemAuthorityFile
-        #expect(file.hasPrefix("/"))
-        #expect(throws: Never.self) { try TLSContext(role: .client, configuration: .web()) }
+        let context = try TLSContext(role: .client, configuration: .web())
+        #expect(!context.authorities.isEmpty || !context.authorityDirectories.isEmpty)
     }
 }

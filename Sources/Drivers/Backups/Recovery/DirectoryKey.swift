@@ -38,6 +38,7 @@ package struct DirectoryKey: Sendable {
         var fields: [[UInt8]] = [wrapped ?? [], body]
         for recipient in readers.recipients {
             guard let envelope: [UInt8] = tools.sealer.seal(key, to: recipient, purpose: Self.purpose) else {
+                try tools.sealer.requireAgreement()
                 throw failure
             }
             fields.append(envelope)

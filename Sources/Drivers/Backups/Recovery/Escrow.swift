@@ -24,6 +24,7 @@ package enum Escrow {
         guard content.count <= Self.maximumBytes else {
             throw RecoveryFailure("the configuration and its files exceed \(Self.maximumBytes >> 20) MB")
         }
+        if !kits.isEmpty { try tools.sealer.requireAgreement() }
         let failure: RecoveryFailure = RecoveryFailure("the escrow cannot be encrypted")
         guard let key: [UInt8] = tools.cipher.randomBytes(CipherSize.key) else { throw failure }
         var head: [UInt8] = Self.format

@@ -33,6 +33,7 @@ package struct KitRecipient: JSONRecord, Equatable, Sendable {
     var keyBytes: [UInt8] { Hexadecimal.bytes(publicKey) ?? [] }
 
     func check(with sealer: PublicKeySealer, _ certificates: any CertificatePort) throws(RecoveryFailure) {
+        try sealer.requireAgreement()
         guard sealer.seal([], to: keyBytes, purpose: "") != nil, (0...Self.latestTime).contains(written),
             credential.utf8.count <= Self.maximumCredentialBytes
         else { throw RecoveryFailure("the public key of the kit is malformed") }
@@ -53,6 +54,7 @@ package struct KitSecret: JSONRecord, Equatable, Sendable {
     package let credentialKey: String
 
     package init(sealer: PublicKeySealer, certificates: any CertificatePort, now: Timestamp) throws {
+        try sealer.requireAgreement()
         guard let key: RecipientKey = sealer.makeKey() else { throw RecoveryFailure("no recovery key can be made") }
         privateKey = Hexadecimal.text(key.secret)
         credentialKey = try certificates.makeKey()
@@ -64,9 +66,21 @@ package struct KitSecret: JSONRecord, Equatable, Sendable {
     }
 
     package func key(for sealer: PublicKeySealer) throws(RecoveryFailure) -> RecipientKey {
+        try sealer.requireAgreement()
         guard let key: RecipientKey = Hexadecimal.bytes(privateKey).flatMap(sealer.key(secret:)) else {
             throw RecoveryFailure("the recovery key of the kit is malformed")
         }
         return key
+    }
+}
+
+extension PublicKeySealer {
+    /// Any bytes are a secret, so only a library without the algorithm refuses these.
+    func requireAgreement() throws(RecoveryFailure) {
+        guard key(secret: [UInt8](repeating: 1, count: RecipientKey.byteCount)) == nil else { return }
+        throw RecoveryFailure(
+            "recovery kits need X25519, which this machine's OpenSSL does not offer, as in FIPS mode. "
+                + "Set OPENSSL_CONF to a configuration with the default provider, or configure the node by hand"
+        )
     }
 }

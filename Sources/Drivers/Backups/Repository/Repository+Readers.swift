@@ -119,6 +119,7 @@ extension Repository {
         } else if let recipient: [UInt8] = keys.recipients.first(where: { Self.digest($0) == reader.id }) {
             let storeKey: [UInt8] = Self.counted(reader.kind == .kit ? key.plain : [])
             content = tools.sealer.seal(storeKey + secrets, to: recipient, purpose: Self.envelopePurpose)
+            if content == nil { try tools.sealer.requireAgreement() }
         }
         guard let content else { throw RepositoryFailure("the keys of the backup cannot be sealed for a reader") }
         return content

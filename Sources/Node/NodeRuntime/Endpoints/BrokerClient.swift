@@ -147,9 +147,11 @@ final class BrokerClient: BrokerNetwork {
         } catch {
             return .failure(BrokerProblem(.settings, "\(error)"))
         }
+        let directories: [String] = trusted?.authorityDirectories ?? []
+        let known: TLSContext.Authorities? = general.map { .parsed($0, directories: directories) }
         let chosen: TLSContext.Authorities? =
             dial.url.isSecure
-            ? dial.authorities.map { .text($0) } ?? file.map { .file($0) } ?? general.map { .parsed($0) }
+            ? dial.authorities.map { .text($0) } ?? file.map { .file($0) } ?? known
             : .parsed([])
         guard let chosen else {
             return .failure(BrokerProblem(.settings, "the node has no CAs to verify the broker with"))

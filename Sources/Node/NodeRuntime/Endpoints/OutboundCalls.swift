@@ -23,7 +23,7 @@ final class OutboundCalls {
     }()
     private var open: [DetachedHTTPClient] = []
 
-    /// Nil if the node has no CAs to verify servers with.
+    /// Nil if OpenSSL cannot make a client.
     private(set) var clients: TargetClients?
     let issuers: IssuerClient
     let brokers: BrokerClient
@@ -33,15 +33,9 @@ final class OutboundCalls {
         brokers = BrokerClient(configuration, shard: shard, on: eventLoop, log: log)
         let tls: TLSContext
         do {
-            tls = try TLSContext(
-                role: .client,
-                configuration: .web(authorityFile: configuration.endpoints.authorities)
-            )
+            tls = try Self.context(trusting: configuration.endpoints.authorities, log: log)
         } catch {
-            log.warning(
-                "the node makes no HTTP calls, because it has no CAs to verify servers with",
-                metadata: ["reason": "\(error)"]
-            )
+            log.error("the node makes no HTTP calls, because OpenSSL fails", metadata: ["reason": "\(error)"])
             return
         }
         var random = SystemRandomNumberGenerator()
@@ -90,6 +84,21 @@ final class OutboundCalls {
         issuers.clients = clients
         brokers.trusted = tls
         open = made
+    }
+
+    /// Without CAs, calls over plain HTTP and to servers whose CAs are in `networks` still work.
+    private static func context(trusting file: String?, log: Logger) throws(TLSError) -> TLSContext {
+        let warning: Logger.Message = "the node has no CAs to verify servers with"
+        do {
+            let tls: TLSContext = try TLSContext(role: .client, configuration: .web(authorityFile: file))
+            if tls.authorities.isEmpty, tls.authorityDirectories.isEmpty {
+                log.warning(warning, metadata: ["reason": "install ca-certificates, or set endpoints.authorities"])
+            }
+            return tls
+        } catch {
+            log.warning(warning, metadata: ["reason": "\(error)"])
+            return try TLSContext(role: .client, configuration: .web(files: [], directories: []))
+        }
     }
 
     private static var settings: HTTPSClientSettings {
