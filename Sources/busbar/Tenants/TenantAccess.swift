@@ -21,11 +21,11 @@ struct TenantAccess: Equatable {
         ]
     }
 
-    /// The section of `~/.aws/config`.
+    /// The section of `~/.aws/config`. By default, an SDK gives up sooner than a node restarts.
     var profileLines: [String] {
         [
             "[profile \(profile)]", "endpoint_url = \(endpoint)", "region = \(region)", "aws_access_key_id = \(keyID)",
-            "aws_secret_access_key = \(secret)",
+            "aws_secret_access_key = \(secret)", "retry_mode = standard", "max_attempts = 10",
         ]
     }
 

@@ -150,7 +150,7 @@ package struct DevelopmentEnvironment: Sendable {
         // Otherwise, version 1 of the `aws` command fetches values that begin with http://, such as the URL of a webhook.
         let config = profiles.map { profile in
             "[profile \(profile.name)]\nregion = \(Self.region)\noutput = json\nendpoint_url = \(endpoint)\n"
-                + "cli_follow_urlparam = false\n"
+                + "cli_follow_urlparam = false\nretry_mode = standard\nmax_attempts = 10\n"
         }
         let credentials = profiles.map { profile in
             "[\(profile.name)]\naws_access_key_id = \(profile.accessKeyID)\naws_secret_access_key = \(profile.secret)\n"
