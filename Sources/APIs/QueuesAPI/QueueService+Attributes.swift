@@ -9,6 +9,10 @@ import StorePorts
 extension QueueService {
     /// Not an attribute of AWS, so `All` does not include it.
     private static let ageAttribute: String = "ApproximateAgeOfOldestMessage"
+    static let managedEncryption: String = "SqsManagedSseEnabled"
+
+    /// Whether no queue is encrypted, whatever its attributes ask for.
+    var isUnencrypted: Bool { keys?.isStoreEncrypted == false }
 
     var attributeOperations: [DeclaredOperation] {
         let get = AWSOperation(
@@ -48,12 +52,12 @@ extension QueueService {
         }
         let wanted = QueueAttributeRules.readable.filter { all || QueueAttributeRules.contains(names, $0) }
         guard asksForAge || wanted.contains(where: { $0.utf8.starts(with: "Approximate".utf8) }) else {
-            return reply(.success(Self.attributes(wanted, of: queue, QueueCounts(visible: 0, inFlight: 0, delayed: 0))))
+            return reply(.success(attributes(wanted, of: queue, QueueCounts(visible: 0, inFlight: 0, delayed: 0))))
         }
         driver.counts(of: queue.key) { [self] result in
             let age: String? = asksForAge ? driver.ageOfOldestMessage(in: queue.key).map { String($0) } : nil
             Self.answer(result, queue: queue.key.name, reply) { counts in
-                .success(Self.attributes(wanted + (age == nil ? [] : [Self.ageAttribute]), of: queue, counts, age: age))
+                .success(attributes(wanted + (age == nil ? [] : [Self.ageAttribute]), of: queue, counts, age: age))
             }
         }
     }
@@ -110,7 +114,7 @@ extension QueueService {
         }
     }
 
-    private static func attributes(_ names: [String], of queue: Queue, _ counts: QueueCounts, age: String? = nil)
+    private func attributes(_ names: [String], of queue: Queue, _ counts: QueueCounts, age: String? = nil)
         -> JSONObject
     {
         var attributes = JSONObject()
@@ -120,7 +124,7 @@ extension QueueService {
             case "ApproximateNumberOfMessages": value = String(counts.visible)
             case "ApproximateNumberOfMessagesDelayed": value = String(counts.delayed)
             case "ApproximateNumberOfMessagesNotVisible": value = String(counts.inFlight)
-            case ageAttribute: value = age
+            case Self.ageAttribute: value = age
             case "CreatedTimestamp": value = String(queue.createdAt.seconds)
             case "LastModifiedTimestamp": value = String(queue.modifiedAt.seconds)
             case "QueueArn": value = queue.arn.description
@@ -128,6 +132,13 @@ extension QueueService {
             }
             if let value { attributes[name] = .string(value) }
         }
-        return attributes.members.isEmpty ? [:] : ["Attributes": .object(attributes)]
+        guard !attributes.members.isEmpty else { return [:] }
+        guard isUnencrypted, attributes[Self.managedEncryption]?.string == "true" else {
+            return ["Attributes": .object(attributes)]
+        }
+        // Stacks compare and export the setting, which holds as soon as the store is encrypted. SDKs ignore the field.
+        attributes[Self.managedEncryption] = .string("false")
+        let settings: JSONObject = [Self.managedEncryption: .string("true")]
+        return ["Attributes": .object(attributes), "IneffectiveAttributes": .object(settings)]
     }
 }

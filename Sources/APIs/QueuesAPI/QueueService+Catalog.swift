@@ -71,11 +71,14 @@ extension QueueService {
         )
         try authorizeRedrive(changes, of: key, request.access)
         try Self.checkLengths(of: tags)
+        // Both the value that a client has set and the one that it reads back name the existing queue.
+        let compared: QueueAttributeRules.Given =
+            present != nil && isUnencrypted ? given.filter { $0 != (Self.managedEncryption, "false") } : given
         binding(key, isNew: true, changes, call, reply) { [self] reply in
             // Empty values go along, because all are compared with those of an existing queue.
             driver.create(
                 key,
-                attributes: given.map { QueueAttribute($0.key, $0.value) },
+                attributes: compared.map { QueueAttribute($0.key, $0.value) },
                 tags: tags
             ) { [self] result in
                 if case .success = result, present == nil { tellDoubts(changes, of: key) }

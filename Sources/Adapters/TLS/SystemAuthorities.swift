@@ -29,7 +29,9 @@ package struct SystemAuthorities: Equatable {
     package init(variable: (String) -> String?, isUsable: (String) -> Bool) {
         let ownFile: String? = X509_get_default_cert_file().map { String(cString: $0) }
         let ownDirectory: String? = X509_get_default_cert_dir().map { String(cString: $0) }
-        let file: String? = ([variable("SSL_CERT_FILE"), ownFile].compactMap { $0 } + Self.bundles).first(where: isUsable)
+        let file: String? = ([variable("SSL_CERT_FILE"), ownFile].compactMap { $0 } + Self.bundles).first(
+            where: isUsable
+        )
         let defaults: [String] = [ownDirectory, "/etc/ssl/certs", "/etc/pki/tls/certs"].compactMap { $0 }
         let named: [String]? = variable("SSL_CERT_DIR")?.split(separator: ":").map(String.init)
         self.file = file

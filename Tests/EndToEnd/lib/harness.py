@@ -172,13 +172,26 @@ def queue_urls(sqs):
     return {url.rpartition("/")[2]: url for url in sqs.list_queues().get("QueueUrls", [])}
 
 
+def queue_settings(sqs, url):
+    """The attributes as they are stored, also those that have no effect on this node. boto3 drops Busbar's field for those."""
+
+    def add(http_response, parsed, **_):
+        parsed.get("Attributes", {}).update(json.loads(http_response.content).get("IneffectiveAttributes", {}))
+
+    sqs.meta.events.register("after-call.sqs.GetQueueAttributes", add)
+    try:
+        return plain(sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"]))["Attributes"]
+    finally:
+        sqs.meta.events.unregister("after-call.sqs.GetQueueAttributes", add)
+
+
 def queues(sqs, key, found):
     """Notes all queues of an account with their attributes and tags."""
     urls = queue_urls(sqs)
     found[f"{key} queues"] = list(urls)
     for name, url in urls.items():
         place = f"{key} queue {name}"
-        found[place] = plain(sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"]))["Attributes"]
+        found[place] = queue_settings(sqs, url)
         found[f"{place} tags"] = plain(sqs.list_queue_tags(QueueUrl=url))
         sources = sqs.list_dead_letter_source_queues(QueueUrl=url)["queueUrls"]
         found[f"{place} sources"] = [source.rpartition("/")[2] for source in sources]

@@ -154,6 +154,12 @@ extension ResourceSite {
     /// Nil if the queue does not exist.
     func queueAttributes(_ names: [String], of url: String) throws(CallFailure) -> JSONObject? {
         let input: JSONObject = ["QueueUrl": .string(url), "AttributeNames": .array(names.map(JSONValue.string))]
-        return try caller.callIfPresent(.sqs, "GetQueueAttributes", input).map { $0["Attributes"]?.object ?? [:] }
+        return try caller.callIfPresent(.sqs, "GetQueueAttributes", input).map { output in
+            var attributes: JSONObject = output["Attributes"]?.object ?? [:]
+            for member in output["IneffectiveAttributes"]?.object?.members ?? [] {
+                attributes[member.key] = member.value
+            }
+            return attributes
+        }
     }
 }

@@ -78,7 +78,9 @@ package struct ZoneDatabase {
             try? DirectoryEntry.each(in: "\(directory)/\(folder)") { entry in
                 let name = folder + entry.name
                 var facts = stat()
-                guard rest > 0, Self.isZoneName(name) || name == ZoneLinks.file, stat("\(directory)/\(name)", &facts) == 0 else { return }
+                guard rest > 0, Self.isZoneName(name) || name == ZoneLinks.file,
+                    stat("\(directory)/\(name)", &facts) == 0
+                else { return }
                 rest -= 1
                 if facts.st_mode & S_IFMT == S_IFDIR {
                     folders.append(name + "/")

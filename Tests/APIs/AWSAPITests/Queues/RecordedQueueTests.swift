@@ -41,10 +41,23 @@ import Testing
 
     @Test(arguments: ["ContentBasedDeduplication", "SqsManagedSseEnabled"], ["True", "False", "TRUE"])
     func booleansMayHaveAnyCase(name: String, value: String) {
+        scene.encrypt()
         for _ in 0..<2 { #expect(create("b.fifo", ["FifoQueue": "True", name: .string(value)]).status == 200) }
         #expect(get("FifoQueue", of: "b.fifo") == "true" && get(name, of: "b.fifo") == value.lowercased())
         set([name: .string(value)], of: "q.fifo")
         #expect(get(name, of: "q.fifo") == value.lowercased())
+    }
+
+    @Test func managedEncryptionReadsTrueOnlyOnAnEncryptedStore() {
+        let name = "SqsManagedSseEnabled"
+        #expect(create("asks", ["SqsManagedSseEnabled": "true"]).status == 200)
+        #expect(create("declines", ["SqsManagedSseEnabled": "false"]).status == 200)
+        #expect([get(name), get(name, of: "asks"), get(name, of: "declines")] == ["false", "false", "false"])
+        #expect(create("asks", ["SqsManagedSseEnabled": "true"]).status == 200)
+        #expect(create("asks", ["SqsManagedSseEnabled": "false"]).status == 200)
+        scene.encrypt()
+        #expect([get(name), get(name, of: "asks"), get(name, of: "declines")] == ["true", "true", "false"])
+        #expect(create("asks", ["SqsManagedSseEnabled": "false"]).status == 400)
     }
 
     @Test func removingAKeyLeavesEncryptionOff() {
