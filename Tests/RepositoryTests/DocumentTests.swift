@@ -139,6 +139,6 @@ import Testing
             let row = "| `\(declaration.name)` | \(declaration.unit.rawValue) | \(declaration.meaning) |"
             #expect(lines.contains(row), "\(metric.namespace) needs the row: \(row)")
         }
-        #expect(try listed(in: "docs/reference/cloudwatch.md").count == Metric.allCases.count)
+        #expect(try listed(in: "docs/reference/cloudwatch.md") == Set(Metric.allCases.map(\.declaration.name)))
     }
 }

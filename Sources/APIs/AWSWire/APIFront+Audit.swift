@@ -231,7 +231,8 @@ extension APIFront {
     /// The account that owns the resource of a call, if a member tells it.
     private static func owner(of input: JSONObject?, _ members: AuditMembers) -> AccountID? {
         guard let input else { return nil }
-        for name in ["EventBusName", "FunctionName", "ResourceARN", "ResourceArn"] where members.contains(name) {
+        for name in ["EventBusName", "EventBusArn", "FunctionName", "ResourceARN", "ResourceArn"]
+        where members.contains(name) {
             if let arn = input[name]?.string.flatMap({ ARN($0) }) { return AccountID(arn.account) }
         }
         if members.contains("RoleSessionName"), let role = input["RoleArn"]?.string.flatMap({ ARN($0) }) {

@@ -85,7 +85,7 @@ public final class APIFront: HTTPRequestHandler {
     public var hasWaitingCalls: Bool { turns.hasWaiting }
 
     /// The operations for which floods of other accounts pause. They wait for one write to the disk.
-    private static let shortWrites = ["PutEvents", "SendMessage", "SendMessageBatch"]
+    private static let shortWrites = ["PutEvents", "PutRawEvents", "SendMessage", "SendMessageBatch"]
 
     /// The operations that take effect once, however often a client retries.
     private static let rememberedCalls: [String] = shortWrites + ["PutPartnerEvents"]

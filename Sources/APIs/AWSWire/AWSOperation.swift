@@ -422,7 +422,7 @@ extension ServiceModel {
             precondition(model.operations[declaration.name] == nil, "\(declaration.name) is declared twice")
             var operation = declaration.operation
             let action = operation.actions[0].name
-            if !action.contains(":") { operation.actions[0].name = "\(name):\(action)" }
+            if !action.contains(":") { operation.actions[0].name = "\(actionPrefix):\(action)" }
             declaration.bind(&operation, .init(decider: decider, denied: accessDenied, actions: operation.actions))
             model.operations[declaration.name] = operation
         }

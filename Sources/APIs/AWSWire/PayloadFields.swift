@@ -18,6 +18,7 @@ final class PayloadFields: Sendable {
         "PutEvents": ["Entries.Detail"],
         "PutLogEvents": ["logEvents.message"],
         "PutPartnerEvents": ["Entries.Detail"],
+        "PutRawEvents": ["Entries.Data"],
         "PutTargets": ["Targets.Input"],
         "ReportInvocation": ["Answer", "Error"],
         "ReportResult": ["Result", "ResultBase64"],

@@ -68,8 +68,7 @@ struct RequestReader {
 
     /// Reads `/service/NAME/operation/OPERATION` with a map as the body.
     private func readCBOR() throws(AWSError) -> Reading {
-        let parts = request.path.utf8.split(separator: UInt8(ascii: "/"))
-        let name = parts.count == 4 ? String(parts[3]) ?? "" : ""
+        let name: String = request.rpcNames?.operation ?? ""
         guard let called = service.operations[name] else { throw unknown(name) }
         guard !request.body.isEmpty else { return Reading(called, JSONObject()) }
         do throws(CBORReader.Fault) {

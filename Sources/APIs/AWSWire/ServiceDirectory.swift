@@ -57,6 +57,8 @@ package struct ServiceDirectory {
 
     private var byTargetPrefix: [String: ServiceRoute] = [:]
     private var bySigningName: [String: ServedService] = [:]
+    /// The services that share the signing name of another one, by their names in paths.
+    private var byPathName: [String: ServedService] = [:]
 
     /// The paths of the services beside the protocols of AWS.
     private(set) var customRoutes: [CustomRoute] = []
@@ -64,7 +66,11 @@ package struct ServiceDirectory {
     /// Adds a service, or replaces the one of the same name.
     mutating func add(_ service: any APIService, model: ServiceModel? = nil, warnings: IgnoredFieldWarnings? = nil) {
         let served = ServedService(service, model: model ?? service.model, warnings: warnings)
-        bySigningName[served.model.signingName] = served
+        if let name = served.model.pathName {
+            byPathName[name] = served
+        } else {
+            bySigningName[served.model.signingName] = served
+        }
         customRoutes = all.flatMap(\.model.customRoutes)
         for wire in served.model.protocols {
             guard case .json(_, let prefix, _) = wire else { continue }
@@ -73,12 +79,16 @@ package struct ServiceDirectory {
     }
 
     /// All services, in the order of their names.
-    package var all: [ServedService] { bySigningName.values.sorted { $0.model.signingName < $1.model.signingName } }
+    package var all: [ServedService] {
+        (Array(bySigningName.values) + byPathName.values).sorted { $0.model.key < $1.model.key }
+    }
 
-    /// The service that signatures call so.
-    package subscript(signingName: String) -> ServedService? { bySigningName[signingName] }
+    /// The service with a ``ServiceModel/key``.
+    package subscript(key: String) -> ServedService? {
+        bySigningName[key] ?? byPathName.values.first { $0.model.name == key }
+    }
 
-    /// Finds the service by the prefix of `X-Amz-Target`, or else by the service in the signature's scope.
+    /// Finds the service by the prefix of `X-Amz-Target` or the path of RPC v2, or else by the service in the signature's scope.
     func route(_ request: HTTPRequest, target: String?, signingName: String?) -> ServiceRoute {
         if let target {
             let bytes = target.utf8.span
@@ -90,6 +100,11 @@ package struct ServiceDirectory {
                 wire: .json(version: isVersion0 ? "1.0" : "1.1", targetPrefix: "", isQueryCompatible: true),
                 refusal: AWSError(.unknownOperation, missing ?? "Busbar does not have the operation \(target).")
             )
+        }
+        if request.speaksCBOR, let served = request.rpcNames.flatMap({ byPathName[$0.service] }),
+            let wire = served.model.protocols.first
+        {
+            return ServiceRoute(service: served, wire: wire)
         }
         let isForm = request.isForm
         if !isForm, request.method == "GET", let route = resourceRoute(request.path, signingName) { return route }
@@ -152,6 +167,13 @@ extension HTTPRequest {
 
     /// Whether this is a request of Smithy RPC v2 with CBOR.
     var speaksCBOR: Bool { header("smithy-protocol") == "rpc-v2-cbor" }
+
+    /// The names in a path `/service/NAME/operation/OPERATION`.
+    var rpcNames: (service: String, operation: String)? {
+        let parts: [Substring.UTF8View] = path.utf8.split(separator: UInt8(ascii: "/"), maxSplits: 4)
+        guard parts.count == 4, parts.allSatisfy({ $0.allSatisfy { $0 < 0x80 } }) else { return nil }
+        return (String(decoding: parts[1], as: UTF8.self), String(decoding: parts[3], as: UTF8.self))
+    }
 
     /// Whether this is a request of the query protocol: a form, or a query string that names an action.
     var isForm: Bool {

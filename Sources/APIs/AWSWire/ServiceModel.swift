@@ -37,6 +37,18 @@ public struct ServiceModel {
     /// Whether the operations are behind their gates.
     var isGated: Bool = false
 
+    /// The name in paths of a service that has the signing name, and the actions, of another one.
+    var pathName: String? {
+        for case .cbor(let cbor) in protocols { return cbor.pathName }
+        return nil
+    }
+
+    /// What a ``ServiceDirectory`` finds the service by.
+    package var key: String { pathName == nil ? signingName : name }
+
+    /// What its actions begin with in policies.
+    package var actionPrefix: String { pathName == nil ? name : signingName }
+
     /// Creates a model; the signing name is the name unless given.
     public init(
         name: String,

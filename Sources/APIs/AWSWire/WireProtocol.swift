@@ -11,7 +11,7 @@ public enum WireProtocol: Sendable {
     /// REST-JSON: the method and the path name the operation. Lambda's errors also say whose fault they are.
     case restJSON(hasErrorType: Bool = false)
     /// Smithy RPC v2 with CBOR: the path names the operation.
-    case cbor
+    case cbor(CBORProtocol = CBORProtocol())
     /// The protocol of a service that Busbar does not have: every call is refused in it.
     case foreign(ForeignProtocol)
 
@@ -86,10 +86,11 @@ public enum WireProtocol: Sendable {
             response.headers.append(HTTPField("x-amzn-errortype", error.kind.code))
             if isQueryCompatible { response.headers += Self.queryError(error, request) }
             return response
-        case .cbor:
+        case .cbor(let cbor):
+            let kind: AWSErrorKind = cbor.errors[error.kind] ?? error.kind
             var writer = CBORWriter()
-            writer.append(["__type": .string(error.kind.code), "message": message])
-            var response = Self.cbor(status, requestID, writer.bytes)
+            writer.append(["__type": .string(kind.code), cbor.messageField: message])
+            var response = Self.cbor(kind.status, requestID, writer.bytes)
             response.headers += Self.queryError(error, request)
             return response
         case .query where error.kind == QueryProtocol.missingAction.kind:
@@ -140,6 +141,19 @@ public enum WireProtocol: Sendable {
         let headers = [HTTPField("x-amzn-requestid", requestID), HTTPField("content-type", contentType)]
         return HTTPResponse(status: status, headers: headers, body: body)
     }
+}
+
+/// What Smithy RPC v2 of a service has of its own.
+public struct CBORProtocol: Sendable {
+    /// The service's name in paths, if it shares its signing name with another service.
+    package var pathName: String?
+    /// The field of an error that has its text.
+    package var messageField: String = "message"
+    /// The service's own forms of common errors.
+    package var errors: [AWSErrorKind: AWSErrorKind] = [:]
+
+    /// Creates the protocol of a service without peculiarities.
+    public init() {}
 }
 
 /// What the query protocol of a service has of its own.

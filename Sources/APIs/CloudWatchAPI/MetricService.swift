@@ -20,7 +20,7 @@ public final class MetricService: APIService {
             // Each of 500 queries may have 30 dimensions.
             QueryProtocol(namespace: "http://monitoring.amazonaws.com/doc/2010-08-01/", maximumFields: 40_000)
         ),
-        .cbor,
+        .cbor(),
     ]
 
     /// The names and protocols of the service, without its operations.

@@ -22,7 +22,7 @@ extension APIFront: OperationPort {
         if find(name) != nil { return nil }
         if name.service == Self.closedService { return "No schedule can use the service \(name.service)." }
         guard let service = service(of: name) else {
-            let all = services.all.filter { !Self.operations(of: $0).isEmpty }.map(\.model.signingName)
+            let all = services.all.filter { !Self.operations(of: $0).isEmpty }.map(\.model.key)
                 .filter { $0 != Self.closedService }
             return "Busbar does not have the service \(name.service). Universal targets can use \(Self.list(all)), "
                 + "and sns:publish."

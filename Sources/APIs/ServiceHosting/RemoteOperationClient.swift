@@ -12,7 +12,7 @@ final class RemoteOperationClient {
     let methods: RemoteOperation.Methods
     var absent: AbsentAccounts
     private(set) weak var front: APIFront?
-    private let signingName: String
+    private let serviceKey: String
     /// The calls that may be waiting in another cell, which does not know when their callers' policies change here.
     var waiting: [AccountID: [UInt64: RemoteCall.Reference]] = [:]
     var lastNumber: UInt64 = 0
@@ -22,7 +22,7 @@ final class RemoteOperationClient {
     init(_ model: ServiceModel, front: APIFront, router: EventRouter) {
         self.front = front
         self.router = router
-        signingName = model.signingName
+        serviceKey = model.key
         methods = RemoteOperation.Methods(service: model.name)
         absent = AbsentAccounts(uptime: router.context.clock.uptime)
         let isRemote: (AccountID) -> Bool = { [context = router.context] in context.isRemote($0) }
@@ -55,7 +55,7 @@ final class RemoteOperationClient {
     private func route(_ call: APICall, of name: String, _ access: ForeignAccess, _ respond: @escaping Respond)
         throws(AWSError)
     {
-        guard let model = front?.services[signingName]?.model, let operation = model.operationOrPart(name) else {
+        guard let model = front?.services[serviceKey]?.model, let operation = model.operationOrPart(name) else {
             throw AWSError(.serviceUnavailable, "The node is stopping.")
         }
         let answers: [RemoteOperation.Answer] = try checkOwnAction(of: call, access)

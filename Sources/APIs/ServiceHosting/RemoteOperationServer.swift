@@ -34,7 +34,7 @@ final class RemoteOperationServer {
 
     private weak var front: APIFront?
     private weak var router: EventRouter?
-    private let signingName: String
+    private let serviceKey: String
     private let clock: any ClockPort
     private let uploads: RemoteUploads
     private var endWaits: [Key: () -> Void] = [:]
@@ -46,7 +46,7 @@ final class RemoteOperationServer {
     init(_ model: ServiceModel, front: APIFront, router: EventRouter) {
         self.front = front
         self.router = router
-        signingName = model.signingName
+        serviceKey = model.key
         clock = front.clock
         uploads = RemoteUploads(clock: front.clock, memory: front.ledger.memory)
         let methods = RemoteOperation.Methods(service: model.name)
@@ -68,7 +68,7 @@ final class RemoteOperationServer {
     }
 
     private func receive(_ incoming: IncomingCall, respond: @escaping (CallResponse) -> Void) {
-        guard let router, let served = front?.services[signingName] else { return respond(.unsupported) }
+        guard let router, let served = front?.services[serviceKey] else { return respond(.unsupported) }
         guard var request = RemoteOperation(incoming, now: clock.now) else {
             return respond(.rejected("The request is malformed, or names a principal of another account."))
         }

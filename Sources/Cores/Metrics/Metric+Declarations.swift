@@ -4,7 +4,7 @@ extension Metric {
 
     private static let everywhere: [MetricSubject.Kind] = [.events, .bus, .rule]
 
-    var declared: Declared { rules ?? calls ?? partnerCalls ?? queues ?? pollers ?? schedules }
+    var declared: Declared { rules ?? calls ?? partnerCalls ?? queues ?? pollers ?? retained ?? schedules }
 
     private var rules: Declared? {
         switch self {

@@ -65,6 +65,28 @@ public enum Metric: UInt8, CaseIterable, Sendable {
     case pipePartiallyFailed = 147
     case pipeDuration = 148
 
+    case publishCalls = 169
+    case publishSuccesses = 170
+    case publishFailures = 171
+    case publishThrottled = 172
+    case publishEntries = 173
+    case publishFailedEntries = 174
+    case publishBytes = 175
+    case filterEvaluated = 176
+    case filterMatched = 177
+    case subscriberAttempts = 178
+    case subscriberInvocations = 179
+    case subscriberRetries = 180
+    case subscriberDelivered = 181
+    case subscriberBytes = 182
+    case subscriberTransformFailures = 183
+    case subscriberSentToDLQ = 184
+    case subscriberFailedToBeSentToDLQ = 185
+    case subscriberDropped = 186
+    case subscriberStartLatency = 187
+    case subscriberEndLatency = 188
+    case subscriberBacklogAge = 189
+
     /// The metrics of a family at most.
     static let familySize = 32
 
@@ -88,7 +110,8 @@ public enum Metric: UInt8, CaseIterable, Sendable {
         case 1: "AWS/SQS"
         case 2: "AWS/Scheduler"
         case 3: "AWS/Lambda"
-        default: "AWS/EventBridge/Pipes"
+        case 4: "AWS/EventBridge/Pipes"
+        default: "AWS/EventsV2"
         }
     }
 

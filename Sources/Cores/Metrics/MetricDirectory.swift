@@ -87,17 +87,21 @@ public struct MetricDirectory: Sendable {
     }
 }
 
-/// The kinds after `scheduleGroup` are stored as queues with the name `KIND/NAME`, which no queue has.
+/// The kinds after `scheduleGroup` are stored as queues with the name `KIND/NAME` or `KIND/BUS/NAME`, which no queue has.
 extension MetricSubject {
     fileprivate var stored: MetricSubject {
         guard kind.rawValue > Kind.scheduleGroup.rawValue else { return self }
-        return MetricSubject(.queue, account: account, region: region, name: "\(kind.rawValue)/\(name)")
+        let path: String = kind.isOnRetainedBus ? "\(bus)/\(name)" : name
+        return MetricSubject(.queue, account: account, region: region, name: "\(kind.rawValue)/\(path)")
     }
 
     fileprivate var restored: MetricSubject {
         guard kind == .queue, let slash = name.utf8.firstIndex(of: UInt8(ascii: "/")),
             let real = UInt8(name[..<slash]).flatMap(Kind.init)
         else { return self }
-        return MetricSubject(real, account: account, region: region, name: String(name[slash...].dropFirst()))
+        let path: Substring = name[slash...].dropFirst()
+        let bus: Substring = real.isOnRetainedBus ? path.prefix { $0 != "/" } : ""
+        let own: Substring = real.isOnRetainedBus ? path.dropFirst(bus.count + 1) : path
+        return MetricSubject(real, account: account, region: region, name: String(own), bus: String(bus))
     }
 }

@@ -15,6 +15,13 @@ public struct MetricSubject: Hashable, Sendable {
         case scheduleGroup = 5
         case mapping = 6
         case pipe = 7
+        case retainedBus = 8
+        case subscriber = 9
+        /// What one account has published to a retained bus.
+        case publisher = 10
+
+        /// Whether the subject belongs to a retained bus, whose name is its first dimension.
+        var isOnRetainedBus: Bool { self == .subscriber || self == .publisher }
 
         /// Whether the subject adds up others.
         var isSum: Bool { self == .events || self == .bus || self == .scheduler }
@@ -29,6 +36,9 @@ public struct MetricSubject: Hashable, Sendable {
             case .scheduleGroup: ["ScheduleGroup"]
             case .mapping: ["EventSourceMappingUUID"]
             case .pipe: ["PipeName"]
+            case .retainedBus: ["EventBus"]
+            case .subscriber: ["EventBus", "Subscriber"]
+            case .publisher: ["EventBus", "PublisherAccount"]
             }
         }
     }
@@ -39,7 +49,7 @@ public struct MetricSubject: Hashable, Sendable {
     public var region: String
     /// What it is.
     public var kind: Kind
-    /// The bus of a rule; empty for all others, and for rules of the default bus.
+    /// The name of the bus of a rule, a subscriber or a publisher; empty for all others, and for rules of the default bus.
     @TextKey public var bus: String
     /// The name; empty for sums of the whole account.
     @TextKey public var name: String
@@ -50,7 +60,7 @@ public struct MetricSubject: Hashable, Sendable {
         self.region = region
         self.kind = kind
         self.name = name
-        self.bus = kind == .rule && !bus.utf8.elementsEqual("default".utf8) ? bus : ""
+        self.bus = kind == .rule && !bus.utf8.elementsEqual("default".utf8) || kind.isOnRetainedBus ? bus : ""
     }
 
     /// Finds the subject that has exactly these dimensions; nil if Busbar has none (spec: control §14).
@@ -71,20 +81,33 @@ public struct MetricSubject: Hashable, Sendable {
         case ("AWS/Scheduler", 1): kind = .scheduleGroup
         case ("AWS/Lambda", 1): kind = .mapping
         case ("AWS/EventBridge/Pipes", 1): kind = .pipe
+        case ("AWS/EventsV2", 1): kind = .retainedBus
+        case ("AWS/EventsV2", 2): kind = value("Subscriber") == nil ? .publisher : .subscriber
         default: return nil
         }
         let names = kind.dimensionNames.suffix(dimensions.count)
         guard names.count == dimensions.count, names.allSatisfy({ value($0) != nil }) else { return nil }
+        if kind == .retainedBus || kind.isOnRetainedBus {
+            let values: [String] = names.compactMap(value).map(Self.retainedName)
+            self.init(kind, account: account, region: region, name: values[values.count - 1], bus: values[0])
+            return
+        }
         let bus = dimensions.count == 2 ? value("EventBusName") ?? "" : ""
         // Rules of the default bus have the dimension RuleName only (spec: patterns §9.1).
         guard !bus.utf8.elementsEqual("default".utf8) else { return nil }
         self.init(kind, account: account, region: region, name: names.last.flatMap(value) ?? "", bus: bus)
     }
 
+    /// The name in a dimension of `AWS/EventsV2`, which may also be `NAME/ID` or an ARN.
+    private static func retainedName(in value: String) -> String {
+        let parts: [Substring.UTF8View] = value.utf8.split(separator: UInt8(ascii: "/"), maxSplits: 3)
+        return parts.count < 2 ? value : String(decoding: parts[parts.count - 2], as: UTF8.self)
+    }
+
     /// The dimensions that name the subject in CloudWatch.
     public var dimensions: [(name: String, value: String)] {
         guard let name = kind.dimensionNames.last else { return [] }
-        return (bus.isEmpty ? [] : [("EventBusName", bus)]) + [(name, self.name)]
+        return (bus.isEmpty ? [] : [(kind.dimensionNames[0], bus)]) + [(name, self.name)]
     }
 
     /// Whether sums leave out a metric of this subject. An event may match several rules, so the buses count these events themselves.
@@ -100,7 +123,7 @@ public struct MetricSubject: Hashable, Sendable {
             ]
         case .bus: [MetricSubject(.events, account: account, region: region)]
         case .scheduleGroup: [MetricSubject(.scheduler, account: account, region: region)]
-        case .events, .queue, .scheduler, .mapping, .pipe: []
+        case .events, .queue, .scheduler, .mapping, .pipe, .retainedBus, .subscriber, .publisher: []
         }
     }
 }

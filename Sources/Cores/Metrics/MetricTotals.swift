@@ -18,6 +18,8 @@ public struct MetricTotals: Sendable {
     /// Adds the figures of a tally.
     public mutating func add(_ tally: Tally) {
         for (metric, value) in tally.figures where !tally.subject.isLeftOutOfSums(metric) {
+            // The bus has counted these bytes too.
+            if tally.subject.kind == .publisher { continue }
             totals[metric, default: Total()].count &+= value.count
             totals[metric, default: Total()].sum &+= value.sum
         }

@@ -42,6 +42,7 @@ extension MetricSubject.Kind {
         case .scheduler, .scheduleGroup: 2
         case .mapping: 3
         case .pipe: 4
+        case .retainedBus, .subscriber, .publisher: 5
         }
     }
 }

@@ -14,11 +14,25 @@ import Testing
         #expect(slots(.queue).isDisjoint(with: slots(.pipe).union(slots(.mapping))))
     }
 
+    @Test func aSubscriberKeepsItsBusInTheRowAndIsFoundByItsARN() throws {
+        let account = try #require(AccountID("111122223333"))
+        let subject = MetricSubject(.subscriber, account: account, region: "r", name: "s", bus: "default")
+        var directory = MetricDirectory()
+        _ = directory.number(of: MetricFigures.Entry(subject: subject), hour: 0)
+        #expect(MetricDirectory(directory.encoded, of: account)?.entries.map(\.subject) == [subject])
+        let dimensions = [("EventBus", "arn:aws:events:r:111122223333:event-busv2/default/id"), ("Subscriber", "s/id")]
+        #expect(
+            MetricSubject(namespace: "AWS/EventsV2", dimensions: dimensions, account: account, region: "r") == subject
+        )
+        let slots = { (namespace: String) in Set(Metric.allCases.filter { $0.namespace == namespace }.map(\.slot)) }
+        #expect(slots("AWS/SQS").isDisjoint(with: slots("AWS/EventsV2")))
+    }
+
     @Test func aSubjectIsFoundByExactlyItsDimensions() throws {
         let account = try #require(AccountID("111122223333"))
         for metric in Metric.allCases {
             for kind in metric.subjects {
-                let bus = kind == .rule ? "b" : ""
+                let bus = kind.dimensionNames.count == 2 ? "b" : ""
                 let name = kind.dimensionNames.isEmpty ? "" : "n"
                 let subject = MetricSubject(kind, account: account, region: "r", name: name, bus: bus)
                 let found = MetricSubject(
