@@ -123,11 +123,15 @@ public struct TargetRevision: Sendable, Equatable {
         self.target = target
     }
 
-    /// The ARN of the rule, of the pipe, of the sending function, or of the group whose schedules have the target.
+    /// The ARN of the rule, of the pipe, of the subscriber, of the sending function, or of the group whose schedules have the target.
     public var ruleARN: String {
         if let sendingFunction {
             let resource: String = "function:\(sendingFunction)"
             return ARN(service: "lambda", region: bus.region, account: "\(bus.account)", resource: resource).description
+        }
+        if let subscriberPath {
+            let resource: String = "subscriber/\(subscriberPath)"
+            return ARN(service: "events", region: bus.region, account: "\(bus.account)", resource: resource).description
         }
         guard let pipe else { return scheduleGroup.map { bus.groupARN($0) } ?? bus.ruleARN(rule) }
         return ARN(service: "pipes", region: bus.region, account: "\(bus.account)", resource: "pipe/\(pipe)")
@@ -159,4 +163,13 @@ extension TargetRevision {
     }
 
     package static func rule(ofFunction name: String) -> String { functionPrefix + name }
+
+    private static let subscriberPrefix: String = "subscriber:"
+
+    /// `NAME/ID` of the subscriber of a retained bus that has this target.
+    package var subscriberPath: String? {
+        rule.utf8.starts(with: Self.subscriberPrefix.utf8) ? String(rule.dropFirst(Self.subscriberPrefix.count)) : nil
+    }
+
+    package static func rule(ofSubscriber path: String) -> String { subscriberPrefix + path }
 }

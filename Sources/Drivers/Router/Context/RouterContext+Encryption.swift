@@ -12,8 +12,8 @@ extension RouterContext {
             return queues.key(of: number).map { KeyedResource($0) }
         case .target(let key):
             guard let revision = catalog.state.revision(key) else { return nil }
-            // Schedules and invocations are only counted on the default bus. They do not depend on its key.
-            let isOnBus = revision.scheduleGroup == nil && !revision.isInvocation
+            // Schedules, invocations and subscribers are only counted on the default bus. They do not depend on its key.
+            let isOnBus = revision.scheduleGroup == nil && !revision.isInvocation && revision.subscriberPath == nil
             return KeyedResource(
                 .bus,
                 region: revision.bus.region,

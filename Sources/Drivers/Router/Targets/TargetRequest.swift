@@ -9,6 +9,11 @@ package struct TargetRequest {
     package var bus: BusAddress
     /// Whether the target is that of a pipe, for which `bus` is the default bus.
     package var isPiped: Bool = false
+    /// The parameters of a subscriber's target, for which `bus` is the default bus; nil for any other.
+    package var subscribed: JSONObject?
+
+    /// Whether `bus` is the one that the events come from.
+    package var isOfRule: Bool { !isPiped && subscribed == nil }
 }
 
 /// Why a target cannot be put.

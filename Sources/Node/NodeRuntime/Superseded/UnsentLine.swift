@@ -10,7 +10,8 @@ enum UnsentLine {
     /// Nil if the stored bytes are no event of a bus, such as the input of a schedule, or an event whose key was deleted.
     static func event(_ stored: [UInt8], accepted: Timestamp, targets: [TargetRevision]) -> [UInt8]? {
         // The input of a schedule or a function may look like an event, but never was on the bus that its revision names.
-        guard let bus = targets.first?.bus, targets.allSatisfy({ $0.scheduleGroup == nil && !$0.isInvocation }),
+        guard let bus = targets.first?.bus,
+            targets.allSatisfy({ $0.scheduleGroup == nil && !$0.isInvocation && $0.subscriberPath == nil }),
             let event = StoredEvent(decoding: stored)
         else { return nil }
         return put(event, on: bus, accepted: accepted, targets: targets.map { $0.target.arn })
