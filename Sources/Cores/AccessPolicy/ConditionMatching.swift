@@ -12,6 +12,7 @@ extension PolicyTables {
     func conditionHolds(_ index: Int, _ request: AuthorizationRequest, isDeny: Bool) -> Bool {
         let condition = conditions[index]
         if isClosed(condition, request) { return isDeny }
+        if isFavourable(condition, request) { return !isDeny }
         let tally = tally(condition, request)
         if !request.unknownKeys.isEmpty || !templates.isEmpty,
             isUndecidable(condition, hasValue: tally.total > 0, isDeny: isDeny, request)

@@ -25,6 +25,8 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
     package static let resourceOrganizationPaths: Self = Self(rawValue: 4_096)
     /// `kms:ResourceAliases`.
     package static let keyAliases: Self = Self(rawValue: 8_192)
+    /// The same keys as ``eventKind`` with the opposite effect, to ask whether any event could be allowed.
+    package static let favourableEventKind: Self = Self(rawValue: 16_384)
 
     /// Whether a value in a condition on `aws:userid` can tell unique IDs apart. A name and `*:SESSION` cannot.
     static func dependsOnUniqueID(_ value: String) -> Bool {
@@ -54,6 +56,13 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
 }
 
 extension PolicyTables {
+    /// Whether a condition tests the kind of an event in a question about the most favourable one.
+    func isFavourable(_ condition: CompiledCondition, _ request: AuthorizationRequest) -> Bool {
+        guard request.unknownKeys.contains(.favourableEventKind) else { return false }
+        let known: KnownConditionKey? = KnownConditionKey(rawValue: condition.keyCode)
+        return known == .source || known == .detailType
+    }
+
     /// Whether the key of a condition, or a variable in its values, is unknown.
     func isUndecidable(_ condition: CompiledCondition, hasValue: Bool, isDeny: Bool, _ request: AuthorizationRequest)
         -> Bool

@@ -50,7 +50,7 @@ extension AuthorizationRequest {
             return nil
         }
         var lenient = self
-        lenient.unknownKeys = unknownKeys.intersection(.eventKind)
+        lenient.unknownKeys = unknownKeys.intersection([.eventKind, .favourableEventKind])
         if PolicyEvaluator.decide(lenient, under: policies).isAllowed {
             return "The policy depends on a condition key that is unknown across cells, such as aws:SourceIp, a tag, "
                 + "a unique ID or an unproven organization."

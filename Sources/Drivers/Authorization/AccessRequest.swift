@@ -54,6 +54,8 @@ public struct AccessRequest: Sendable {
     let hasUnknownAliases: Bool
     /// Whether `events:source` and `events:detail-type` can have any value where ``keys`` has none.
     package var isForAnyEvent: Bool = false
+    /// Whether conditions on these two keys count in the subject's favour. A refusal then holds for every event, and a permission for none.
+    package var isForSomeEvent: Bool = false
     /// Whether a subject of another cell is the role of a poller, which names no source but is no client either.
     var isFromPoller: Bool = false
 

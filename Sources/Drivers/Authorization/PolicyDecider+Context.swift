@@ -29,6 +29,7 @@ extension PolicyDecider {
         question.resourceAliases = request.resourceAliases
         question.unknownKeys = request.unknownKeys(in: directory)
         if request.isForAnyEvent { question.unknownKeys.insert(.eventKind) }
+        if request.isForSomeEvent { question.unknownKeys.insert(.favourableEventKind) }
         if request.hasUnknownAliases { question.unknownKeys.insert(.keyAliases) }
         return question
     }

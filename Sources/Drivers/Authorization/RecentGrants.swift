@@ -77,7 +77,7 @@ extension AccessRequest {
             && isInRemoteCell == other.isInRemoteCell && isForAnyEvent == other.isForAnyEvent
             && isFromPoller == other.isFromPoller && hasServiceOrigin == other.hasServiceOrigin
             && Self.areSame(resourceAliases, other.resourceAliases) && sourceOrganization == other.sourceOrganization
-            && hasUnknownAliases == other.hasUnknownAliases
+            && hasUnknownAliases == other.hasUnknownAliases && isForSomeEvent == other.isForSomeEvent
     }
 
     /// Compares the subjects if they are services, which have no entry of their own.
