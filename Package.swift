@@ -319,7 +319,8 @@ let testTargets: [Target] = [
         .drivers,
         "PeerTests",
         [
-            "AccountMigration", "Archiving", "Compression", "Explain", "HTTPTargets", "Partners", "Simulation",
+            "AccountMigration", "Archiving", "BusFeeds", "Compression", "Explain", "HTTPTargets", "Partners",
+            "Simulation",
             "TestSupport",
         ]
     ),

@@ -131,6 +131,7 @@ extension EventRouter {
     public func stop() {
         context.isServing = false
         for service in durableServices.all { service.stop() }
+        for observer in stopObservers { observer() }
         context.marks.stop()
     }
 }

@@ -73,6 +73,8 @@ public final class EventRouter {
     package var roleSources: [(AccountID) -> [String]] = []
     /// Called when an account may have been added, removed, paused or resumed.
     package var accountObservers: [(AccountID) -> Void] = []
+    /// Called when the router stops, after the services.
+    package var stopObservers: [() -> Void] = []
 
     /// The figures for CloudWatch.
     public private(set) lazy var metrics = MetricStore(context)
