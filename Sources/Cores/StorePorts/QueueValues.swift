@@ -102,13 +102,13 @@ public struct QueueSend: Sendable, Equatable {
     package var isShortLived: Bool = false
     /// Whether the messages replace others that are deleted next. A full disk then takes them into its reserve.
     package var usesReserve: Bool = false
-    /// A configuration row for the same atomic write. Only for durable sends.
+    /// A configuration row for the same atomic write.
     package var row: Row?
 
-    /// Whether a full disk refuses the send.
-    package var needsSpace: Bool { durable && !usesReserve }
+    /// Whether a full disk refuses the send. It takes those that only move deliveries of the store.
+    package var needsSpace: Bool { (durable || row != nil) && !usesReserve }
 
-    /// A configuration row whose key has never been used.
+    /// A configuration row whose revision nobody checks.
     package struct Row: Sendable, Equatable {
         package let key: String
         package var value: [UInt8]
