@@ -81,6 +81,7 @@ lacking() {
         libnghttp2-dev | libzip-dev | libzstd-dev) name=${1%-dev} ;;
         libexpat1-dev) name=expat ;;
         libjemalloc-dev) name=jemalloc ;;
+        libpcre2-dev) name=libpcre2-8 ;;
         libssl-dev) name=openssl ;;
         zlib1g-dev) name=zlib ;;
         libgflags2.2) name=libgflags.so.2.2 ;;
@@ -278,8 +279,8 @@ install_rocksdb() {
 
 # What building, running and testing needs. Swift itself is not a Debian package.
 install_system() {
-    install_packages libnghttp2-dev libssl-dev libjemalloc-dev zlib1g-dev libzstd-dev libexpat1-dev libzip-dev pkg-config openssl curl \
-        python3 python3-venv tzdata libgflags2.2 libsnappy1v5 liblz4-1 ca-certificates unzip zstd
+    install_packages libnghttp2-dev libssl-dev libjemalloc-dev zlib1g-dev libzstd-dev libexpat1-dev libzip-dev libpcre2-dev pkg-config \
+        openssl curl python3 python3-venv tzdata libgflags2.2 libsnappy1v5 liblz4-1 ca-certificates unzip zstd
     if ! command -v swift >/dev/null; then
         die "Swift is not on the PATH. Install Swift 6.2 or later from https://www.swift.org/install/linux/ and try again."
     fi
