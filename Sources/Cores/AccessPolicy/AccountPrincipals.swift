@@ -5,6 +5,8 @@ public enum AccountPrincipals {
     /// A policy as it reads back. The rest of the text stays as it is, and so does a text that is no policy.
     public static func expanded(in policy: String, partition: String) -> String {
         let bytes: [UInt8] = Array(policy.utf8)
+        // Most policies have no such text, and need not be parsed.
+        guard bytes.split(separator: UInt8(ascii: "\"")).contains(where: isAccountID) else { return policy }
         let document: LocatedJSON
         do { document = try LocatedJSON(parsing: bytes) } catch { return policy }
         let statements: [LocatedJSON] = document.values(of: ["Statement"])
@@ -18,6 +20,10 @@ public enum AccountPrincipals {
             copied = name.range.upperBound
         }
         return String(decoding: output + bytes[copied...], as: UTF8.self)
+    }
+
+    private static func isAccountID(_ text: ArraySlice<UInt8>) -> Bool {
+        text.count == 12 && text.allSatisfy { (0x30...0x39).contains($0) }
     }
 }
 

@@ -125,18 +125,11 @@ enum ConnectionParameters {
         return needed.first { $0.1?.string == nil }.map { "\(authorization.block).\($0.0)" }
     }
 
-    /// Fields by which HTTP itself works. With a key in their place, a request would be another one.
-    static let httpFields: Set = [
-        "connection", "content-length", "expect", "host", "keep-alive", "proxy-connection", "te", "trailer",
-        "transfer-encoding", "upgrade",
-    ]
-
     /// Why the header field of an API key cannot be sent; nil if it can.
     static func fault(in parameters: JSONObject, for authorization: Connection.Authorization) -> String? {
         guard authorization == .apiKey, let name = parameters[authorization.block]?.object?["ApiKeyName"]?.string else {
             return nil
         }
-        guard HTTPField.isName(name) else { return "ApiKeyName '\(name)' is not the name of an HTTP header." }
-        return httpFields.contains(name.lowercased()) ? "The header \(name) cannot contain an API key." : nil
+        return HTTPField.fault(asNameOfAPIKey: name)
     }
 }

@@ -22,7 +22,7 @@ extension ConnectionCredentials.OAuthClient {
     /// The request of the client credentials grant (RFC 6749 §4.4): a form, or JSON if a header parameter says so.
     func request(_ authentication: ClientAuthentication) -> HTTPClientRequest? {
         var fields = headers.map { HTTPField.written($0.key, $0.value) }
-        fields.removeAll { ConnectionParameters.httpFields.contains($0.name) }
+        fields.removeAll { HTTPField.protocolNames.contains($0.name) }
         func setDefault(_ name: String, _ value: String) {
             if !fields.contains(where: { $0.name == name }) { fields.append(HTTPField(name, value)) }
         }
