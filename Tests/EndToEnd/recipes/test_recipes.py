@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import socket
 from pathlib import Path
@@ -31,6 +32,31 @@ producer = confluent_kafka.Producer({"bootstrap.servers": sys.argv[1]})
 for key, value in ast.literal_eval(sys.argv[2]):
     producer.produce("stream", value, key, partition=0)
 sys.exit(producer.flush(60))
+"""
+# The mock cluster has no limits. This producer refuses batches above 256 KB as a broker does: as a whole, and only at the flush.
+LIMITED_TOPIC = """
+import sys, boto3
+from confluent_kafka import KafkaError
+sys.path.insert(0, sys.argv[1])
+import bridge
+
+class Producer:
+    def __init__(self, settings):
+        self.count, self.waiting = int(settings.get("batch.num.messages", 10_000)), []
+
+    def produce(self, topic, value, key, on_delivery):
+        self.waiting.append((value, on_delivery))
+
+    def flush(self):
+        while batch := self.waiting[: self.count]:
+            del self.waiting[: self.count]
+            fits = sum(len(value) for value, _ in batch) <= 256 * 1024
+            for value, on_delivery in batch:
+                print(value.split()[0] if fits else "")
+                on_delivery(None if fits else KafkaError(KafkaError.MSG_SIZE_TOO_LARGE), None)
+
+bridge.Producer = Producer
+bridge.to_kafka(boto3.client("sqs"), "out.fifo", "topic", {})
 """
 
 
@@ -83,16 +109,31 @@ def terminal(workspace, dev):
 
 
 @pytest.fixture
-def sql(workspace):
-    """Starts a PostgreSQL server, which refuses to run as root, and returns a function that runs a statement."""
+def start_postgresql(workspace):
+    """Returns a function that starts a PostgreSQL server, which refuses to run as root."""
     programs = need("postgresql")
     folder = workspace.folder()
     folder.chmod(0o777)
     user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] if os.getuid() == 0 else []
     workspace.run(*user, programs / "initdb", "--no-sync", "--auth=trust", "--no-locale", "-EUTF8", "-Ushop", folder / "data").succeeds()
-    server = workspace.start(*user, programs / "postgres", "-D", folder / "data", "-k", folder, "-c", "listen_addresses=", "-c", "jit=off")
-    server.await_log("ready to accept connections")
     os.environ.update(PGHOST=str(folder), PGUSER="shop", PGDATABASE="postgres")
+
+    def start():
+        server = workspace.start(*user, programs / "postgres", "-D", folder / "data", "-k", folder, "-c", "listen_addresses=", "-c", "jit=off")
+        server.await_log("ready to accept connections")
+        return server
+
+    return start
+
+
+@pytest.fixture
+def postgresql(start_postgresql):
+    return start_postgresql()
+
+
+@pytest.fixture
+def sql(workspace, postgresql):
+    """Returns a function that runs a statement."""
     return lambda statement: workspace.run("psql", "-qAt", "-c", statement).succeeds().output.strip()
 
 
@@ -157,6 +198,61 @@ def test_the_outbox_keeps_its_rows_without_a_bus_and_its_text_in_any_database(te
     assert sql("SELECT count(*) FROM outbox WHERE error IS NULL") == "1"
 
 
+def test_the_outbox_outlasts_outages_and_keeps_its_order(workspace, terminal, sql, postgresql, start_postgresql):
+    def insert(*numbers):
+        sql(f"INSERT INTO outbox (source, detail_type, detail) SELECT 'shop', 'order', jsonb_build_object('id', n) FROM unnest(ARRAY{list(numbers)}) n")
+
+    def waits_for_a_lock():
+        return sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") == "1"
+
+    sql((EXAMPLES / "outbox/outbox.sql").read_text())
+    terminal.sqs.create_queue(QueueName="orders.fifo", Attributes={"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+    terminal.events.put_rule(Name="all", EventPattern='{"source": ["shop"]}')
+    target = {"Id": "1", "Arn": harness.queue_arn(harness.A, "orders.fifo"), "SqsParameters": {"MessageGroupId": "all"}}
+    terminal.events.put_targets(Rule="all", Targets=[target])
+    insert(1)
+
+    # The first relay stands still with the lock of its row, as if its machine had died.
+    holder = workspace.start("psql", "-qAt")
+    holder.send("BEGIN; LOCK outbox IN SHARE MODE; SELECT 'locked';")
+    holder.until("the lock", lambda: "locked" in holder.output)
+    frozen = terminal.start("outbox/relay", "default")
+    frozen.until("its DELETE waits", waits_for_a_lock)
+    frozen.signal(signal.SIGSTOP)
+    holder.succeeds()
+    insert(2, 3)
+    relay = terminal.start("outbox/relay", "default")
+    relay.until("an empty outbox", lambda: sql("SELECT count(*) FROM outbox") == "0")
+    frozen.signal(signal.SIGCONT).await_log("trying again")
+    frozen.signal(signal.SIGKILL).wait()
+
+    postgresql.signal(signal.SIGINT).wait()
+    relay.await_log("trying again", times=3)
+    start_postgresql()
+    insert(4)
+    relay.until("an empty outbox", lambda: sql("SELECT count(*) FROM outbox") == "0")
+    assert [event["detail"]["id"] for event in terminal.bodies("orders.fifo", 4)] == [1, 2, 3, 4]
+
+    terminal.dev.kill()
+    insert(5)
+    relay.await_log("Could not connect to the endpoint", times=2)
+    assert sql("SELECT count(*) FROM outbox WHERE error IS NULL") == "1"
+
+
+def test_the_kafka_bridge_blames_only_the_message_that_is_too_large(workspace, terminal):
+    sqs = terminal.sqs
+    sqs.create_queue(QueueName="dead.fifo", Attributes={"FifoQueue": "true"})
+    redrive = json.dumps({"deadLetterTargetArn": harness.queue_arn(harness.A, "dead.fifo"), "maxReceiveCount": 3})
+    sqs.create_queue(QueueName="out.fifo", Attributes={"FifoQueue": "true", "VisibilityTimeout": "5", "RedrivePolicy": redrive})
+    sent = [(f"{number}", f"g{number}", 40_000) for number in range(10)] + [("a", "g", 1), ("large", "g", 300_000), ("b", "g", 1), ("c", "g", 1)]
+    for name, group, size in sent:
+        sqs.send_message(QueueUrl="out.fifo", MessageBody=f"{name} {'x' * size}", MessageGroupId=group, MessageDeduplicationId=name)
+    bridge = workspace.start(terminal.python, "-uc", LIMITED_TOPIC, EXAMPLES / "kafka")
+    bridge.until("an empty queue", lambda: not terminal.size("out.fifo"))
+    assert [body.split()[0] for body in harness.drain(sqs, "dead.fifo", wait=1, at_least=1)] == ["large"]
+    assert list(dict.fromkeys(bridge.output.split())) == [name for name, _, _ in sent if name != "large"]
+
+
 def test_the_kafka_bridge_takes_the_records_of_a_recreated_topic(workspace, terminal):
     terminal.sqs.create_queue(QueueName="in.fifo", Attributes={"FifoQueue": "true"})
     for count, city in enumerate(("Zürich", "Kraków"), 1):
@@ -198,8 +294,10 @@ def test_the_kafka_bridge_loses_nothing(workspace, terminal):
     sqs.create_queue(QueueName="mixed")
     for body in ("good", "x" * 1_040_000, "also good"):
         sqs.send_message(QueueUrl="mixed", MessageBody=body)
-    mixed = terminal.start("kafka/bridge", "to-kafka", "--queue", "mixed", "--topic", "mixed", "--brokers", brokers)
+    limit = ["--set", "message.max.bytes", "1000000", "--set", "debug", "msg"]
+    mixed = terminal.start("kafka/bridge", "to-kafka", "--queue", "mixed", "--topic", "mixed", "--brokers", brokers, *limit)
     mixed.until("only the large message is left", lambda: terminal.size("mixed") == 1 and "stays in the queue" in mixed.errors)
+    assert set(re.findall(r"Produce MessageSet with (\d+) message", mixed.errors)) == {"1"}
 
     odd = [(b"text", b"NaN"), (b"\xff", b"\xfe"), (b"gone", None), (b"escaped", '"\uffff"'.encode()), (b"last", b"")]
     workspace.run(terminal.python, "-c", PRODUCE, brokers, repr(odd)).succeeds()

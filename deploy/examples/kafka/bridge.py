@@ -11,43 +11,69 @@ import json
 import os
 import re
 import sys
+import time
 from typing import Any
 
 import boto3
 from botocore.config import Config
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
+PRODUCER: dict[str, str] = {
+    "enable.idempotence": "true",
+    # That of Java's client, so that both put a key into the same partition.
+    "partitioner": "murmur2_random",
+    "message.timeout.ms": "25000",
+    # More than a queue takes, so that the topic's limit decides.
+    "message.max.bytes": "2000000",
+}
+# A broker applies its limit to a batch, and refuses all messages in it. librdkafka does not split such a batch.
+UNBATCHED: dict[str, str] = {"batch.num.messages": "1"}
+# How long the bridge takes single messages after one has held up its group.
+CAREFUL_SECONDS: int = 900
+
 
 def to_kafka(sqs: Any, queue: str, topic: str, settings: dict[str, str]) -> None:
-    # The partitioner is that of Java's client, so that both put a key into the same partition.
-    producer = Producer({"enable.idempotence": "true", "partitioner": "murmur2_random", "message.timeout.ms": "25000", **settings})
+    producer = Producer({**PRODUCER, **settings, **UNBATCHED})
+    careful_until: float = 0
     while True:
-        received = sqs.receive_message(QueueUrl=queue, MaxNumberOfMessages=10, WaitTimeSeconds=20, MessageSystemAttributeNames=["MessageGroupId"])
-        for message in produce(producer, topic, received.get("Messages", [])):
+        # Each receive counts towards a redrive policy, also for the messages that only wait behind one that is too large.
+        count: int = 1 if time.monotonic() < careful_until else 10
+        received = sqs.receive_message(QueueUrl=queue, MaxNumberOfMessages=count, WaitTimeSeconds=20, MessageSystemAttributeNames=["MessageGroupId"])
+        messages: list[dict[str, Any]] = received.get("Messages", [])
+        stored: list[dict[str, Any]] = produce(producer, topic, messages)
+        if len(stored) < len(messages) and queue.endswith(".fifo"):
+            careful_until = time.monotonic() + CAREFUL_SECONDS
+        for message in stored:
             sqs.delete_message(QueueUrl=queue, ReceiptHandle=message["ReceiptHandle"])
+
+
+def group(message: dict[str, Any]) -> str | None:
+    return message.get("Attributes", {}).get("MessageGroupId")
 
 
 def produce(producer: Any, topic: str, messages: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """Returns the messages that Kafka has stored. One that is too large stays in the queue, with the later ones of its group."""
-    errors: dict[str, Any] = {}
-    blocked: set[str] = set()
+    lines: dict[str, list[dict[str, Any]]] = {}
     for message in messages:
-        key: str | None = message.get("Attributes", {}).get("MessageGroupId")
-        if key in blocked:
-            continue
-        try:
-            producer.produce(topic, message["Body"], key, on_delivery=lambda error, _, name=message["MessageId"]: errors.update({name: error}))
-        except KafkaException as failure:
-            errors[message["MessageId"]] = failure.args[0]
-            if key is not None:
-                blocked.add(key)
-    producer.flush()
-    for name, error in errors.items():
-        if error and error.code() != KafkaError.MSG_SIZE_TOO_LARGE:
-            raise KafkaException(error)
-        if error:
-            print(f"message {name} stays in the queue: {error.str()}", file=sys.stderr)
-    return [message for message in messages if message["MessageId"] in errors and not errors[message["MessageId"]]]
+        lines.setdefault(group(message) or message["MessageId"], []).append(message)
+    stored: list[dict[str, Any]] = []
+    while lines:
+        errors: dict[str, Any] = {}
+        for name, (first, *_) in lines.items():
+            try:
+                producer.produce(topic, first["Body"], group(first), on_delivery=lambda error, _, name=name, errors=errors: errors.update({name: error}))
+            except KafkaException as failure:
+                errors[name] = failure.args[0]
+        producer.flush()
+        for name, error in errors.items():
+            if error is None:
+                stored.append(lines[name].pop(0))
+            elif error.code() == KafkaError.MSG_SIZE_TOO_LARGE:
+                print(f"message {lines[name][0]['MessageId']} stays in the queue: {error.str()}", file=sys.stderr)
+            else:
+                raise KafkaException(error)
+        lines = {name: line for name, line in lines.items() if line and errors[name] is None}
+    return stored
 
 
 def refuse(name: str) -> None:
