@@ -67,7 +67,7 @@ storage:
   size: ""                       # by default 20Gi for each cell
   className: ""
 
-# For each container.
+# For each container. A node sizes itself for its memory limit, which by default is the largest of 2Gi, the request and memoryMegabytes.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
 env: []
@@ -84,6 +84,8 @@ serviceAccount:
 antiAffinity: required
 # In an update, a pod must stay ready for this long before the next one is replaced.
 minReadySeconds: 30
+# A pod of a cell or a cluster serves for this long before it stops, while load balancers take it out. It needs Kubernetes 1.30.
+stopDelaySeconds: 5
 nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []

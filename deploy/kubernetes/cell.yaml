@@ -241,7 +241,7 @@ spec:
           args: [cluster, update-pods, busbar]
           env:
             - {name: BUSBAR_UPDATE_LISTEN, value: "0.0.0.0:9091"}
-            - {name: BUSBAR_UPDATE_TEMPLATE, value: "4c83c3f60eacdb8fe32cf0e1c3e1b6ff938fe3e1e1c441994e7f7061a39f5a0d"}
+            - {name: BUSBAR_UPDATE_TEMPLATE, value: "1e9143e25823ad6a2cfd26852aa20b4210aba8de5c47d68a0e265609ff2a38e9"}
           readinessProbe:
             tcpSocket: {port: 9091}
             periodSeconds: 2
@@ -259,7 +259,7 @@ kind: StatefulSet
 metadata:
   name: busbar
   annotations:                   # the updater waits for the StatefulSet with its own checksum
-    checksum/template: "4c83c3f60eacdb8fe32cf0e1c3e1b6ff938fe3e1e1c441994e7f7061a39f5a0d"
+    checksum/template: "1e9143e25823ad6a2cfd26852aa20b4210aba8de5c47d68a0e265609ff2a38e9"
 spec:
   serviceName: busbar-nodes
   replicas: 3
@@ -285,7 +285,7 @@ spec:
       serviceAccountName: busbar
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # A stop takes at most twice stopTimeoutSeconds and 11 s.
+      # A stop takes at most twice stopTimeoutSeconds and 11 s, after the delay.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -321,7 +321,11 @@ spec:
             httpGet: {path: /readyz, port: monitoring}
             periodSeconds: 5
             timeoutSeconds: 5
+          lifecycle:             # new connections still arrive until the service's endpoints have changed everywhere
+            preStop: {sleep: {seconds: 5}}
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 500m
               memory: 512Mi

@@ -553,7 +553,7 @@ spec:
           args: [cluster, update-pods, busbar]
           env:
             - {name: BUSBAR_UPDATE_LISTEN, value: "0.0.0.0:9091"}
-            - {name: BUSBAR_UPDATE_TEMPLATE, value: "163ad99534af1b21922fba20569650a36639805ae3548c8d670f20f035e11eb5"}
+            - {name: BUSBAR_UPDATE_TEMPLATE, value: "2bdde1a7fd93b8f3ba18297deb971bce83aaa215421d5441ff798107fd8d3de4"}
           readinessProbe:
             tcpSocket: {port: 9091}
             periodSeconds: 2
@@ -571,7 +571,7 @@ kind: StatefulSet
 metadata:
   name: busbar
   annotations:                   # the updater waits for the StatefulSet with its own checksum
-    checksum/template: "163ad99534af1b21922fba20569650a36639805ae3548c8d670f20f035e11eb5"
+    checksum/template: "2bdde1a7fd93b8f3ba18297deb971bce83aaa215421d5441ff798107fd8d3de4"
 spec:
   serviceName: busbar-nodes
   replicas: 3
@@ -597,7 +597,7 @@ spec:
       serviceAccountName: busbar
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # A stop takes at most twice stopTimeoutSeconds and 11 s.
+      # A stop takes at most twice stopTimeoutSeconds and 11 s, after the delay.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -638,7 +638,11 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 4  # a cell that has lost its leader ceases to count within this time
+          lifecycle:             # new connections still arrive until the service's endpoints have changed everywhere
+            preStop: {sleep: {seconds: 5}}
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 500m
               memory: 512Mi
@@ -668,7 +672,11 @@ spec:
             httpGet: {path: /livez, port: monitoring-b}
             periodSeconds: 5
             failureThreshold: 720
+          lifecycle:             # new connections still arrive until the service's endpoints have changed everywhere
+            preStop: {sleep: {seconds: 5}}
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 500m
               memory: 512Mi
@@ -698,7 +706,11 @@ spec:
             httpGet: {path: /livez, port: monitoring-c}
             periodSeconds: 5
             failureThreshold: 720
+          lifecycle:             # new connections still arrive until the service's endpoints have changed everywhere
+            preStop: {sleep: {seconds: 5}}
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 500m
               memory: 512Mi

@@ -99,7 +99,7 @@ spec:
       serviceAccountName: busbar
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # A stop takes at most twice stopTimeoutSeconds and 11 s.
+      # A stop takes at most twice stopTimeoutSeconds and 11 s, after the delay.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -131,6 +131,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 500m
               memory: 512Mi

@@ -156,6 +156,19 @@ def other_values():
     until("the pod is adopted", lambda: control.get("options", "pods/other-4")["metadata"].get("ownerReferences"), 60)
     equal(control.get("options", "pods/other-4")["metadata"]["uid"], pod["metadata"]["uid"])
 
+    part("a faulty configuration does not reach the present pods, and leaves nothing behind")
+
+    def configurations():
+        return {item["metadata"]["name"]: item["data"] for item in control.get("options", "configmaps")["items"]}
+
+    values |= {"storage": {"className": "fast", "size": "50Gi"}}
+    mounted, before = pod["spec"]["volumes"][1]["projected"]["sources"][0]["configMap"]["name"], configurations()
+    for mistake in ("one", "two"):
+        install("cluster", values | {"config": {mistake: True}})
+        equal((configurations()[mounted], len(configurations())), (before[mounted], len(before) + 1))
+    shell("helm rollback busbar 2")
+    equal(configurations(), before)
+
 
 def cell_and_edge():
     part("a running cell of the last release is adopted and upgraded, and keeps its data")

@@ -14,19 +14,23 @@ CHART = ROOT / "deploy/chart"
 ISSUER = {"issuerRef": {"name": "nodes"}}
 
 
-def helm(example, values):
-    command = [sys.argv[1], "template", "busbar", CHART, "--values", CHART / f"examples/{example}.yaml", "--values", "-"]
+def helm(example, values, *options):
+    command = [sys.argv[1], "template", "busbar", CHART, "--values", CHART / f"examples/{example}.yaml", "--values", "-", *options]
     return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
 
 
-def render(example, **values):
-    done = helm(example, values)
+def render(example, *options, **values):
+    done = helm(example, values, *options)
     check(done.returncode == 0, done.stderr)
     return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(done.stdout)}
 
 
 def pod(objects):
     return objects["StatefulSet", "busbar"]["spec"]["template"]
+
+
+def mounted(objects):
+    return pod(objects)["spec"]["volumes"][0]["projected"]["sources"][0]["configMap"]["name"]
 
 
 part("the plain manifests and the versions are current")
@@ -65,8 +69,28 @@ text = changed["ConfigMap", "busbar"]["data"]["main.yaml"]
 for key in ("encryption", "console", "audit"):
     equal(yaml.safe_load(text)[key], own[key])
 check("queueEvents: 50000000\n" in text, text)
-check(pod(changed)["metadata"] != pod(render("edge"))["metadata"])
+check(mounted(changed) != mounted(render("edge")))
+equal(changed["ConfigMap", mounted(changed)]["data"]["main.yaml"], text)
+equal(mounted(render("edge", restartOnConfigChange=False)), "busbar")
 check(pod(changed)["spec"]["automountServiceAccountToken"])
+
+part("every node has a memory limit, which is never below what it was promised")
+for values, limits in [
+    ({}, ["2Gi"] * 3),
+    ({"resources": {"limits": {"memory": "768Mi"}}}, ["768Mi"] * 3),
+    ({"resources": {"requests": {"memory": "4.5Gi"}, "limits": {"cpu": 2}}}, ["4608Mi"] * 3),
+    ({"resources": {"requests": {"memory": "3G"}}}, ["2862Mi"] * 3),
+    ({"resources": {"requests": {"memory": 8 << 30}}}, ["8Gi"] * 3),
+    ({"config": {"memoryMegabytes": 3000}, "cellConfig": {"b": {"memoryMegabytes": 4096}}}, ["3000Mi", "4Gi", "3000Mi"]),
+]:
+    equal([container["resources"]["limits"]["memory"] for container in pod(render("cluster", **values))["spec"]["containers"]], limits)
+
+part("a member serves until load balancers have taken it out")
+spec = pod(render("cluster", stopDelaySeconds=100))["spec"]
+equal([container["lifecycle"] for container in spec["containers"]], [{"preStop": {"sleep": {"seconds": 100}}}] * 3)
+check(spec["terminationGracePeriodSeconds"] > 100 + 2 * 10 + 11)
+for objects in (render("cell", stopDelaySeconds=0), render("cell", "--kube-version", "1.29.0"), render("node")):
+    check("lifecycle" not in pod(objects)["spec"]["containers"][0])
 
 part("the addresses and the user are the operator's choice")
 objects = render("cluster", ipFamily="DualStack", user=1000650000)

@@ -58,3 +58,8 @@
 {{- end -}}
 {{- toYaml $files -}}
 {{- end -}}
+
+{{/* The ConfigMap that new pods mount. With a name of its own, a faulty configuration reaches only the pods that an update replaces. */}}
+{{- define "busbar.configMap" -}}
+{{ .Values.name }}{{ if .Values.restartOnConfigChange }}-{{ include "busbar.files" . | sha256sum | trunc 10 }}{{ end }}
+{{- end -}}

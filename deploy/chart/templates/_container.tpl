@@ -63,8 +63,12 @@
     failureThreshold: 4  # a cell that has lost its leader ceases to count within this time
     {{- end }}
   {{- end }}
+  {{- with .layout.stopDelay }}
+  lifecycle:             # new connections still arrive until the service's endpoints have changed everywhere
+    preStop: {sleep: {seconds: {{ . }}}}
+  {{- end }}
   resources:
-    {{- toYaml $v.resources | nindent 4 }}
+    {{- include "busbar.resources" (dict "values" $v "cell" $cell) | nindent 4 }}
   securityContext:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
@@ -72,6 +76,23 @@
   volumeMounts:
     - {name: files, mountPath: /etc/busbar, readOnly: true}
     - {name: data, mountPath: /var/lib/busbar}
+{{- end -}}
+
+{{/* The resources of a container. Without a memory limit, a node would size itself for the whole machine. Takes `values` and `cell`. */}}
+{{- define "busbar.resources" -}}
+{{- $resources := deepCopy .values.resources -}}
+{{- $limits := $resources.limits | default dict -}}
+{{- if not $limits.memory -}}
+  {{- $request := toString (get ($resources.requests | default dict) "memory" | default 0) -}}
+  {{- $unit := regexFind "[kKMGT]i?$" $request -}}
+  {{- $bytes := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+  {{- $requested := divf (mulf (trimSuffix $unit $request | float64) (get $bytes $unit)) 1048576 | ceil -}}
+  {{- $own := get (get .values.cellConfig .cell.name | default dict) "memoryMegabytes" | default .values.config.memoryMegabytes -}}
+  {{- $megabytes := max 2048 $requested ($own | default 0) -}}
+  {{- /* The API server's spelling, so that tools see no difference. */ -}}
+  {{- $_ := set $limits "memory" (ternary (printf "%dGi" (div $megabytes 1024)) (printf "%dMi" $megabytes) (eq (mod $megabytes 1024) 0)) -}}
+{{- end -}}
+{{- toYaml (set $resources "limits" $limits) -}}
 {{- end -}}
 
 {{- define "busbar.image" -}}

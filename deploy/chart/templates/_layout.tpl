@@ -25,7 +25,9 @@
 {{- /* With `helm upgrade --reuse-values`, the values that an earlier chart lacked have no defaults. */ -}}
 {{- $updater := and $replicated (dig "enabled" true ($v.updater | default dict)) -}}
 {{- $anyHost := ternary "0.0.0.0" "::" (eq ($v.ipFamily | default "IPv4") "IPv4") -}}
-{{- toJson (dict "replicated" $replicated "pods" $pods "cells" $cells "updater" $updater "anyHost" $anyHost) -}}
+{{- $sleeps := and $replicated (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) -}}
+{{- $stopDelay := ternary (int (dig "stopDelaySeconds" 5 (merge (dict) $v))) 0 $sleeps -}}
+{{- toJson (dict "stopDelay" $stopDelay "replicated" $replicated "pods" $pods "cells" $cells "updater" $updater "anyHost" $anyHost) -}}
 {{- end -}}
 
 {{- define "busbar.apiSecret" -}}

@@ -2,14 +2,10 @@
 {{- define "busbar.pod" -}}
 {{- $v := .Values -}}
 {{- $layout := include "busbar.layout" . | fromJson -}}
-{{- $annotations := deepCopy $v.podAnnotations -}}
-{{- if $v.restartOnConfigChange -}}
-  {{- $_ := set $annotations "checksum/configuration" (include "busbar.files" . | sha256sum) -}}
-{{- end -}}
 metadata:
   labels:
     {{- toYaml (merge (dict "app" $v.name) $v.podLabels) | nindent 4 }}
-  {{- with $annotations }}
+  {{- with $v.podAnnotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -40,10 +36,10 @@ spec:
   serviceAccountName: {{ $v.serviceAccount.name | default $v.name }}
   automountServiceAccountToken: {{ $v.serviceAccount.mountToken }}
   enableServiceLinks: false
-  # A stop takes at most twice stopTimeoutSeconds and 11 s.
-  {{- $stop := 0 }}
+  # A stop takes at most twice stopTimeoutSeconds and 11 s, after the delay.
+  {{- $stop := 10 }}
   {{- range prepend (values $v.cellConfig) $v.config }}{{ $stop = max $stop (.stopTimeoutSeconds | default 0) }}{{ end }}
-  terminationGracePeriodSeconds: {{ max 60 (add 20 (mul 2 $stop)) }}
+  terminationGracePeriodSeconds: {{ max 60 (add 15 (max 5 $layout.stopDelay) (mul 2 $stop)) }}
   securityContext:
     {{- include "busbar.podSecurity" . | nindent 4 }}
   containers:
@@ -55,7 +51,7 @@ spec:
       projected:
         defaultMode: 0440
         sources:
-          - configMap: {name: {{ $v.name }}}
+          - configMap: {name: {{ include "busbar.configMap" . }}}
           - secret: {name: {{ $v.secrets.keys | default $v.name }}}
           - secret:
               name: {{ include "busbar.apiSecret" . }}

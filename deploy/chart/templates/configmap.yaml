@@ -1,8 +1,30 @@
 {{- include "busbar.checkValues" . -}}
 {{- include "busbar.checkUpgrade" . -}}
+{{- $v := .Values -}}
+{{- $files := include "busbar.files" . | printf "%s\n" | fromYaml -}}
+{{- $current := include "busbar.configMap" . -}}
+{{- /* The next upgrade finds the installed nodes under the plain name. */ -}}
+{{- $maps := dict $v.name $files $current $files -}}
+{{- /* What the present pods mount stays as it is, because they may restart before their turn. */ -}}
+{{- range (include "busbar.layout" . | fromJson).pods -}}
+  {{- range dig "spec" "volumes" list (lookup "v1" "Pod" $.Release.Namespace .) -}}
+    {{- if eq .name "files" -}}
+      {{- $name := (first .projected.sources).configMap.name -}}
+      {{- $data := (lookup "v1" "ConfigMap" $.Release.Namespace $name).data -}}
+      {{- if and $data (ne $name $current) }}{{ $_ := set $maps $name $data }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- range $name, $data := $maps }}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Values.name }}
+  name: {{ $name }}
+  {{- if ne $name $v.name }}
+  annotations:                   # Argo CD renders without looking at the pods
+    argocd.argoproj.io/sync-options: PruneLast=true
+  {{- end }}
 data:
-  {{- include "busbar.files" . | nindent 2 }}
+  {{- toYaml $data | nindent 2 }}
+{{- end }}
