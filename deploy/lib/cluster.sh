@@ -96,7 +96,7 @@ write_cluster_profiles() {
     for line in shop:edge:AKIAEXAMPLESHOP00000 orders:central:AKIAEXAMPLEORDERS000 \
         billing:central:AKIAEXAMPLEBILLING00 partner:partner:AKIAEXAMPLEPARTNER00; do
         IFS=: read -r profile cell key <<<"$line"
-        printf '[profile %s]\nregion = us-east-1\noutput = json\nendpoint_url = http://127.0.0.1:%s\n' \
+        printf '[profile %s]\nregion = us-east-1\noutput = json\nretry_mode = standard\nmax_attempts = 10\nendpoint_url = http://127.0.0.1:%s\n' \
             "$profile" "$(port_of "$cell")" >>"$etc/aws-config"
         printf '[%s]\naws_access_key_id = %s\naws_secret_access_key = %s\n' \
             "$profile" "$key" "$(cat "$etc/$profile.secret")" >>"$etc/aws-credentials"

@@ -22,7 +22,7 @@ CONFIGURATION
     for entry in shop=111122223333 billing=444455556666 shipping=777788889999; do
         secret=$(openssl rand -hex 20)
         printf '  - {id: "%s", keys: [{id: AKIADEMO%s, secret: "%s"}]}\n' "${entry#*=}" "${entry#*=}" "$secret" >>"$place/node.yaml"
-        printf '[profile %s]\nregion = us-east-1\naws_access_key_id = AKIADEMO%s\naws_secret_access_key = %s\n' \
+        printf '[profile %s]\nregion = us-east-1\nretry_mode = standard\nmax_attempts = 10\naws_access_key_id = AKIADEMO%s\naws_secret_access_key = %s\n' \
             "${entry%=*}" "${entry#*=}" "$secret" >>"$place/profiles"
     done
 }

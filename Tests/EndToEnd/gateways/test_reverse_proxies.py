@@ -1,12 +1,16 @@
 """Nodes behind a real nginx and a real HAProxy, configured as docs/operations/proxy.md says."""
 
+import collections
+import functools
 import http.client
 import json
 import re
 import socket
 import ssl
+import threading
 from pathlib import Path
 
+import boto3
 import cell_members
 import cluster
 import free_ports
@@ -18,6 +22,7 @@ import reverse_proxies
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
+from botocore.exceptions import BotoCoreError, ClientError
 from harness import A, until
 from prerequisites import last_release, need
 
@@ -54,10 +59,13 @@ class Scene:
         ).succeeds()
         self.tls = {"certificate": str(self.certificate), "key": f"{self.certificate}.key"}
 
-    def start(self, program, server, *changes):
-        """Starts a proxy with the manual's configuration for one server, and returns its port."""
+    def start(self, program, server, *changes, others=()):
+        """Starts a proxy with the manual's configuration for one server, or for it and two others. Returns its port."""
         port = free_ports.reserve()
-        text = re.sub(r".*10\.0\.0\.[23]:.*\n", "", documented(program))
+        text = documented(program)
+        for number, other in enumerate(others, 2):
+            text = pages.replace(text, f"10.0.0.{number}:8080", other)
+        text = re.sub(r".*10\.0\.0\.[23]:.*\n", "", text)
         for old, new in changes:
             text = pages.replace(text, old, new)
         text = re.sub(r"(listen |bind ):?443", rf"\g<1>127.0.0.1:{port}", text)
@@ -168,6 +176,56 @@ def start_both(scene, node, listeners):
 def prepare(node):
     add_monitoring(node)
     return add_listeners(node, {"trustedProxies": HEADERS}, {"trustedProxies": PROTOCOL})
+
+
+def test_an_orderly_restart_fails_no_call(workspace):
+    """With the default retries of the SDK, through both proxies."""
+    scene = Scene(workspace)
+    cell = cell_members.Cell()
+    cluster.issue(cell.members)
+    health = free_ports.reserve()
+    listeners = [prepare(member) for member in cell.members]
+    for member in cell.members:
+        member.extra["monitoring"]["port"] = health
+    cell.start().await_active().service("sqs").create_queue(QueueName="calls")
+    plain, proxied = zip(*listeners)
+    ports = [
+        scene.start("nginx", plain[0], others=plain[1:]),
+        scene.start("haproxy", proxied[0], ("port 9091", f"port {health}"), others=proxied[1:]),
+    ]
+    key = dict(zip(("aws_access_key_id", "aws_secret_access_key"), gateway_scene.legacy_key(A)))
+    stopped, counts, failures = threading.Event(), collections.Counter(), []
+
+    def call(number, action):
+        while not stopped.wait(0.02):
+            try:
+                action()
+            except (BotoCoreError, ClientError) as error:
+                failures.append((number, repr(error)))
+            counts[number] += 1
+
+    actions = []
+    for port in ports:
+        sqs = boto3.client("sqs", harness.REGION, endpoint_url=f"https://127.0.0.1:{port}", verify=str(scene.certificate), **key)
+        send = functools.partial(sqs.send_message, QueueUrl="calls", MessageBody="a")
+        actions += [send, send, send, functools.partial(sqs.receive_message, QueueUrl="calls", WaitTimeSeconds=2)]
+    threads = [threading.Thread(target=call, args=pair, daemon=True) for pair in enumerate(actions)]
+    for thread in threads:
+        thread.start()
+    for _ in range(2):
+        leader = cell.await_whole()
+        for member in [*cell.others(leader), leader]:
+            member.stop()
+            member.start()
+            until("the member is ready", lambda member=member: harness.page("/readyz", member.admin_url)[0] == 200, 60)
+            cell.await_whole()
+            before = counts.copy()
+            until("every client has called", lambda before=before: all(counts[number] > before[number] + 3 for number in range(len(actions))), 60)
+    stopped.set()
+    for thread in threads:
+        thread.join()
+    assert not failures
+    cell.kill()
 
 
 @pytest.mark.former_release
