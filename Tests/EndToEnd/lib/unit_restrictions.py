@@ -1,11 +1,16 @@
-"""Applies RestrictAddressFamilies of the shipped systemd unit with a seccomp filter, as systemd does."""
+"""Applies RestrictAddressFamilies of the shipped systemd unit with a seccomp filter, as systemd does.
+
+As a program, it runs its arguments under the filter.
+"""
 
 import ctypes
 import errno
+import os
 import platform
 import re
 import socket
 import struct
+import sys
 
 from prerequisites import ROOT
 
@@ -26,3 +31,8 @@ def apply():
     libc = ctypes.CDLL(None)
     assert libc.prctl(SET_NO_NEW_PRIVILEGES, 1, 0, 0, 0) == 0
     assert libc.prctl(SET_SECCOMP, FILTER, struct.pack("HP", len(steps), ctypes.addressof(code))) == 0
+
+
+if __name__ == "__main__":
+    apply()
+    os.execv(sys.argv[1], sys.argv[1:])
