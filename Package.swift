@@ -208,6 +208,7 @@ let modules: [Target] = [
     library(.services, "Metering", ["Router"]),
     library(.services, "Partners", ["Router"]),
     library(.services, "Pipes", ["Polling"]),
+    library(.services, "RetainedBuses", ["BusFeeds", "SigV4"]),
     library(.services, "Sessions", ["Router", "SigV4"]),
     library(.services, "StackRecords", ["Router"]),
     library(.services, "WebhookSources", ["Router", "Webhooks"]),
@@ -217,7 +218,8 @@ let modules: [Target] = [
         "Assembly",
         [
             "AccountMigration", "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI",
-            "KMSAPI", "LogsAPI", "Metering", "PipesAPI", "QueuesAPI", "SchedulerAPI", "SourcesAPI", "StacksAPI",
+            "KMSAPI", "LogsAPI", "Metering", "PipesAPI", "QueuesAPI", "RetainedBuses", "SchedulerAPI", "SourcesAPI",
+            "StacksAPI",
         ]
     ),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),

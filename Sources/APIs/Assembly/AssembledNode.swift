@@ -19,6 +19,7 @@ import Partners
 import Pipes
 import Polling
 import QueuesAPI
+import RetainedBuses
 import Router
 import SansIO
 import ServiceHosting
@@ -46,6 +47,7 @@ package final class AssembledNode {
     package let brokerSources: BrokerSourceCatalog
     package let brokerDestinations: DestinationCatalog
     package let logs: LogCatalog
+    package let retainedBuses: RetainedBusCatalog
     package let pipes: PipeCatalog
     package let stacks: StackCatalog
     package let health: HealthMonitor
@@ -85,6 +87,7 @@ package final class AssembledNode {
         brokerSources = BrokerSourceCatalog(router, links: brokers, echoes: echoes)
         brokerDestinations = DestinationCatalog(router, links: brokers, echoes: echoes)
         logs = LogCatalog(router)
+        retainedBuses = RetainedBusCatalog(router, digest: environment.digest)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         stacks = StackCatalog(router)
         health = HealthMonitor(router, pollers: pollers)

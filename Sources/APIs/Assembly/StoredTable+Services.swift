@@ -13,6 +13,7 @@ import Mappings
 import Metering
 import Partners
 import Pipes
+import RetainedBuses
 import Router
 import RuleCatalog
 import ServiceKit
@@ -29,6 +30,6 @@ extension StoredTable {
         ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofLetters, ofRouter, ofArchiving,
         ofBrokers,
         ofFunctions, ofHTTPTargets, ofIAM, ofLogs, ofMappings, ofPartners, ofPipes, ofSessions, ofWebhookSources,
-        ofMetering, ofStackRecords, ofHealth, [StoredTable(TemplateMark.prefix, .goesBack)],
+        ofMetering, ofRetainedBuses, ofStackRecords, ofHealth, [StoredTable(TemplateMark.prefix, .goesBack)],
     ]
 }

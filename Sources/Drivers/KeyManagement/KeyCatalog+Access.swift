@@ -144,7 +144,7 @@ extension KeyCatalog {
             guard let fault = fault(of: key) else { continue }
             for resource in ring.resources(boundTo: key)
             where resource.account == account && resource.region == region && isInUse(resource) {
-                found[logGroupARN(resource) ?? resource.arn] = (key, fault.summary)
+                found[serviceARN(resource) ?? resource.arn] = (key, fault.summary)
             }
         }
         return found.sorted { $0.key < $1.key }.map { ($0.key, $0.value.key, $0.value.reason) }

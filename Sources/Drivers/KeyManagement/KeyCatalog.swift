@@ -18,8 +18,8 @@ package final class KeyCatalog {
     package var warn: (_ message: String, _ fields: [String: String]) -> Void = { _, _ in }
     /// Whether a resource exists, or deliveries still wait under its name.
     package var isInUse: (KeyedResource) -> Bool = { _ in true }
-    /// The ARN of the log group whose events a resource holds; nil for any other resource, and after the group's deletion.
-    package var logGroupARN: (KeyedResource) -> String? = { _ in nil }
+    /// The ARN of the log group or the retained bus whose events a resource holds; nil for any other, and after its deletion.
+    package var serviceARN: (KeyedResource) -> String? = { _ in nil }
     /// Runs before a resource is bound, so that what a deleted one of that name has left stays under its key.
     package var prepareBinding: (KeyedResource, @escaping StoreCompletion<Void>) -> Void = { $1(.success(())) }
 

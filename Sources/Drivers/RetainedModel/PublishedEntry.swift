@@ -18,6 +18,10 @@ package struct PublishedEntry: Sendable, Equatable {
     package var group: String?
     /// As the publisher has given it.
     package var deduplicationID: String?
+    /// What deduplication by content compares instead of ``data``, as for an envelope, which has an ID and a time of its own.
+    package var comparedContent: [UInt8]?
+    /// Names a delivery or a call that may be repeated, if the publisher has asked for no deduplication. No subscriber sees it.
+    package var repetitionKey: [UInt8]?
     /// The ARNs of the buses that passed the event on, oldest first.
     package var hops: [String] = []
     package var traceHeader: String = ""

@@ -49,7 +49,7 @@ extension RouterContext {
         let (region, account, name) = (resource.region, resource.account, resource.name)
         switch resource.kind {
         case .queue: return queues.size(of: QueueKey(region: region, account: account, name: name)) != nil
-        case .archive: return hasArchive(resource) || keys.logGroupARN(resource) != nil
+        case .archive: return hasArchive(resource) || keys.serviceARN(resource) != nil
         case .bus:
             let letters: QueueKey = QueueKey(keeping: .bus(name), region: region, account: account)
             return (queues.size(of: letters)?.count ?? 0) > 0 || hasBusOrDeliveries(resource)

@@ -8,7 +8,7 @@ import StorePorts
 /// The keys of log groups (spec: logs §8). A binding names the ID of its group, so a later group of the same name inherits nothing.
 extension LogGroups {
     func connectKeys() {
-        context.keys.logGroupARN = { [weak self] in LogStorage.row(of: $0).flatMap { self?.owners[$0]?.logsARN } }
+        context.keys.serviceARN = { [weak self] in LogStorage.row(of: $0).flatMap { self?.owners[$0]?.logsARN } }
     }
 
     /// The groups of an account whose owner has asked for a key.

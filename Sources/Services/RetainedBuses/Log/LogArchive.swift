@@ -1,0 +1,215 @@
+import Accounting
+import EventModel
+import RetainedModel
+import Router
+import SansIO
+import StorePorts
+
+/// The records of one log in the store, and their size on the owner's ledger.
+final class LogArchive {
+    /// The end of a page, from which a later read can go on without passing over the earlier blocks of that minute.
+    private struct Bookmark {
+        let next: UInt64
+        let cursor: ArchiveCursor
+    }
+
+    private static let maximumBookmarks: Int = 128
+
+    let bus: RetainedBusARN
+    let number: UInt64
+    /// The bytes on the disk as of the last look, and those written since then, before compression.
+    private(set) var bytes: Int = 0
+    /// The oldest day with records, as of the last look.
+    private(set) var oldestDay: Int64?
+    private let context: RouterContext
+    private var bookmarks: [Bookmark] = []
+    private var writtenBytes: Int = 0
+    private var isClosed: Bool = false
+
+    init(_ row: LogRow, _ context: RouterContext) { (bus, number, self.context) = (row.bus, row.number, context) }
+
+    /// Reads the first records of a range in order, about `bytes` of them; none only if the range has none. Sequences that are
+    /// left out were lost or have expired.
+    func read(
+        _ range: Range<UInt64>,
+        bytes: Int,
+        for owner: WorkOwner,
+        completion: @escaping StoreCompletion<[LogRecord]>
+    ) {
+        let from: Timestamp = LogRecord.place(of: range.lowerBound)
+        let marks = bookmarks.lazy.filter { $0.next <= range.lowerBound && $0.cursor.minute == from.minute }
+        let reading = ArchiveReading(
+            archive: number,
+            from: from,
+            before: LogRecord.place(of: range.upperBound),
+            after: marks.map(\.cursor).max(),
+            bytes: max(1, bytes)
+        )
+        read(reading, ending: range.upperBound, for: owner, completion: completion)
+    }
+
+    private func read(
+        _ reading: ArchiveReading,
+        ending end: UInt64,
+        for owner: WorkOwner,
+        completion: @escaping StoreCompletion<[LogRecord]>
+    ) {
+        page(reading, for: owner) { [self] result in
+            guard case .success(let page) = result else { return completion(result.map { _ in [] }) }
+            var records: [LogRecord] = []
+            records.reserveCapacity(page.events.count)
+            for event in page.events {
+                // A move may have stored a piece twice.
+                guard let record = LogRecord(event), record.sequence > records.last?.sequence ?? 0 else { continue }
+                records.append(record)
+            }
+            guard let cursor = page.cursor else { return completion(.success(records)) }
+            guard let last = records.last else {
+                var next: ArchiveReading = reading
+                next.after = cursor
+                return context.clock.yield(for: owner) { [self] in
+                    read(next, ending: end, for: owner, completion: completion)
+                }
+            }
+            // The end of the range may have cut the last block. Behind damage, the cursor may have passed further sequences.
+            if last.sequence + 1 < end, page.damage.isEmpty { note(Bookmark(next: last.sequence + 1, cursor: cursor)) }
+            completion(.success(records))
+        }
+    }
+
+    private func note(_ bookmark: Bookmark) {
+        guard !bookmarks.contains(where: { $0.next == bookmark.next }) else { return }
+        if bookmarks.count == Self.maximumBookmarks { bookmarks.removeFirst() }
+        bookmarks.append(bookmark)
+    }
+
+    /// Reads a page, reports what is corrupt to the operator, and completes in a turn of the owner.
+    private func page(
+        _ reading: ArchiveReading,
+        for owner: WorkOwner,
+        completion: @escaping StoreCompletion<ArchivePage>
+    ) {
+        context.ledger.memory.reserveRead(reading.bytes, for: owner) { [context, bus] reservation in
+            context.store.archived(reading, within: reservation) { result in
+                if case .success(let page) = result, let damage = page.damage.first {
+                    let fields: [String: String] = ["bus": bus.description, "damage": damage]
+                    let text: String = "the log of a retained bus is corrupt"
+                    context.notice(.service(ServiceNotice(kind: "retainedLogCorrupt", .error, text, fields: fields)))
+                }
+                context.clock.yield(for: owner, as: "retained log") {
+                    withExtendedLifetime(reservation) { completion(result) }
+                }
+            }
+        }
+    }
+
+    /// Finds the sequence behind the newest record, and that record. If the end of the log is unreadable, it leaves out all
+    /// sequences that may have been used.
+    func findEnd(floor: UInt64, completion: @escaping StoreCompletion<(next: UInt64, last: LogRecord?)>) {
+        measure { [self] result in
+            guard case .success(let days) = result, let minute = days.map(\.lastMinute).max() else {
+                return completion(result.map { _ in (floor, nil) })
+            }
+            let (start, end) = (
+                LogRecord.firstSequence(ofMinute: minute), LogRecord.firstSequence(ofMinute: minute + 1)
+            )
+            let reading = ArchiveReading(
+                archive: number,
+                from: LogRecord.place(of: start),
+                before: LogRecord.place(of: end),
+                bytes: 1 << 20
+            )
+            findLast(reading, nil, isDamaged: false) { result in
+                completion(
+                    result.map { last, isDamaged in
+                        (max(floor, isDamaged ? end : last.map { $0.sequence + 1 } ?? end), last)
+                    }
+                )
+            }
+        }
+    }
+
+    private func findLast(
+        _ reading: ArchiveReading,
+        _ last: LogRecord?,
+        isDamaged: Bool,
+        completion: @escaping StoreCompletion<(LogRecord?, Bool)>
+    ) {
+        page(reading, for: .node) { [self] result in
+            guard case .success(let page) = result else { return completion(result.map { _ in (nil, false) }) }
+            let (last, isDamaged) = (
+                page.events.last.flatMap(LogRecord.init) ?? last, isDamaged || !page.damage.isEmpty
+            )
+            guard let cursor = page.cursor else { return completion(.success((last, isDamaged))) }
+            var next: ArchiveReading = reading
+            next.after = cursor
+            findLast(next, last, isDamaged: isDamaged, completion: completion)
+        }
+    }
+
+    /// Adds records of one day, all or none. Completes when they are durable.
+    func write(
+        _ records: ArraySlice<LogRecord>,
+        settling: [DeliveryRef] = [],
+        finishing: [ParkedRef] = [],
+        completion: @escaping StoreCompletion<Void>
+    ) {
+        let day: Int64 = records[records.startIndex].trailer.steadyTime.day
+        assert(records.last?.trailer.steadyTime.day == day, "the records of a write expire together")
+        let events: [ArchivedEvent] = LogRecord.archived(records)
+        let size: Int = events[0].bytes.count
+        let write = ArchiveWrite(
+            archive: number,
+            day: day,
+            events: events,
+            settling: settling,
+            finishing: finishing,
+            durable: true
+        )
+        context.store.archive(write) { [self] result in
+            if case .success = result {
+                writtenBytes += size
+                oldestDay = oldestDay ?? day
+                count(bytes + size)
+            }
+            completion(result)
+        }
+    }
+
+    /// Completes when all earlier writes that have taken effect are durable. It needs no space.
+    func synchronize(completion: @escaping StoreCompletion<Void>) {
+        context.store.expireArchive(number, before: 0) { completion($0.map { _ in }) }
+    }
+
+    /// Removes the records before a day, or all.
+    func expire(before day: Int64?, completion: @escaping StoreCompletion<Void>) {
+        context.store.expireArchive(number, before: day) { [self] result in
+            guard case .success = result else { return completion(result.map { _ in }) }
+            measure { completion($0.map { _ in }) }
+        }
+    }
+
+    /// Takes a look at the days.
+    func measure(completion: @escaping StoreCompletion<[ArchiveDay]>) {
+        let before: Int = writtenBytes
+        context.store.archiveDays(number) { [self] result in
+            if case .success(let days) = result {
+                oldestDay = days.first?.day ?? (writtenBytes == before ? nil : oldestDay)
+                count(days.reduce(0) { $0 + Int($1.size.bytes) } + writtenBytes - before)
+            }
+            completion(result)
+        }
+    }
+
+    /// Takes the log off the ledger.
+    func close() {
+        count(0)
+        isClosed = true
+    }
+
+    private func count(_ size: Int) {
+        guard !isClosed else { return }
+        context.ledger[bus.account].archivedBytes += size - bytes
+        bytes = size
+    }
+}
