@@ -95,7 +95,7 @@ package struct ServiceDirectory {
             let prefix = bytes.extracting(first: bytes.end(at: UInt8(ascii: "."), in: bytes.indices))
             if let route = byTargetPrefix[String(decoding: prefix)] { return route }
             let missing = signingName.flatMap { bySigningName[$0] == nil ? Self.text($0) : nil }
-            let isVersion0 = request.header("content-type")?.hasPrefix("application/x-amz-json-1.0") ?? false
+            let isVersion0 = request.mediaType.is("application/x-amz-json-1.0")
             return ServiceRoute(
                 wire: .json(version: isVersion0 ? "1.0" : "1.1", targetPrefix: "", isQueryCompatible: true),
                 refusal: AWSError(.unknownOperation, missing ?? "Busbar does not have the operation \(target).")
@@ -177,7 +177,7 @@ extension HTTPRequest {
 
     /// Whether this is a request of the query protocol: a form, or a query string that names an action.
     var isForm: Bool {
-        header("content-type")?.hasPrefix("application/x-www-form-urlencoded") ?? false
+        mediaType.isForm
             || target.contains("?Action=") || target.contains("&Action=")
     }
 }

@@ -64,8 +64,7 @@ extension APIFront {
         do throws(AWSError) {
             try requireRest(caller.account, service)
             // Only the data of the binary form may be something else than JSON.
-            if let fault = request.encodingFault, request.header("content-type")?.lowercased().contains("json") == true
-            {
+            if let fault = request.encodingFault, request.mediaType.isJSON {
                 throw AWSError(fault, service)
             }
             let work = usage.work.budget()

@@ -27,16 +27,16 @@ package struct CloudEventCall {
             throw .validation("The path must name a bus: \(Self.prefix)BUS.")
         }
         self.bus = bus
-        let type = request.header("content-type")?.lowercased() ?? ""
-        if type.hasPrefix("application/cloudevents-batch+json") {
+        let type: MediaType = request.mediaType
+        if type.is("application/cloudevents-batch+json") {
             guard let elements = (try? JSONValue(parsing: request.body))?.array else {
                 throw .validation("The body is no JSON array.")
             }
             var events: [CloudEvent] = []
             for element in elements { events.append(try Self.structured(element)) }
             self.events = events
-        } else if type.hasPrefix("application/cloudevents") {
-            guard type.hasPrefix(CloudEvent.mediaType), let value = try? JSONValue(parsing: request.body) else {
+        } else if type.isFormat(of: "application/cloudevents") || type.isFormat(of: "application/cloudevents-batch") {
+            guard type.is(CloudEvent.mediaType), let value = try? JSONValue(parsing: request.body) else {
                 throw .validation("The body is no event in JSON; other formats of CloudEvents are not supported.")
             }
             events = [try Self.structured(value)]
@@ -75,7 +75,7 @@ package struct CloudEventCall {
         }
     }
 
-    private static func binary(_ request: HTTPRequest, type: String) throws(AWSError) -> CloudEvent {
+    private static func binary(_ request: HTTPRequest, type: MediaType) throws(AWSError) -> CloudEvent {
         var event = CloudEvent(attributes: [], data: nil)
         for field in request.headers where field.name.hasPrefix("ce-") {
             let value = PercentEncoding.decode(unquoted(field.value)[...])
@@ -87,7 +87,7 @@ package struct CloudEventCall {
             if JSONReader.firstError(in: body) == nil {
                 event.data = body
                 event.origin.note(jsonBody: body)
-            } else if type.contains("json") {
+            } else if type.isJSON {
                 throw .validation("The body is not JSON, although its content type says so.")
             } else {
                 event.data = JSONValue.object(["data_base64": .string(Base64.encode(body))]).bytes

@@ -22,6 +22,10 @@ struct FunctionSettings {
     /// Without their effect, a function would not work, or would be less safe than its owner believes.
     private static let unsupported: [(fields: [String], advice: String)] = [
         (["S3Bucket", "S3Key", "S3ObjectVersion", "ImageUri", "ImageConfig"], " Upload a zip as ZipFile."),
+        (
+            ["AcceleratorConfig", "RuntimeConfig"],
+            " A function has the hardware and the runtimes of its worker's host."
+        ),
         (["Layers"], " Put the files into the zip, or install them on the workers' hosts."),
         (["KMSKeyArn", "SourceKMSKeyArn"], " The store's encryption at rest covers code and variables."),
         (["VpcConfig", "FileSystemConfigs"], " A function has the network and the files of its worker's host."),
@@ -98,6 +102,9 @@ struct FunctionSettings {
     }
 
     static func refuseUnsupported(in object: JSONObject) throws(AWSError) {
+        guard object["S3ObjectStorageMode"]?.string != "REFERENCE" else {
+            throw .parameter("Busbar does not support S3ObjectStorageMode REFERENCE. Upload a zip as ZipFile.")
+        }
         for (names, advice) in unsupported {
             guard let name = names.first(where: { object[$0].map(isEmpty) == false }) else { continue }
             throw .parameter("Busbar does not support \(name).\(advice)")

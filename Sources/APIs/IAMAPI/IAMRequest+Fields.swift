@@ -19,6 +19,11 @@ extension IAMRequest {
 
     func has(_ field: String) -> Bool { call.input[field] != nil }
 
+    func refuse(_ fields: String...) throws(IAMError) {
+        guard let field: String = fields.first(where: has) else { return }
+        throw IAMError(.invalidInput, "Busbar does not support \(field).")
+    }
+
     func read<Value>(_ body: (inout ConstraintChecker) throws(AWSError) -> Value) throws(IAMError) -> Value {
         var checker = ConstraintChecker(call.input)
         do throws(AWSError) {

@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import EventModel
 import IAM
 import SansIO
@@ -12,7 +13,10 @@ extension IAMRequest {
             "CreateDate": .date(identity.created),
         ]
         if identity.kind == .role {
-            object["AssumeRolePolicyDocument"] = store.trustPolicy(of: identity).map(JSONValue.document)
+            object["AssumeRolePolicyDocument"] = store.trustPolicy(of: identity).map {
+                // The policy of a declared role is stored as the operator wrote it.
+                JSONValue.document(AccountPrincipals.expanded(in: $0, partition: partition))
+            }
             object["Description"] = identity.description.map(JSONValue.string)
             object["MaxSessionDuration"] = .integer(identity.maximumSessionSeconds)
         }

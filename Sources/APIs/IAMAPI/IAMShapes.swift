@@ -4,6 +4,7 @@ import AWSWire
 enum IAMShapes {
     static let input: [WireMember] =
         fields("MaxItems MaxSessionDuration SetAsDefault OnlyAttached", .literal)
+        + fields("ContextProvider", .structure([]))
         + lists(
             "TagKeys ClientIDList ThumbprintList ActionNames ResourceArns PolicyInputList PermissionsBoundaryPolicyInputList"
         )

@@ -134,6 +134,7 @@ struct IdentityOperations {
     }
 
     private func readSettings(of role: inout IAMIdentity, _ request: IAMRequest) throws(IAMError) {
+        try request.refuse("MaxSigninSessionDuration")
         role.description = try request.description() ?? role.description
         if let seconds = try request.read({ $0.integer("MaxSessionDuration", range: 3_600...43_200) }) {
             role.maximumSessionSeconds = seconds

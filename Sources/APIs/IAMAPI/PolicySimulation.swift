@@ -59,9 +59,7 @@ struct PolicySimulation {
     }
 
     private mutating func readAssumptions() throws(IAMError) {
-        if let field = ["ResourceHandlingOption", "PolicyExclusionList"].first(where: request.has) {
-            throw IAMError(.invalidInput, "Busbar does not support \(field).")
-        }
+        try request.refuse("ResourceHandlingOption", "PolicyExclusionList")
         let policies = try request.read { $0.strings("PolicyInputList", length: 0...10, element: 1...32_768) } ?? []
         for (index, text) in policies.enumerated() {
             assumed.identity.append(("PolicyInputList.\(index + 1)", try compile(text)))

@@ -57,6 +57,7 @@ enum ProviderOperations {
     private static func create(_ request: IAMRequest, _ new: OIDCProvider, _ change: IAMTransaction) throws(IAMError)
         -> JSONObject?
     {
+        try request.refuse("ContextProvider", "IdentityCenterInstanceArn")
         var provider = new
         let arn = provider.arn(in: request.account)
         provider.tags = request.fields.tags.tags

@@ -21,9 +21,18 @@ struct SessionRequest {
         "SerialNumber", "TokenCode", "ProvidedContexts", "ProviderId", "MinimumSessionTokenSize",
     ]
 
-    fileprivate static let tagging: TagDialect = TagDialect(
-        tooMany: .invalid("A session can have at most \(TagList.maximumTags) tags.")
-    )
+    private static let invalidValue: AWSErrorKind = AWSErrorKind("InvalidParameterValue")
+
+    fileprivate static let tagging: TagDialect = {
+        var dialect: TagDialect = TagDialect(
+            tooMany: .invalid("A session can have at most \(TagList.maximumTags) tags.")
+        )
+        dialect.refusal = { [usual = dialect.refusal] fault in
+            guard case .repeated = fault else { return usual(fault).map { .invalid($0.message) } }
+            return AWSError(invalidValue, "Duplicate tag keys found. Tag keys are case insensitive.")
+        }
+        return dialect
+    }()
     /// The condition keys of both operations that issue sessions.
     static let conditionKeys: [String] =
         TagList.conditionKeys + [
@@ -45,7 +54,7 @@ struct SessionRequest {
         )
         checker.secret("ExternalId", length: 2...1_224, pattern: Self.external)
         externalID = input["ExternalId"]?.string
-        claims.sourceIdentity = checker.string("SourceIdentity", length: 2...64, pattern: Self.name)
+        claims.sourceIdentity = checker.string("SourceIdentity", length: 2...256, pattern: Self.name)
         // White space does not count, and would be sent with every request.
         claims.policy = checker.string("Policy", length: 1...16_384).map { (try? JSONValue(parsing: $0))?.text ?? $0 }
         let policies = checker.list("PolicyArns", length: 0...10) ?? []
@@ -57,10 +66,10 @@ struct SessionRequest {
         claims.tags = tags.tags
         do throws(AWSError) {
             try checker.finish()
-            try tags.check()
         } catch {
             throw .invalid(error.message)
         }
+        try tags.check()
         if let field = Self.unsupported.first(where: { input[$0] != nil }) {
             throw .invalid("Busbar does not support \(field).")
         }
@@ -69,10 +78,7 @@ struct SessionRequest {
         else { throw .invalid("RoleArn must be the ARN of a role.") }
         (self.account, self.claims) = (account, claims)
         if let key = claims.transitiveTagKeys.first(where: { !hasTag($0) }) {
-            throw AWSError(
-                AWSErrorKind("InvalidParameterValue"),
-                "The transitive tag key \(key) must be among the tags of the request."
-            )
+            throw AWSError(Self.invalidValue, "The transitive tag key \(key) must be among the tags of the request.")
         }
         guard (claims.policyARNs.joined() + (claims.policy ?? "")).unicodeScalars.count <= Self.maximumPolicyCharacters
         else {
@@ -84,7 +90,9 @@ struct SessionRequest {
     mutating func inherit(from session: RoleSession) throws(AWSError) {
         let keys = Set(session.transitiveTagKeys.map { TextKey($0.lowercased()) })
         for tag in session.tags where keys.contains(TextKey(tag.key.lowercased())) {
-            guard !hasTag(tag.key) else { throw .invalid("The tag \(tag.key) is inherited from the calling session.") }
+            guard !hasTag(tag.key) else {
+                throw AWSError(Self.invalidValue, "The tag \(tag.key) is inherited from the calling session.")
+            }
             claims.tags.append(tag)
             claims.transitiveTagKeys.append(tag.key)
         }

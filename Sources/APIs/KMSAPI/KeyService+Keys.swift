@@ -21,10 +21,11 @@ extension KeyService {
             KeyOperation<Void>("DescribeKey", on: anyKey(in: "KeyId"), audit: .read).ignoring([.grantTokens])
                 .returning { [self] request throws(AWSError) in Self.metadata(try key(request.address), request.address)
                 },
-            AWSOperation("ListKeys", on: .account, audit: .read, decode: Self.page(defaultLimit: 100)).returning {
+            AWSOperation("ListKeys", on: .account, audit: .read, decode: Self.keyListing).returning {
                 [self] request in
                 let (account, region) = (request.address, request.call.region)
-                return request.fields.output("Keys", catalog.keys.names(of: account, region: region)) { id in
+                let ids: [String] = request.fields.hasOwn ? catalog.keys.names(of: account, region: region) : []
+                return request.fields.page.output("Keys", ids) { id in
                     ["KeyId": .string(id), "KeyArn": .string(catalog.keys.key(id, of: account, region: region).kmsARN)]
                 }
             },

@@ -73,6 +73,15 @@ package final class KeyService: APIService {
         return { input throws(AWSError) in try Page(&input, dialect) }
     }
 
+    /// The fields of ListKeys. No keys are shared through RAM, so only the caller's own can be listed.
+    static func keyListing(_ input: inout ConstraintChecker) throws(AWSError) -> (page: Page, hasOwn: Bool) {
+        let owners: [String] = input.strings("ResourceOwners", length: 1...2) ?? ["SELF"]
+        guard owners.allSatisfy({ $0 == "SELF" || $0 == "OTHER_ACCOUNTS_VIA_RAM" }) else {
+            throw .validation("ResourceOwners can have only SELF and OTHER_ACCOUNTS_VIA_RAM.")
+        }
+        return (try page(defaultLimit: 100)(&input), owners.contains("SELF"))
+    }
+
     /// The key or alias that a field names.
     func name(in field: String, _ call: APICall) throws(AWSError) -> ResourceKey {
         var input = ConstraintChecker(call.input)

@@ -108,20 +108,30 @@ extension LogService {
 
     /// The operations that get, describe and delete.
     private func common(_ role: Role, _ noun: String, _ plural: String, _ field: String) -> [DeclaredOperation] {
-        [
+        // The field of the request that selects parts, and the field of a part that it tests.
+        let filter: (input: String, part: String) =
+            switch role {
+            case .source: ("resourceArns", "resourceArns")
+            case .destination: ("names", "name")
+            case .delivery: ("deliverySourceNames", "deliverySourceName")
+            }
+        return [
             AWSOperation("Get\(noun)", on: part(role, field), audit: .read).returning {
                 [self] request throws(AWSError) in
                 guard let part = parts[request.address] else { throw .missing(request.address) }
                 return [Self.field(noun): .object(output(part, request.address))]
             },
             AWSOperation("Describe\(plural)", on: .account, audit: .read) { input throws(AWSError) in
-                try Page(&input, Self.pages)
+                (wanted: input.strings(filter.input, length: 1...20), page: try Page(&input, Self.pages))
             }
             .returning { [self] request in
                 let names = parts.names(of: request.address, region: request.call.region)
-                return request.fields.output(Self.field(plural), names, prefix: "\(role.rawValue):") { name in
+                return request.fields.page.output(Self.field(plural), names, prefix: "\(role.rawValue):") { name in
                     let key = request.call.key(DeliveryPart.kind, name)
-                    return parts[key].map { output($0, key) }
+                    guard let part = parts[key] else { return nil }
+                    let values: [JSONValue] = part.fields[filter.part].map { $0.array ?? [$0] } ?? []
+                    let isWanted: Bool = request.fields.wanted?.contains { values.contains(.string($0)) } ?? true
+                    return isWanted ? output(part, key) : nil
                 }
             },
             AWSOperation("Delete\(noun)", on: part(role, field), audit: .change(role == .delivery ? "id" : "name")).run(
@@ -198,7 +208,10 @@ extension LogService {
         }
     }
 
-    private static func destination(_ input: inout ConstraintChecker) -> Destination {
+    private static func destination(_ input: inout ConstraintChecker) throws(AWSError) -> Destination {
+        guard input.string("roleArn") == nil else {
+            throw .validation("roleArn is only for destinations of X-Ray, which Busbar does not support.")
+        }
         var resource: String?
         input.object("deliveryDestinationConfiguration", required: true) {
             resource = $0.string("destinationResourceArn", required: true, length: 1...1_600)

@@ -18,7 +18,7 @@ extension LogService {
     private typealias GroupQuery = (page: Page, prefix: String?, part: String?, groupClass: String?, names: [String]?)
     private typealias StreamQuery = (page: Page, prefix: String?, isByTime: Bool, isDescending: Bool)
 
-    static let classes: [String] = ["STANDARD", "INFREQUENT_ACCESS", "DELIVERY"]
+    static let classes: [String] = ["STANDARD", "INFREQUENT_ACCESS", "ESSENTIALS", "DELIVERY"]
     static let linkedAccounts: [IgnoredField] = ["includeLinkedAccounts", "accountIdentifiers"].map {
         IgnoredField($0, "only the caller's own log groups are listed")
     }

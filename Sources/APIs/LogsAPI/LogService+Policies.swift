@@ -16,7 +16,7 @@ extension LogService {
     var policyOperations: [DeclaredOperation] {
         [
             AWSOperation("PutResourcePolicy", on: .account, audit: .change("policyName policyDocument")) {
-                (Self.named(&$0), $0.string("policyDocument", required: true, length: 1...5_120) ?? "")
+                (Self.named(&$0), $0.string("policyDocument", required: true, length: 1...51_200) ?? "")
             }.run(putPolicy),
             AWSOperation("DeleteResourcePolicy", on: .account, audit: .change("policyName"), decode: Self.named)
                 .run { [policies] request, respond throws(AWSError) in

@@ -44,6 +44,7 @@ extension PipeService {
                     var pipe = Pipe(source: source, target: target, role: wanted.role, created: router.now)
                     pipe.tags = request.fields.tags
                     pipe.state = wanted.desired == .stopped ? .stopped : .creating
+                    if pipe.state == .stopped { pipe.stoppedCreation = .creating }
                     try apply(wanted, to: &pipe, at: key, request.call)
                     return pipe
                 }

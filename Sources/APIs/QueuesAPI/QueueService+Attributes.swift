@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import EventModel
 import KeyManagement
@@ -106,7 +107,7 @@ extension QueueService {
     ) {
         var isStale: Bool = false
         driver.updatePolicy(of: queue) { (present: String?) -> String? in
-            isStale = !(present ?? "").utf8.elementsEqual(expected.utf8)
+            isStale = !Self.isSame(policy: present ?? "", as: expected, of: queue)
             return isStale ? present : change.value
         } completion: { [self] result in
             if case .success = result, !isStale { tellDoubts([change], of: queue) }
@@ -128,6 +129,7 @@ extension QueueService {
             case "CreatedTimestamp": value = String(queue.createdAt.seconds)
             case "LastModifiedTimestamp": value = String(queue.modifiedAt.seconds)
             case "QueueArn": value = queue.arn.description
+            case "Policy": value = queue.attributes.policy.map { shown(policy: $0, of: queue.key) }
             default: value = queue.attributes.effective(name)
             }
             if let value { attributes[name] = .string(value) }

@@ -72,8 +72,13 @@ extension QueueService {
         try authorizeRedrive(changes, of: key, request.access)
         try Self.checkLengths(of: tags)
         // Both the value that a client has set and the one that it reads back name the existing queue.
-        let compared: QueueAttributeRules.Given =
+        var compared: QueueAttributeRules.Given =
             present != nil && isUnencrypted ? given.filter { $0 != (Self.managedEncryption, "false") } : given
+        if let stored: String = present?.attributes.policy {
+            compared = compared.map {
+                $0.key == "Policy" && Self.isSame(policy: $0.value, as: stored, of: key) ? ($0.key, stored) : $0
+            }
+        }
         binding(key, isNew: true, changes, call, reply) { [self] reply in
             // Empty values go along, because all are compared with those of an existing queue.
             driver.create(

@@ -94,9 +94,7 @@ extension ScheduleService {
         throws(AWSError)
     {
         let (address, tags, token) = (request.address, request.fields.0.tags, request.fields.1)
-        guard address.group != ScheduleAddress.defaultGroup else {
-            throw AWSError(ScheduleFault.groupExists(address.group))
-        }
+        guard address.group != ScheduleAddress.defaultGroup else { throw AWSError(ScheduleFault.defaultGroup) }
         driver.createGroup(
             address.group,
             region: address.region,

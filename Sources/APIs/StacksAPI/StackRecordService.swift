@@ -103,6 +103,7 @@ package final class StackRecordService: APIService {
         let table: ResourceTable<StackRecord> = stacks.table
         let region: String = request.call.region
         var input: ConstraintChecker = ConstraintChecker(request.call.input)
+        let targets: [String]? = input.strings("TargetArns", length: 0...100, element: 1...4_096)
         let page: Page = try Page(&input)
         try input.finish()
         var output: JSONObject = page.output("Stacks", table.names(of: request.address, region: region)) { name in
@@ -110,6 +111,16 @@ package final class StackRecordService: APIService {
         }
         // A plan needs this quota, because the operator can change it.
         output["BusPolicyCharacters"] = .integer(router.catalog.state.quotas.busPolicyCharacters)
+        // The operator also decides which services targets can be in.
+        output["UnavailableTargets"] = targets.map { (arns: [String]) -> JSONValue in
+            .array(
+                arns.compactMap { (arn: String) -> JSONValue? in
+                    router.targets.kinds.whyUnavailable(arn, for: request.address).map {
+                        .object(["Arn": .string(arn), "Reason": .string($0)])
+                    }
+                }
+            )
+        }
         return output
     }
 

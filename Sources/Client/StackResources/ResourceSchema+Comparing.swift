@@ -67,7 +67,9 @@ extension PropertyShape {
                 && present.members.allSatisfy { expected[$0.key] != nil && element.matches($0.value, expected[$0.key]) }
         case .pattern:
             return live?.sorted == wanted?.sorted && !MatchedEvents.orderMatters(live, wanted)
-        case .text, .integer, .boolean, .document, .any, .unsupported:
+        case .document:
+            return PropertyShape.any.matches(live?.withAccountIDs(), wanted?.withAccountIDs())
+        case .text, .integer, .boolean, .any, .unsupported:
             if live?.object != nil, wanted?.object != nil { return PropertyShape.map(.any).matches(live, wanted) }
             if live?.array != nil, wanted?.array != nil { return PropertyShape.list(.any).matches(live, wanted) }
             return live == wanted || live?.spelling != nil && (live?.spelling).hasSameTexts(as: wanted?.spelling)
@@ -105,6 +107,24 @@ extension PropertyShape {
 }
 
 extension JSONValue {
+    /// A policy with ids in place of the roots' ARNs among its principals. Services return the one for the other.
+    fileprivate func withAccountIDs(isPrincipal: Bool = false) -> JSONValue {
+        switch self {
+        case .array(let elements):
+            return .array(elements.map { $0.withAccountIDs(isPrincipal: isPrincipal) })
+        case .object(let object):
+            let members: [JSONObject.Member] = object.members.map {
+                JSONObject.Member(key: $0.key, value: $0.value.withAccountIDs(isPrincipal: $0.key == "AWS"))
+            }
+            return .object(JSONObject(members))
+        case .string(let text):
+            guard isPrincipal, let arn = ARN(text), arn.service == "iam", arn.resource == "root" else { return self }
+            return .string(arn.account)
+        case .null, .bool, .number:
+            return self
+        }
+    }
+
     /// With the members of all objects in the order of their keys.
     fileprivate var sorted: JSONValue {
         switch self {

@@ -53,6 +53,11 @@ enum TargetChecks {
         return [value.error("\(name) does not apply to a target of \(target.service.prefix(40))")]
     }
 
+    static func errors(inHeaderName name: String?, at value: StackValue) -> [TemplateError] {
+        guard let name, !HTTPField.isName(name) else { return [] }
+        return [value.error("'\(name.prefix(80))' is not the name of an HTTP header")]
+    }
+
     static func errors(inPattern value: StackValue?) -> [TemplateError] {
         guard let value, !value.containsSecret, let pattern = value.json else { return [] }
         do throws(PatternError) {

@@ -16,7 +16,9 @@ extension StackPlan {
         let containers: [TemplateError] = MissingContainers(site: site) { (type: String, name: String) -> Bool in
             coming.contains { $0.type == type && ($0.name ?? name) == name }
         }.errors(in: resources)
-        let problems: [TemplateError] = containers + PolicyChecks(site: site).errors(in: resources)
+        let problems: [TemplateError] =
+            containers + PolicyChecks(site: site).errors(in: resources)
+            + UnavailableTargets(site: site).errors(in: resources)
         guard problems.isEmpty else { throw StackError.refusal(of: name, problems) }
     }
 

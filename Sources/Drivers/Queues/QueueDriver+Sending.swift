@@ -59,7 +59,8 @@ public struct QueueDelivery: Sendable {
     public var ref: DeliveryRef
     /// The payload, UTF-8; for an unchanged event, a slice of the stored bytes.
     public var payload: ArraySlice<UInt8>
-    /// String attributes, such as those of a dead letter (spec: control §10.3).
+    /// String attributes, such as those of a dead letter (spec: control §10.3). The `ErrorCode` of a function's letter becomes a
+    /// `Number` (spec: functions §4).
     public var attributes: [(name: String, value: String)]
     /// The event's trace header (spec: patterns §1.10).
     public var traceHeader: String?
@@ -101,7 +102,10 @@ public struct QueueDelivery: Sendable {
     package var byteCount: Int { messageAttributes.reduce(payload.count) { $0 + $1.byteCount } }
 
     var messageAttributes: [MessageAttribute] {
-        attributes.map { MessageAttribute(name: $0.name, dataType: "String", value: .text($0.value)) }
+        attributes.map {
+            let isNumber: Bool = $0.name == "ErrorCode" && Int($0.value) != nil
+            return MessageAttribute(name: $0.name, dataType: isNumber ? "Number" : "String", value: .text($0.value))
+        }
     }
 }
 

@@ -76,7 +76,14 @@ extension FunctionTarget: LetterTaker {
             invokeCount: hasRunOnce ? Int(letter.retries) + 1 : 0,
             version: queues.workers.version(of: invocation)?.name ?? FunctionVersion.latest,
             response: hasRun ? error ?? JSONValue.object(summary).bytes : nil,
-            message: message
+            message: hasRun ? Self.withoutErrorType(message) : message
         )
+    }
+
+    /// The function's own message in the description of its error, which begins with a type such as `KeyError: `.
+    private static func withoutErrorType(_ description: String) -> String {
+        let word: Substring.UTF8View = description.utf8.prefix { $0 != UInt8(ascii: " ") }
+        guard word.last == UInt8(ascii: ":") else { return description }
+        return String(decoding: description.utf8.dropFirst(word.count + 1), as: UTF8.self)
     }
 }

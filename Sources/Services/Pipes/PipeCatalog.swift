@@ -48,12 +48,12 @@ package final class PipeCatalog {
     /// `CurrentState`.
     package func currentState(of pipe: Pipe, at key: ResourceKey) -> String {
         let batches: Int = pollers[key.pipeARN]?.runningBatches ?? 0
-        return pipe.state == .stopped && batches > 0 ? "STOPPING" : pipe.state.rawValue
+        return pipe.state == .stopped && batches > 0 ? "STOPPING" : pipe.currentState.rawValue
     }
 
     /// `StateReason`.
     package func stateReason(of pipe: Pipe, at key: ResourceKey, for viewer: PayloadViewer) -> String? {
-        guard pipe.state != .stopped else { return nil }
+        guard pipe.currentState != .stopped else { return nil }
         return pipe.stateReason ?? pollers[key.pipeARN]?.problemText(for: viewer).map(Self.reason)
     }
 
@@ -129,7 +129,8 @@ package final class PipeCatalog {
             return pollers.remove(key.pipeARN)
         }
         if active[key]?.isCurrent(for: pipe) != true { activate(row, at: key, reading: queue) }
-        guard pipe.state.failure != nil, let version = active[key], checking.insert(ObjectIdentifier(version)).inserted
+        guard pipe.currentState.failure != nil, let version = active[key],
+            checking.insert(ObjectIdentifier(version)).inserted
         else { return }
         checkSource(of: version, at: key, after: .zero, remaining: Self.checks)
     }
@@ -191,11 +192,12 @@ package final class PipeCatalog {
         let refusal = failure?.isRetryable == true ? nil : failure
         guard refusal == nil || remaining <= 0 else { return again() }
         table.put(key) { [self] current throws(ResourceError) in
-            guard var pipe = current, active[key] === version, let failed = pipe.state.failure else {
+            guard var pipe = current, active[key] === version, pipe.currentState.failure != nil else {
                 throw .notFound(key)
             }
-            pipe.state = refusal == nil ? .running : failed
-            pipe.stateReason = refusal.map { Self.reason("\($0.code): \($0.message.exposed(for: .noPayload))") }
+            pipe.endTransition(
+                refusal: refusal.map { Self.reason("\($0.code): \($0.message.exposed(for: .noPayload))") }
+            )
             return pipe
         } completion: { [self] result in
             if case .failure = result { again() } else { checking.remove(ObjectIdentifier(version)) }

@@ -1,4 +1,5 @@
 import AdminAPI
+import Archiving
 import ArgumentParser
 import Foundation
 import InputFiles
@@ -56,11 +57,14 @@ struct ArchiveCommand: AsyncParsableCommand {
         static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             commandName: "import",
-            abstract: "Add events to an archive from JSON Lines.",
+            abstract: "Add events to an archive from a file.",
             discussion: scope.help(
-                "No bus receives them. Importing twice creates duplicates."
+                "The file has JSON Lines, an array, or any other sequence of JSON objects. No bus receives the events. Importing twice creates duplicates."
             )
         )
+
+        /// How much of the input to read and send at a time.
+        private static let pieceBytes: Int = 256 << 10
 
         @Argument(help: "The archive's name, or its ARN.")
         var archive: String
@@ -75,23 +79,29 @@ struct ArchiveCommand: AsyncParsableCommand {
         func run() async throws {
             let client = try node.client()
             let input = try open(file ?? InputFile.standardInput)
-            var lines = LineBatches()
+            var text: DecodedStream = DecodedStream()
+            var sequence: JSONSequence = JSONSequence()
             var count = 0
             var isOver = false
             while !isOver {
-                let data = try input.read(upToCount: LineBatches.bytes) ?? Data()
+                let data = try input.read(upToCount: Self.pieceBytes) ?? Data()
                 isOver = data.isEmpty
-                try lines.add(data)
-                guard let batch = try lines.next(isLast: isOver) else { continue }
+                var values: [JSONSequence.Value] = []
                 do {
-                    count += try send(batch, client)
+                    values = try sequence.add(decode(data, with: &text, atLine: sequence.line))
+                    if isOver { values += try sequence.finish() }
+                    if !values.isEmpty { count += try send(values, client) }
                 } catch {
-                    StandardStreams.say("The archive has the events before line \(batch.firstLine): \(count).")
+                    if let first = values.first, !first.sharesLine {
+                        StandardStreams.say("The archive has the events before line \(first.line): \(count).")
+                    } else if count > 0 {
+                        StandardStreams.say("The archive has the first events of the input: \(count).")
+                    }
                     throw error
                 }
             }
             // An empty input sends no batch, and would hide a wrong archive or address.
-            if count == 0 { _ = try send(LineBatches.Batch(firstLine: 1, bytes: []), client) }
+            if count == 0 { _ = try send([], client) }
             print("\(count) \(count == 1 ? "event was" : "events were") added.")
         }
 
@@ -103,9 +113,27 @@ struct ArchiveCommand: AsyncParsableCommand {
             }
         }
 
-        private func send(_ batch: LineBatches.Batch, _ client: AdminClient) throws -> Int {
-            let head = try ImportHead.with { ($0.archive, $0.firstLine) = (archive, batch.firstLine) }
-            return try client.call(\.importEvents, EventLines(head: head, events: batch.bytes[...])).events
+        private func decode(_ data: Data, with text: inout DecodedStream, atLine line: Int) throws -> [UInt8] {
+            do throws(InputFailure) { return try text.decode(data) } catch {
+                throw AdminClient.Failure(description: "The input cannot be read from line \(line) on: \(error).")
+            }
+        }
+
+        private func send(_ values: [JSONSequence.Value], _ client: AdminClient) throws -> Int {
+            let head = try ImportHead.with { ($0.archive, $0.firstLine) = (archive, values.first?.line ?? 1) }
+            let lines: [UInt8] = Array(values.map(\.bytes).joined(separator: [0x0A]))
+            do {
+                return try client.call(\.importEvents, EventLines(head: head, events: lines[...])).events
+            } catch {
+                // The node counts the lines of the request, which are not those of the input.
+                for value: JSONSequence.Value in values {
+                    guard let fault: String = ArchiveCatalog.fault(inEvent: value.bytes) else { continue }
+                    let place: String =
+                        value.sharesLine ? "Value \(value.number), in line \(value.line), is" : "Line \(value.line) has"
+                    throw AdminClient.Failure(description: "\(place) no event: \(fault).")
+                }
+                throw error
+            }
         }
     }
 }

@@ -52,7 +52,8 @@ struct AdminClient {
     ///   - authority: PEM file of the authorities to trust over HTTPS; nil for the system's.
     /// - Throws: a `ValidationError` when the text is not an admin address.
     init(_ url: String, authority: String? = nil) throws {
-        guard let parts = URLComponents(string: url), let scheme = parts.scheme, ["http", "https"].contains(scheme),
+        guard let parts = URLComponents(string: url), let scheme = parts.scheme?.lowercased(),
+            ["http", "https"].contains(scheme),
             let host = parts.host, !host.isEmpty
         else {
             throw ValidationError("'\(url)' is no admin address: it looks like http://127.0.0.1:8080")

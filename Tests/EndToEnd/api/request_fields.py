@@ -1,6 +1,8 @@
-"""Every request field in botocore's models is classified, and ignored fields are documented and logged."""
+"""Every request field in botocore's models is classified, no limit is stricter than theirs, and ignored fields are documented and logged."""
 
 import collections
+import fnmatch
+import functools
 import json
 import pathlib
 import re
@@ -29,6 +31,29 @@ def paths(shape, path, closed):
     return [found for name, child in children.items() for found in paths(child, f"{path}.{name}".lstrip("."), closed)]
 
 
+def is_declared(fields, path):
+    """Whether a handler reads the field, or takes the object that has it as a whole."""
+    name, _, rest = path.partition(".")
+    return name in fields and (not rest or not fields[name]["fields"] or is_declared(fields[name]["fields"], rest))
+
+
+def stricter(fields, shape, path):
+    """The declared limits that refuse a value which the model allows."""
+    while shape.type_name == "list":
+        shape = shape.member
+    for name, member in shape.members.items() if shape.type_name == "structure" else ():
+        if field := fields.get(name):
+            model, values = member.metadata, field.get("values")
+            differences = {
+                "required": field["required"] and name not in shape.required_members,
+                "min": "min" in model and field.get("min", model["min"]) > model["min"],
+                "max": "max" in model and field.get("max", model["max"]) < model["max"],
+                "values": values and set(model.get("enum", [])) - set(values),
+            }
+            yield from (f"{path}{name}:{limit}" for limit, differs in differences.items() if differs)
+            yield from stricter(field["fields"], member, f"{path}{name}.")
+
+
 part("the inventory")
 inventory = collections.defaultdict(list)
 for line in (HERE / "request_fields.txt").read_text().splitlines():
@@ -38,15 +63,36 @@ for line in (HERE / "request_fields.txt").read_text().splitlines():
 manual = (HERE.parents[2] / "docs/reference/compatibility.md").read_text().split("## Ignored fields")[1].split("\n## ")[0]
 rows = [set(re.findall(r"\w+", row)) for row in manual.splitlines()]
 session = botocore.session.get_session()
-for operation, words in inventory.items():
-    service, name = operation.split(":")
-    shape = session.get_service_model(service).operation_model(name).input_shape
+# The operations of all services of the node that AWS has too.
+services = set(session.get_available_services())
+models = functools.cache(session.get_service_model)
+operations = [
+    each
+    for each in json.loads((HERE.parent / "limits/declared_shapes.json").read_text())
+    if each["service"] in services and each["name"] in models(each["service"]).operation_names
+]
+faults, limits = {}, []
+for declared in operations:
+    name = declared["name"]
+    operation = f"{declared['service']}:{name}"
+    shape = models(declared["service"]).operation_model(name).input_shape
+    words = inventory.pop(operation, [])
     leaves = [word for word in words if not any(other.startswith(word[1:] + ".") for other in words)]
-    modelled = paths(shape, "", {word[1:] for word in leaves if word[0] in "~=!"}) if shape else []
-    equal({word.lstrip("~=!") for word in leaves} ^ set(modelled), set(), operation)
+    modelled = set(paths(shape, "", {word[1:] for word in leaves if word[0] in "~=!"}) if shape else [])
+    known = {word.lstrip("~=!") for word in leaves} if words else {path for path in modelled if is_declared(declared["fields"], path)}
+    if known != modelled:
+        faults[operation] = sorted(known ^ modelled)
+    limits += stricter(declared["fields"], shape, f"{operation}:") if shape else []
     for word in words:
         if word[0] in "~=":
             check(any({name, word[1:].split(".")[-1]} <= row for row in rows), "not documented", operation, word)
+equal(faults, {}, "fields that only the model or only request_fields.txt has")
+equal(list(inventory), [], "operations that are not in declared_shapes.json")
+
+part("limits")
+excused = [word for line in (HERE / "request_limits.txt").read_text().splitlines() if not line.startswith("#") for word in line.split()]
+equal([limit for limit in limits if not any(fnmatch.fnmatchcase(limit, each) for each in excused)], [], "stricter than the model")
+equal([each for each in excused if not fnmatch.filter(limits, each)], [], "needless in request_limits.txt")
 
 part("warnings")
 node = cluster.Node("west", "west-1", [A]).start()

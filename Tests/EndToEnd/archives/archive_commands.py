@@ -34,6 +34,13 @@ equal(exported("2026-03-04T05:06:07.1Z", "2026-03-04T05:06:07.2Z"), TIMES[:1])
 forecast = subprocess.check_output([cluster.BUSBAR, "schedule", "next", "rate(1 day)", "--after", TIMES[1]], text=True)
 check("2026-03-05T05:06:07Z" in forecast, forecast)
 
+part("other sequences of events")
+two = [json.loads(line(time=f"2025-01-0{day}T00:00:00Z")) for day in (1, 2)]
+for text in (json.dumps(two), json.dumps(two, indent=2), "".join(map(json.dumps, two)), "\r".join(map(json.dumps, two))):
+    equal(load(text).stdout, "2 events were added.\n", text)
+equal(exported("2025-01-01T00:00:00Z", "2025-01-03T00:00:00Z"), sorted(4 * [event["time"] for event in two]))
+check("Value 2, in line 1, is no event" in load(json.dumps([two[0], {}])).stderr)
+
 part("an empty input")
 equal(load().stdout, "0 events were added.\n")
 result = load(archive="missing")
@@ -47,7 +54,7 @@ for text, reason in [
     (line(detail="{}"), 'the field "detail" must be an object'),
     (line(account="1"), 'the field "account" must have 12 digits'),
     ('{"id":"2",' + line()[1:], 'the field "id" appears twice'),
-    ("[]", "it is not a JSON object"),
+    ("[[]]", "it is not a JSON object"),
     ("{", "it is not JSON"),
 ]:
     result = load("", text)

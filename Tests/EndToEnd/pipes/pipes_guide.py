@@ -41,6 +41,7 @@ pipes.tag_resource(resourceArn=arn, tags={"b": "2", "c": "3"})
 pipes.untag_resource(resourceArn=arn, tagKeys=["a", "c"])
 equal(pipes.list_tags_for_resource(resourceArn=arn)["tags"], {"b": "2"})
 equal([page["Pipes"][0]["Name"] for page in pipes.get_paginator("list_pipes").paginate(Limit=1)], ["large", "pull"])
+until("the source is checked", lambda: pipes.describe_pipe(Name="pull")["CurrentState"] == "STOPPED")
 for condition in ({"NamePrefix": "p"}, {"CurrentState": "STOPPED"}, {"DesiredState": "STOPPED"}, {"SourcePrefix": pull["Source"]}):
     equal([pipe["Arn"] for pipe in pipes.list_pipes(**condition)["Pipes"]], [arn], condition)
 

@@ -22,12 +22,13 @@ import Testing
 
     @Test(arguments: forms) func aStreamInPiecesOfAnySizeGivesTheSameText(bytes: [UInt8]) throws {
         for size in 1...bytes.count {
-            var batches = LineBatches()
+            var stream = DecodedStream()
+            var bytesRead: [UInt8] = []
             for start in stride(from: 0, to: bytes.count, by: size) {
-                try batches.add(Data(bytes.dropFirst(start).prefix(size)))
+                bytesRead += try stream.decode(Data(bytes.dropFirst(start).prefix(size)))
             }
-            try batches.add(Data())
-            #expect(try batches.next(isLast: true)?.bytes == Array(Self.text.utf8), "\(size)")
+            bytesRead += try stream.decode(Data())
+            #expect(bytesRead == Array(Self.text.utf8), "\(size)")
         }
     }
 

@@ -45,15 +45,31 @@ import Testing
         )
     }
 
-    @Test func linesAreCutWhereTheyEnd() throws {
-        var lines = LineBatches()
-        let first = "the first line\nb\n"
-        try lines.add(Data("\(first)c".utf8))
-        #expect(try lines.next(isLast: false) == LineBatches.Batch(firstLine: 1, bytes: Array(first.utf8)))
-        #expect(try lines.next(isLast: false) == nil)
-        try lines.add(Data("d".utf8))
-        #expect(try lines.next(isLast: true) == LineBatches.Batch(firstLine: 3, bytes: Array("cd".utf8)))
-        #expect(try lines.next(isLast: true) == nil)
+    @Test(arguments: [
+        ("A\nB\n", [1, 2]), ("A\r\n\r\nB", [1, 3]), ("A\rB\r", [1, 2]), ("AB", [1, 1]), (" [A, B] ", [1, 1]),
+        ("[\n  A\n]\n[][B]", [2, 4]), ("\u{1E}A\n\u{1E}B\n", [1, 2]),
+        ("[\n  {\n    \"a\": [\r\n\t1\n    ]\n  },\n  B\n]\n", [2, 7]),
+    ])
+    func anySequenceOfValuesIsCutIntoLines(form: String, lines: [Int]) throws {
+        let (first, second) = (#"{"a": [1]}"#, #"{"b":"}]\"{\\"}"#)
+        let bytes = Array(form.replacing("A", with: first).replacing("B", with: second).utf8)
+        for size in 1...bytes.count {
+            var sequence = JSONSequence()
+            var values = try stride(from: 0, to: bytes.count, by: size).flatMap {
+                try sequence.add(Array(bytes[$0...].prefix(size)))
+            }
+            values += try sequence.finish()
+            #expect(values.map { String(decoding: $0.bytes, as: UTF8.self) } == [first, second])
+            #expect(values.map(\.line) == lines && values.map(\.sharesLine) == [false, lines[0] == lines[1]])
+        }
+    }
+
+    @Test func brokenValuesStayBroken() throws {
+        var sequence = JSONSequence()
+        let values = try sequence.add(Array("{\"a\":1\n2}\nwords\n{\"a\n{".utf8)) + sequence.finish()
+        #expect(values.map { String(decoding: $0.bytes, as: UTF8.self) } == [#"{"a":1 2}"#, "words", #"{"a"#, "{"])
+        #expect(try sequence.add(Array("[{},".utf8)).count == 1)
+        #expect(throws: AdminClient.Failure.self) { try sequence.finish() }
     }
 
     @Test func timesAreInUTC() throws {

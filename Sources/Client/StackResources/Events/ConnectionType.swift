@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 import StackCalls
 import StackTemplates
 import TemplateTree
@@ -89,7 +90,31 @@ struct ConnectionType: TableDrivenType {
             }
             try TemplateErrors.throwIfAny(errors)
         }
+        try TemplateErrors.throwIfAny(Self.errors(inTextsOf: parameters))
         return properties.setting("AuthParameters", to: Self.changingParameters(in: parameters, Self.marked))
+    }
+
+    /// What cannot be sent in a request.
+    private static func errors(inTextsOf parameters: StackValue) -> [TemplateError] {
+        var errors: [TemplateError] = []
+        if let name = parameters["ApiKeyAuthParameters"]?["ApiKeyName"],
+            let fault = name.publicText.flatMap(HTTPField.fault(asNameOfAPIKey:))
+        {
+            errors.append(name.error(fault))
+        }
+        let oauth: StackValue? = parameters["OAuthParameters"]
+        let names: [StackValue?] = [
+            parameters["BasicAuthParameters"]?["Username"], oauth?["ClientParameters"]?["ClientID"],
+        ]
+        for case let name? in names where name.publicText?.utf8.contains(UInt8(ascii: ":")) == true {
+            errors.append(name.error("a Username or ClientID cannot have a colon"))
+        }
+        for case let lists? in [parameters["InvocationHttpParameters"], oauth?["OAuthHttpParameters"]] {
+            for case let key? in (lists["HeaderParameters"]?.list ?? []).map({ $0["Key"] }) {
+                errors += TargetChecks.errors(inHeaderName: key.publicText, at: key)
+            }
+        }
+        return errors
     }
 
     /// The service does not return the secret values of parameters.

@@ -81,6 +81,17 @@ struct RuleTargets {
             )
             let endpoints: [String] = arn?.resource.hasBytePrefix("api-destination/") == true ? ["events"] : []
             errors += TargetChecks.errors(inParameters: "HttpParameters", of: target, target: arn, services: endpoints)
+            if let headers = target["HttpParameters"]?["HeaderParameters"], !headers.isSecret {
+                errors += (headers.members ?? []).flatMap { TargetChecks.errors(inHeaderName: $0.key, at: $0.value) }
+            }
+            if let letters = target["DeadLetterConfig"]?["Arn"], let queue = TargetChecks.arn(letters),
+                queue.service != "sqs" || queue.resource.hasSuffix(".fifo")
+            {
+                errors.append(letters.error("the dead-letter queue of a target must be a standard queue"))
+            }
+            if let id = target["Id"], let text = id.publicText, !isID(text) {
+                errors.append(id.error("the Id of a target must have 1 to 64 letters, digits and these signs: -_."))
+            }
             if let id = target["Id"]?.text, !ids.insert(TextKey(id)).inserted {
                 errors.append(target.error("two targets have the same Id"))
             }
@@ -90,6 +101,11 @@ struct RuleTargets {
             }
         }
         return errors
+    }
+
+    private static func isID(_ text: String) -> Bool {
+        (1...64).contains(text.utf8.count)
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
     }
 
     /// Nil if a policy denies the call, and `mayBeDenied`.

@@ -20,7 +20,7 @@ struct PlannedPolicy {
     let holder: String?
     /// Of an inline policy.
     var name: String?
-    let document: StackValue
+    var document: StackValue
 
     var statements: [StackValue] { document["Statement"].map { $0.list ?? [$0] } ?? [] }
 
@@ -49,6 +49,19 @@ struct PlannedPolicy {
             guard resource.type.hasBytePrefix("AWS::IAM::") else { return [] }
             return policies(.trust, properties["AssumeRolePolicyDocument"]) + inlinePolicies(of: resource)
         }
+    }
+
+    /// With the `Version` that it has when it is stored: the merged policy of a bus or a queue gets the latest of its parts.
+    func asStored(among all: [PlannedPolicy]) -> PlannedPolicy {
+        let latest: String = "2012-10-17"
+        guard kind == .bus || kind == .queue, holder != nil, document["Version"]?.publicText != latest,
+            all.contains(where: {
+                $0.kind == kind && $0.holder.hasSameTexts(as: holder) && $0.document["Version"]?.publicText == latest
+            })
+        else { return self }
+        var stored: PlannedPolicy = self
+        stored.document = document.setting("Version", to: StackValue(.string(latest), line: document.line))
+        return stored
     }
 
     /// Those of an identity, or of a resource that is one.
@@ -80,14 +93,14 @@ struct PlannedPolicy {
     private static func document(ofBusStatement properties: StackValue, on bus: String?, at site: ResourceSite)
         -> StackValue
     {
-        let empty: StackValue = StackValue(.object([:]), line: properties.line)
+        let envelope: StackValue = StackValue(.object(["Version": "2012-10-17"]), line: properties.line)
         var fields: JSONObject = ["Effect": "Allow", "Action": "events:PutEvents", "Principal": "*"]
         fields["Resource"] = .string(site.busARN(bus ?? ""))
         if let account = properties["Principal"]?.publicText, account != "*" {
             fields["Principal"] = .object(["AWS": .string("arn:\(site.partition):iam::\(account):root")])
         }
         let statement: StackValue = properties["Statement"] ?? StackValue(.object(fields), line: properties.line)
-        return empty.setting("Statement", to: statement.setting("Sid", to: properties["StatementId"]))
+        return envelope.setting("Statement", to: statement.setting("Sid", to: properties["StatementId"]))
     }
 
     /// Each text of a value or a list once; nil for what is unknown.

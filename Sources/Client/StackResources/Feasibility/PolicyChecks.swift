@@ -86,7 +86,8 @@ package struct PolicyChecks {
             case .bus: busQuota
             case .queue: maximumCharacters
             case .inline(.role): 10_240
-            case .inline(.group), .logs: 5_120
+            case .inline(.group): 5_120
+            case .logs: 51_200
             case .inline(.user), .trust: 2_048
             case .managed: 6_144
             case .key: 32_768

@@ -19,6 +19,7 @@ package struct StackAdvice {
     package func all(on resources: [PlannedResource]) -> [Advice] {
         var known: PolicyVocabulary?
         var found: [Advice] = []
+        let policies: [PlannedPolicy] = resources.flatMap { PlannedPolicy.all(of: $0, at: site) }
         for resource in resources {
             var own: [Advice] = Self.onPatterns(of: resource)
             for policy in PlannedPolicy.all(of: resource, at: site) {
@@ -29,7 +30,7 @@ package struct StackAdvice {
                     vocabulary: names,
                     isKnown: Self.isKnown
                 )
-                own += advisor.all(on: Self.node(policy.document), words: Self.words)
+                own += advisor.all(on: Self.node(policy.asStored(among: policies).document), words: Self.words)
             }
             for advice in own { found.add(Advice(line: advice.line, "\(resource.logicalID): \(advice.text)")) }
         }

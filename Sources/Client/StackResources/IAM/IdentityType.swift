@@ -174,8 +174,8 @@ struct IdentityType: CallSequenceType {
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String] {
         var present: JSONObject = part(of: live.properties, namedBy: spec.properties)
         var wanted: JSONObject = spec.properties
-        present["AssumeRolePolicyDocument"] = present["AssumeRolePolicyDocument"].map { Self.withAccountIDs($0) }
-        wanted["AssumeRolePolicyDocument"] = wanted["AssumeRolePolicyDocument"].map { Self.withAccountIDs($0) }
+        present["AssumeRolePolicyDocument"] = present["AssumeRolePolicyDocument"].map { Self.withoutEmptyLists($0) }
+        wanted["AssumeRolePolicyDocument"] = wanted["AssumeRolePolicyDocument"].map { Self.withoutEmptyLists($0) }
         return schema.differences(of: present, from: wanted)
     }
 
@@ -285,22 +285,14 @@ struct IdentityType: CallSequenceType {
         return found
     }
 
-    /// IAM shows an account in a trust policy as the ARN of its root, and drops empty lists of principals.
-    private static func withAccountIDs(_ value: JSONValue, isPrincipal: Bool = false) -> JSONValue {
-        switch value {
-        case .array(let elements):
-            return .array(elements.map { withAccountIDs($0, isPrincipal: isPrincipal) })
-        case .object(let object):
-            var result: JSONObject = JSONObject()
-            for member in object.members where member.value.array?.isEmpty != true {
-                result[member.key] = withAccountIDs(member.value, isPrincipal: member.key == "AWS")
-            }
-            return .object(result)
-        case .string(let text):
-            guard isPrincipal, let arn = ARN(text), arn.resource == "root" else { return value }
-            return .string(arn.account)
-        case .null, .bool, .number:
-            return value
+    /// IAM drops the empty lists of a trust policy.
+    private static func withoutEmptyLists(_ value: JSONValue) -> JSONValue {
+        if let elements = value.array { return .array(elements.map(withoutEmptyLists)) }
+        guard let object = value.object else { return value }
+        var result: JSONObject = JSONObject()
+        for member in object.members where member.value.array?.isEmpty != true {
+            result[member.key] = withoutEmptyLists(member.value)
         }
+        return .object(result)
     }
 }

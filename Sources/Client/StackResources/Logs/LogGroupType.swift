@@ -36,7 +36,7 @@ struct LogGroupType: CallSequenceType {
             "LogGroupClass",
             replaces: true,
             default: "STANDARD",
-            allowed: .oneOf(["STANDARD", "INFREQUENT_ACCESS"])
+            allowed: .oneOf(["STANDARD", "INFREQUENT_ACCESS", "ESSENTIALS"])
         ),
         PropertyRule("Tags", .tags),
         PropertyRule("DataProtectionPolicy", .unsupported("Busbar does not mask the data in log events")),

@@ -16,8 +16,7 @@ enum FormPayload {
     static func json(of request: HTTPRequest) throws(WebhookRefusal) -> [UInt8]? {
         let body: [UInt8] = request.body
         guard !beginsLikeJSON(body) else { return nil }
-        let type: String.UTF8View = (request.header("content-type") ?? "").utf8
-        let hasFormType: Bool = type.starts(with: "application/x-www-form-urlencoded".utf8) { $0 | 0x20 == $1 }
+        let hasFormType: Bool = request.mediaType.isForm
         // GitHub and Slack put JSON into this field.
         if body.starts(with: "payload=".utf8) {
             let value: ArraySlice<UInt8> = body.dropFirst("payload=".utf8.count).prefix { $0 != UInt8(ascii: "&") }

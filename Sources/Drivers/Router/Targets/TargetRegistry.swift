@@ -47,6 +47,14 @@ package final class TargetRegistry {
         action(for: arn) ?? ARN(arn).flatMap { entry(for: $0)?.kind.action(on: $0) }
     }
 
+    /// Why this node refuses an ARN as any target of an account; nil if it may take it.
+    package func whyUnavailable(_ text: String, for account: AccountID) -> String? {
+        // The resource of a universal target is in its input.
+        guard let arn: ARN = ARN.ofResource(text), OperationName(arn) == nil else { return nil }
+        guard let entry: Entry = entry(for: arn) else { return "This node cannot deliver to \(text)." }
+        return entry.missingConfiguration(arn, account)
+    }
+
     /// What the targets of an account share of their events.
     package func events(of account: AccountID) -> ParsedEvents {
         let events: ParsedEvents = parsed[account] ?? ParsedEvents(of: host.ledger[account], clock: host.clock)

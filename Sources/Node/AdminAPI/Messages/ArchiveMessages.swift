@@ -23,7 +23,7 @@ package struct EventLines<Head: JSONFields>: AdminInput, AdminOutput, TextMessag
     }
 
     package init(_ request: HTTPRequest, rest: String) throws {
-        guard request.header("content-type") == Self.mediaType, let lines = Self(request.body) else {
+        guard request.mediaType.is(Self.mediaType), let lines = Self(request.body) else {
             throw AdminRefusal(
                 #"the body must be lines of JSON, sent as \#(Self.mediaType); the first is {"archive": ARCHIVE}"#
             )

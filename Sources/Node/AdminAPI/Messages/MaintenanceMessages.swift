@@ -122,7 +122,7 @@ package struct ReloadInput: AdminBody {
     package var confirmed: Bool?
 
     package static func object(in request: HTTPRequest) -> JSONObject? {
-        request.header("content-type") == "application/json" ? request.jsonBody ?? [:] : nil
+        request.mediaType.is("application/json") ? request.jsonBody ?? [:] : nil
     }
 }
 

@@ -4,7 +4,7 @@ import SansIO
 extension HTTPRequest {
     /// The JSON object of a change; nil for any other body. A page in a browser cannot send JSON to another origin.
     package var jsonBody: JSONObject? {
-        guard header("content-type") == "application/json" else { return nil }
+        guard mediaType.is("application/json") else { return nil }
         return (try? JSONValue(parsing: body))?.object
     }
 }

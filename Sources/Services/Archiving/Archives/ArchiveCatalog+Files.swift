@@ -75,6 +75,12 @@ extension ArchiveCatalog {
         }
     }
 
+    /// Why an import refuses a text; nil if it is an event.
+    package static func fault(inEvent text: [UInt8]) -> String? {
+        do throws(ImportFault) { _ = try ArchivedEvent(importing: text) } catch { return error.text }
+        return nil
+    }
+
     private func refusalOfImport(_ address: ArchiveAddress) -> ImportFault? {
         if let notice = context.suspensionNotice(of: address.account) { return ImportFault(text: notice) }
         if context.isPaused(address.account) { return ImportFault(text: "Account \(address.account) is moving.") }

@@ -42,7 +42,7 @@ extension ConnectionCredentials.OAuthClient {
         var content: [UInt8] = []
         if method == "GET" {
             parameters += form
-        } else if fields.first(where: { $0.name == "content-type" })?.value.lowercased().contains("json") == true {
+        } else if fields.mediaType.isJSON {
             content = JSONValue.object(JSONObject(form.map { .init(key: $0.key, value: .string($0.value)) })).bytes
         } else {
             content = Array(URLEncoding.pairs(form, isForm: true).utf8)

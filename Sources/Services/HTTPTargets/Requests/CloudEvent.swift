@@ -47,7 +47,7 @@ public struct CloudEvent: Equatable, Sendable {
         guard let event = (try? JSONValue(parsing: envelope))?.object, let id = event["id"]?.string,
             let source = event["source"]?.string, let type = event["detail-type"]?.string
         else { return nil }
-        attributes = [("id", id), ("source", Self.reference(source)), ("type", type)]
+        attributes = [("id", id), ("source", URIReference.escaping(source)), ("type", type)]
         if let time = event["time"]?.string { attributes.append(("time", time)) }
         let resources = event["resources"]?.array ?? []
         if resources.count == 1, let only = resources[0].string, !only.isEmpty { attributes.append(("subject", only)) }
@@ -65,19 +65,6 @@ public struct CloudEvent: Equatable, Sendable {
         for index in attributes.indices where attributes[index].name == "datacontenttype" {
             attributes[index].value = "text/plain"
         }
-    }
-
-    /// A source as a URI reference: characters that cannot stand in one are percent-encoded.
-    private static func reference(_ source: String) -> String {
-        var result: [UInt8] = []
-        for byte in source.utf8 {
-            if byte > 0x20, byte < 0x7F, !"\"<>\\^`{|}".utf8.contains(byte) {
-                result.append(byte)
-            } else {
-                result += URLEncoding.escape(byte)
-            }
-        }
-        return String(decoding: result, as: UTF8.self)
     }
 
     // Writing
@@ -131,8 +118,7 @@ enum RequestForm: Equatable {
     case binary
 
     init(_ headers: [HTTPField]) {
-        let type = headers.first { $0.name == "content-type" }?.value.lowercased() ?? ""
-        if type.hasBytePrefix(CloudEvent.mediaType) {
+        if headers.mediaType.is(CloudEvent.mediaType) {
             self = .structured
         } else if headers.contains(where: { $0.name == "ce-specversion" }) {
             // With all required attributes, the parameters make a CloudEvent of their own (spec: control §11.3).

@@ -31,9 +31,7 @@ package struct CloudEventOrigin: Equatable, Sendable {
     package init() {}
 
     static func isJSON(contentType: String?) -> Bool {
-        guard let contentType else { return true }
-        let type: [UInt8] = contentType.utf8.prefix { $0 != UInt8(ascii: ";") }.filter { $0 > 0x20 }.map { $0 | 0x20 }
-        return type.suffix(5).elementsEqual("/json".utf8) || type.suffix(5).elementsEqual("+json".utf8)
+        contentType == nil || MediaType(contentType).isJSON
     }
 
     /// Notes the body of the binary form, which is valid JSON. Set ``contentType`` first.

@@ -24,11 +24,17 @@ package struct Pipe: TaggedRecord {
     package var boundKey: String?
     package var logConfiguration: JSONValue?
     package var state: PipeState = .stopped
+    /// For a pipe that was created stopped: `creating` until its source has been checked, and then nil or `createFailed`. Release
+    /// 0.5.0 skips it, and so shows the pipe as stopped.
+    package var stoppedCreation: PipeState?
     /// Why the state is a failed one.
     package var stateReason: String?
     package let created: Timestamp
     package var modified: Timestamp
     package var tags: [Tag] = []
+
+    /// The state that the owner sees.
+    package var currentState: PipeState { stoppedCreation ?? state }
 
     /// The patterns of its filters; none if a key protects them.
     package var unencryptedPatterns: [String] {
@@ -64,6 +70,7 @@ package struct Pipe: TaggedRecord {
         boundKey = object["boundKey"]?.string
         logConfiguration = object["logConfiguration"]
         stateReason = object["stateReason"]?.string
+        stoppedCreation = object["stoppedCreation"]?.string.flatMap(PipeState.init)
     }
 
     package var object: JSONObject {
@@ -78,12 +85,21 @@ package struct Pipe: TaggedRecord {
         object["boundKey"] = boundKey.map(JSONValue.string)
         object["logConfiguration"] = logConfiguration
         object["stateReason"] = stateReason.map(JSONValue.string)
+        object["stoppedCreation"] = stoppedCreation.map { .string($0.rawValue) }
         return object
+    }
+
+    /// Ends the transition, with the reason if the source cannot be read.
+    mutating func endTransition(refusal: String?) {
+        let failed: PipeState? = refusal == nil ? nil : currentState.failure
+        if state == .stopped { stoppedCreation = failed } else { state = failed ?? .running }
+        stateReason = refusal
     }
 
     /// Records a request of the owner. Each has a time of its own, by which the versions of a pipe differ.
     package mutating func change(to state: PipeState, at now: Timestamp) {
         self.state = state
+        stoppedCreation = nil
         stateReason = nil
         modified = max(Timestamp(milliseconds: now.milliseconds), modified + .milliseconds(1))
     }

@@ -37,7 +37,7 @@ final class ActivePipe: BatchHandler {
 
     /// Whether a stored pipe differs from this version at most in its tags.
     func isCurrent(for stored: Pipe) -> Bool {
-        defect == nil && stored.modified == pipe.modified && stored.state == pipe.state
+        defect == nil && stored.modified == pipe.modified && stored.currentState == pipe.currentState
     }
 
     var capacity: Result<Int, DeliveryFailure> {

@@ -26,7 +26,7 @@ import Testing
                 && operation.rest?.path.hasPrefix("/busbar/") != true
             {
                 let declared = operation.ignoredFields.map(\.path)
-                let listed = inventory.removeValue(forKey: "\(model.name):\(name)")
+                let listed = inventory.removeValue(forKey: "\(model.name):\(name)") ?? []
                 #expect(listed == Set(declared), "\(model.name):\(name)")
             }
         }
