@@ -129,7 +129,7 @@ extension QueueService {
             case "CreatedTimestamp": value = String(queue.createdAt.seconds)
             case "LastModifiedTimestamp": value = String(queue.modifiedAt.seconds)
             case "QueueArn": value = queue.arn.description
-            case "Policy": value = queue.attributes.policy.map { shown(policy: $0, of: queue.key) }
+            case "Policy": value = queue.attributes.policy.map { Self.shown(policy: $0, of: queue.key) }
             default: value = queue.attributes.effective(name)
             }
             if let value { attributes[name] = .string(value) }
@@ -142,5 +142,14 @@ extension QueueService {
         attributes[Self.managedEncryption] = .string("false")
         let settings: JSONObject = [Self.managedEncryption: .string("true")]
         return ["Attributes": .object(attributes), "IneffectiveAttributes": .object(settings)]
+    }
+
+    /// A policy as it reads back.
+    private static func shown(policy: String, of queue: QueueKey) -> String {
+        AccountPrincipals.expanded(in: policy, partition: ARN.partition(of: queue.region))
+    }
+
+    static func isSame(policy: String, as other: String, of queue: QueueKey) -> Bool {
+        shown(policy: policy, of: queue).utf8.elementsEqual(shown(policy: other, of: queue).utf8)
     }
 }
