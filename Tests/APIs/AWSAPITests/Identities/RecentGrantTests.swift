@@ -13,7 +13,7 @@ import Testing
         case deleted, recreated, principalTag, declaredOrganization, registeredOrganization, lateTime
         case session, declaredUser, otherAction, otherResource, alias, withoutPolicy, foreign, inRemoteCell
         case address, insecure, userAgent, referer, region, fromService, resourceTag, inheritedTag, attribute
-        case key, assumedKey, anyEvent, onlyDeny, smallBudget, unknownAliases
+        case key, assumedKey, anyEvent, someEvent, onlyDeny, smallBudget, unknownAliases
     }
 
     /// What the Deny applies to, and the facts that decide whether it does.
@@ -31,6 +31,7 @@ import Testing
         (condition("ForAnyValue:StringEquals", "kms:ResourceAliases", "alias/x"), [.unknownAliases]),
         (condition("StringEquals", "aws:PrincipalTag/t", "x"), [.principalTag]),
         (condition("StringEquals", "events:source", "\u{E9}"), [.key, .assumedKey, .attribute, .anyEvent]),
+        (condition("StringNotEquals", "events:source", "\u{E9}"), [.someEvent]),
         (condition("StringEquals", "aws:PrincipalOrgID", "o-a"), [.declaredOrganization]),
         (condition("StringEquals", "aws:ResourceOrgID", "o-a"), [.registeredOrganization]),
         (condition("ForAnyValue:StringLike", "aws:ResourceOrgPaths", "o-a/*"), [.registeredOrganization]),
@@ -150,6 +151,7 @@ import Testing
             )
             if facts.contains(.assumedKey) { request.assumedKeys = [("events:source", ["\u{E9}"])] }
             request.isForAnyEvent = facts.contains(.anyEvent)
+            request.isForSomeEvent = facts.contains(.someEvent)
             request.needsAllow = !facts.contains(.onlyDeny)
             return request
         }
@@ -243,7 +245,7 @@ import Testing
         let compared = """
             subject action resource resourceAccount policy origin keys assumedKeys sourceOrganization region resourceTags \
             resourceKeys resourceAliases contextAliases needsAllow isInRemoteCell hasUnknownAliases isForAnyEvent \
-            isFromPoller
+            isForSomeEvent isFromPoller
             """
         #expect(Mirror(reflecting: request).children.compactMap(\.label).joined(separator: " ") == compared)
         let client = RequestOrigin.Connection(address: "", isSecure: true, userAgent: "", referer: "", region: "")

@@ -1,0 +1,39 @@
+import Authorization
+import EventModel
+import RetainedModel
+import Router
+import SansIO
+
+/// Applies the guardrails of subscribers' accounts to what they read. Only their own cell can, wherever the bus is.
+package final class GuardedFeed: BusFeed {
+    private let context: RouterContext
+    private let feed: any BusFeed
+
+    package init(_ router: EventRouter, _ feed: any BusFeed) { (context, self.feed) = (router.context, feed) }
+
+    package func perform(_ request: FeedRequest, on link: FeedLink, completion: @escaping FeedCompletion<FeedStatus>) {
+        feed.perform(request, on: link, completion: completion)
+    }
+
+    package func read(_ read: FeedRead, completion: @escaping FeedCompletion<FeedPage>) {
+        feed.read(read) { [weak context] result in
+            guard let context, case .success(let page) = result, context.decider.isGuarded(read.link.subscriber.account)
+            else { return completion(result) }
+            completion(Result { () throws(FeedRefusal) in try Self.admitted(page, on: read.link, in: context) })
+        }
+    }
+
+    package func cancelRead(on link: FeedLink) { feed.cancelRead(on: link) }
+
+    private static func admitted(_ page: FeedPage, on link: FeedLink, in context: RouterContext) throws(FeedRefusal)
+        -> FeedPage
+    {
+        let hop: FeedHop = FeedHop(link, in: context)
+        let work: WorkBudget = context.work(about: link.subscriber.account)
+        var entitlement: Entitlement = try Entitlement(work: work, question: hop.refusalToEnter)
+        var admitted: FeedPage = page
+        admitted.events = []
+        for event in page.events where try entitlement.includes(event) { admitted.events.append(event) }
+        return admitted
+    }
+}
