@@ -170,7 +170,7 @@ let modules: [Target] = [
     library(.drivers, "Health", ["Polling"]),
     library(.drivers, "History", ["Arrivals", "KeyManagement"]),
     library(.drivers, "KeyManagement", ["Authorization", "Encryption"]),
-    library(.drivers, "Letters", ["Arrivals", "KeyManagement"]),
+    library(.drivers, "Letters", ["KeyManagement", "RetainedModel"]),
     library(.drivers, "Polling", ["Router"]),
     library(.drivers, "QueueAccess", ["Arrivals", "Checksums", "KeyManagement"]),
     library(

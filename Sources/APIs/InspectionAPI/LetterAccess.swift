@@ -23,12 +23,13 @@ final class LetterAccess {
         let exists: Bool
     }
 
-    static let originTypes: [String] = ["event-bus", "schedule-group", "function"]
+    static let originTypes: [String] = ["event-bus", "schedule-group", "function", "subscriber"]
     static let actions: [DeclaredAction] = [
         .init("busbar:TailEvents", on: ["event-bus"]), .getSchedule, .init("lambda:GetFunction", on: ["function"]),
         .init("events:CreateEventBus", on: ["event-bus"]),
         .init("scheduler:CreateScheduleGroup", on: ["schedule-group"]),
         .init("lambda:CreateFunction", on: ["function"]),
+        .init("events:DescribeSubscriber", on: ["subscriber"]), .init("events:CreateSubscriber", on: ["subscriber"]),
     ]
 
     private let queue: QueueKey
@@ -65,6 +66,22 @@ final class LetterAccess {
                 reading: "lambda:GetFunction",
                 creating: "lambda:CreateFunction",
                 exists: resources.catalog.contains(function)
+            )
+        case .subscriber(let name)?:
+            let present: String? =
+                resources.catalog.revision(ofSubscriber: name, region: queue.region, account: queue.account)?.ruleARN
+            let any: ARN =
+                ARN(
+                    service: "events",
+                    region: queue.region,
+                    account: "\(queue.account)",
+                    resource: "subscriber/\(name)/*"
+                )
+            return Origin(
+                resource: caller.resource(present ?? any.description),
+                reading: "events:DescribeSubscriber",
+                creating: "events:CreateSubscriber",
+                exists: present != nil
             )
         case .scheduleGroup(let name, _)?:
             let group: ScheduleAddress = ScheduleAddress(
@@ -106,7 +123,7 @@ final class LetterAccess {
         case .bus(let name)?:
             let bus: BusAddress = BusAddress(region: queue.region, account: queue.account, name: name)
             try caller.requireKey(of: KeyedResource(queue), for: .bus(bus.arn))
-        case .scheduleGroup?, .function?: break
+        case .scheduleGroup?, .function?, .subscriber?: break
         }
     }
 

@@ -70,7 +70,7 @@ enum QueueMessageAttributes {
         case "String", "Number":
             guard let text, !text.isEmpty else { throw empty(place, type) }
             try QueueMessageRules.check(characters: text, .invalidParameterValue)
-            if base.elementsEqual("Number".utf8), !isNumber(text) {
+            if base.elementsEqual("Number".utf8), !MessageAttribute.isNumber(text) {
                 throw AWSError(.invalidParameterValue, "\(place) must contain a number; '\(text)' is none.")
             }
             return MessageAttribute(name: name, dataType: type, value: .text(text))
@@ -86,36 +86,13 @@ enum QueueMessageAttributes {
         AWSError(.invalidParameterValue, "\(place) must contain a non-empty value of type '\(type)'.")
     }
 
-    private static func isNumber(_ text: String) -> Bool {
-        guard text.utf8.allSatisfy({ "0123456789+-.eE".utf8.contains($0) }), let number = Double(text) else {
-            return false
-        }
-        return number.isFinite && text.utf8.count { $0 >= 0x30 && $0 <= 0x39 } <= 42
-    }
-
     private static func check(name: String) throws(AWSError) {
-        let lower = name.lowercased()
-        let isValid =
-            (1...256).contains(name.unicodeScalars.count) && name.unicodeScalars.allSatisfy(isNameCharacter)
-            && !lower.utf8.starts(with: "aws.".utf8) && !lower.utf8.starts(with: "amazon.".utf8)
-            && name.utf8.first != UInt8(ascii: ".") && name.utf8.last != UInt8(ascii: ".")
-        guard isValid else {
+        guard MessageAttribute.isName(name) else {
             throw AWSError(
                 .invalidParameterValue,
                 "Message (user) attribute name '\(name)' is invalid: up to 256 letters, digits and characters of _.- "
                     + "without a period at either end and without the prefixes AWS. and Amazon."
             )
-        }
-    }
-
-    /// Letters and digits of any script, with the marks that some scripts write letters with, and `_.-`.
-    private static func isNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
-        if scalar.isASCII { return TextPattern.isNameByte(UInt8(truncatingIfNeeded: scalar.value)) }
-        switch scalar.properties.generalCategory {
-        case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .nonspacingMark,
-            .spacingMark, .decimalNumber:
-            return true
-        default: return false
         }
     }
 

@@ -67,6 +67,7 @@ package struct OpenQueue {
         }
         guard delivery.byteCount <= maximumBytes else { return .failure(.tooLarge(limit: maximumBytes)) }
         switch kind {
+        case .event where delivery.options != nil: deduplicate(ofSubscriber: &delivery)
         case .event where queue.attributes.deduplicatesByContent: deduplicateByContent(&delivery)
         case .record(let account) where queue.attributes.isFIFO: deduplicate(&delivery, amongPipesOf: account)
         default: break
@@ -102,6 +103,20 @@ package struct OpenQueue {
         delivery.deduplicationID = id
         delivery.deduplication = nil
         delivery.digest = rule.digest(of: id, in: delivery.groupID ?? "")
+    }
+
+    private func deduplicate(ofSubscriber delivery: inout QueueDelivery) {
+        guard queue.attributes.isFIFO, let options = delivery.options, var id = delivery.deduplicationID else { return }
+        let rule: DeduplicationRule = DeduplicationRule(of: queue.attributes) { SHA256Lanes.digests(of: [$0])[0] }
+        let isByContent: Bool = !options.hasChosenID && queue.attributes.deduplicatesByContent
+        if isByContent { id = rule.id(ofBody: Array(delivery.payload)) }
+        delivery.deduplicationID = id
+        // No id of a sender has a space.
+        let marks: [String] = [options.hasChosenID || isByContent ? "" : options.scope, options.rewind]
+        delivery.digest = rule.digest(
+            of: ([id] + marks.filter { !$0.isEmpty }).joined(separator: " "),
+            in: delivery.groupID ?? ""
+        )
     }
 
     private func deduplicate(_ delivery: inout QueueDelivery, amongPipesOf account: AccountID) {

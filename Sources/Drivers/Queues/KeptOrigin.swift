@@ -8,6 +8,8 @@ package enum KeptOrigin: Hashable, Sendable {
     case scheduleGroup(String, keyID: String?)
     /// The asynchronous invocations of a function.
     case function(String)
+    /// The subscribers of retained buses that have had this name.
+    case subscriber(String)
     /// The messages that have expired in a queue of SQS. They have its key and its permissions, and go with it.
     case queue(String)
 
@@ -22,6 +24,7 @@ package enum KeptOrigin: Hashable, Sendable {
         switch parts[0] {
         case "bus": self = .bus(String(Substring(parts[1].utf8.prefix { !":@".utf8.contains($0) })))
         case "function": self = .function(parts[1])
+        case "subscriber": self = .subscriber(parts[1])
         case "queue": self = .queue(parts[1])
         case "schedule-group":
             let path: [String] = Self.split(parts[1].utf8[...])
@@ -39,6 +42,7 @@ package enum KeptOrigin: Hashable, Sendable {
         switch self {
         case .bus(let name): "\(Self.prefix)bus/\(name)"
         case .function(let name): "\(Self.prefix)function/\(name)"
+        case .subscriber(let name): "\(Self.prefix)subscriber/\(name)"
         case .queue(let name): "\(Self.prefix)queue/\(name)"
         case .scheduleGroup(let name, nil): "\(Self.prefix)schedule-group/\(name)"
         case .scheduleGroup(let name, let keyID?): "\(Self.prefix)schedule-group/\(name)/\(keyID)"

@@ -76,6 +76,26 @@ public struct QueueDelivery: Sendable {
     public var deduplication: Deduplication?
     /// What the message has in common with those of the same content, from any sender (``DeduplicationRule``).
     package var digest: WordPair?
+    /// What a subscriber of a retained bus adds.
+    package var options: Options?
+
+    /// An object, so that the messages of rules stay small.
+    package final class Options: Sendable {
+        let attributes: [MessageAttribute]
+        let delay: Duration?
+        /// Whether the subscriber has chosen the deduplication id, so that it counts among all senders and replaces the content.
+        package let hasChosenID: Bool
+        /// Keeps the id of an event apart from that of other subscribers.
+        package let scope: String
+        /// Keeps a rewound event apart from its earlier deliveries.
+        package let rewind: String
+
+        package init(attributes: [MessageAttribute], delay: Duration?, hasChosenID: Bool, scope: String, rewind: String)
+        {
+            (self.attributes, self.delay, self.hasChosenID) = (attributes, delay, hasChosenID)
+            (self.scope, self.rewind) = (scope, rewind)
+        }
+    }
 
     /// Creates a delivery.
     public init(
@@ -102,10 +122,11 @@ public struct QueueDelivery: Sendable {
     package var byteCount: Int { messageAttributes.reduce(payload.count) { $0 + $1.byteCount } }
 
     var messageAttributes: [MessageAttribute] {
-        attributes.map {
-            let isNumber: Bool = $0.name == "ErrorCode" && Int($0.value) != nil
-            return MessageAttribute(name: $0.name, dataType: isNumber ? "Number" : "String", value: .text($0.value))
-        }
+        options?.attributes
+            ?? attributes.map {
+                let isNumber: Bool = $0.name == "ErrorCode" && Int($0.value) != nil
+                return MessageAttribute(name: $0.name, dataType: isNumber ? "Number" : "String", value: .text($0.value))
+            }
     }
 }
 
@@ -306,7 +327,7 @@ extension QueueDriver {
         return QueueMessage(
             key: MessageKey(delivery.ref),
             sentAt: now,
-            visibleAt: visibleAt,
+            visibleAt: delivery.options?.delay.map { now + $0 } ?? visibleAt,
             group: state.group(delivery.groupID),
             deduplication: deduplication,
             content: content.encoded(body: delivery.payload)

@@ -54,3 +54,31 @@ public struct QueueMessageContent: Sendable, Equatable {
     /// What a dead letter keeps of its delivery, so that it can be made again. Consumers do not see it.
     public var keptDelivery: [UInt8]?
 }
+
+/// The rules of SendMessage (spec: control §13.3).
+extension MessageAttribute {
+    package static func isNumber(_ text: String) -> Bool {
+        guard text.utf8.allSatisfy({ "0123456789+-.eE".utf8.contains($0) }), let number = Double(text) else {
+            return false
+        }
+        return number.isFinite && text.utf8.count { $0 >= 0x30 && $0 <= 0x39 } <= 42
+    }
+
+    package static func isName(_ name: String) -> Bool {
+        let lower = name.lowercased()
+        return (1...256).contains(name.unicodeScalars.count) && name.unicodeScalars.allSatisfy(isNameCharacter)
+            && !lower.utf8.starts(with: "aws.".utf8) && !lower.utf8.starts(with: "amazon.".utf8)
+            && name.utf8.first != UInt8(ascii: ".") && name.utf8.last != UInt8(ascii: ".")
+    }
+
+    /// Letters and digits of any script, with the marks that some scripts write letters with, and `_.-`.
+    private static func isNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
+        if "_.-".unicodeScalars.contains(scalar) { return true }
+        switch scalar.properties.generalCategory {
+        case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .nonspacingMark,
+            .spacingMark, .decimalNumber:
+            return true
+        default: return false
+        }
+    }
+}

@@ -57,6 +57,9 @@ package struct RetainedDocument {
 
     package var isReplay: Bool { bytes.starts(with: Self.replayOpening) }
 
+    /// Whether `Data` is a classic envelope that Busbar has made. A publisher of raw events cannot set the source.
+    package var hasEnvelope: Bool { self[.source] != nil && self[.contentType] == PublishedEntry.envelopeType }
+
     /// A member of `SystemMetadata`.
     package subscript(field: Field) -> String? {
         let opening: [UInt8] = field.opening

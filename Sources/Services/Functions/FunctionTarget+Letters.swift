@@ -39,7 +39,7 @@ extension FunctionTarget: LetterTaker {
     }
 
     private func ending(of letter: DeadLetter) -> Ending? {
-        guard outlet == nil, letter.exhausted != nil, let reference,
+        guard outlet == nil, !isSynchronous, letter.exhausted != nil, let reference,
             target.revision.isInvocation || queues.settings(of: reference) != nil
         else { return nil }
         let invocation: Invocation? = self.invocation(of: letter.attempt, for: reference)
@@ -59,7 +59,7 @@ extension FunctionTarget: LetterTaker {
     private func invocation(of attempt: DeliveryAttempt, for reference: FunctionReference) -> Invocation? {
         var found: Invocation?
         _ = target.takePayloads(of: [attempt], host: host) { _, payload in
-            found = invocation(payload, of: reference)
+            found = reference.qualified(for: payload).map { invocation(payload, of: $0) }
             return nil
         }
         return found

@@ -61,10 +61,13 @@ final class FunctionTarget: TargetKind {
         guard FunctionReference(request.arn) != nil else { throw .malformedARN }
     }
 
+    /// Whether a subscriber has chosen `REQUEST_RESPONSE`, to which the function's asynchronous settings do not apply.
+    var isSynchronous: Bool { target.subscriber?.parameters["InvocationType"]?.string == "REQUEST_RESPONSE" }
+
     var isResting: Bool { outlet == nil && reference.map { !workers.hasRoom($0.function) } == true }
 
     func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
-        guard var reference else { return target.retryPolicy }
+        guard var reference, !isSynchronous else { return target.retryPolicy }
         if target.revision.isInvocation {
             guard let qualifier = Function.qualifier(inTargetID: target.revision.target.id) else {
                 return target.retryPolicy
@@ -105,6 +108,7 @@ final class FunctionTarget: TargetKind {
             return report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", "Function not found: \(arn)"))))
         }
         if let outlet { return outlet.attempt(attempts, report: report) }
+        if target.subscriber != nil { return attempt(ofSubscriber: attempts, reference, report: report) }
         if let failure = refusal(reference) { return report(.all(attempts.count, .failed(failure))) }
         if target.revision.sendingFunction != nil { return store(attempts, for: reference, report: report) }
         let results = target.takePayloads(of: attempts, host: host) { index, payload in
@@ -122,14 +126,48 @@ final class FunctionTarget: TargetKind {
         if !results.isEmpty { report(results) }
     }
 
+    /// Each invocation of a subscriber can have its own qualifier and time limit.
+    private func attempt(
+        ofSubscriber attempts: [DeliveryAttempt],
+        _ common: FunctionReference,
+        report: @escaping ([DeliveryResult]) -> Void
+    ) {
+        let results: [DeliveryResult] = target.takePayloads(of: attempts, host: host) { index, payload in
+            guard let reference = common.qualified(for: payload) else {
+                return .failed(.permanent("INVALID_PARAMETER", "LambdaParameters.Qualifier is no version or alias."))
+            }
+            if let failure = refusal(reference) { return .failed(failure) }
+            var timer: TimerToken?
+            var finish: ((DeliveryOutcome) -> Void)? = { report([DeliveryResult(index, $0)]) }
+            let refusal: InvocationRefusal? = run(payload, of: reference) { [host] outcome in
+                if let timer { host.clock.cancel(timer) }
+                finish.take()?(outcome)
+            }
+            if let refusal {
+                if refusal == .noWorker, workers.noteMissing(reference.function) {
+                    host.notice(.noWorker(function: arn))
+                }
+                return DeliveryOutcome(.returned(refusal), of: reference, workers)
+            }
+            if let record = payload.subscribed, record.isSynchronous, let timeout = record.timeout {
+                timer = host.clock.schedule(after: timeout, for: .account(target.account)) { [workers] in
+                    finish.take()?(DeliveryOutcome(.lost, of: reference, workers))
+                }
+            }
+            return nil
+        }
+        if !results.isEmpty { report(results) }
+    }
+
     /// Invocations wait in memory while all workers are busy.
     private func clearance(for reference: FunctionReference) -> Clearance {
-        if let latestClearance, !latestClearance.isRevoked { return latestClearance }
+        let isCommon: Bool = target.subscriber == nil || reference == self.reference
+        if isCommon, let latestClearance, !latestClearance.isRevoked { return latestClearance }
         let made: Clearance = Clearance(of: self, dispatcher: queues.dispatcher) { [weak self] in
             guard let self else { return false }
             return refusal(reference) == nil
         }
-        latestClearance = made
+        if isCommon { latestClearance = made }
         return made
     }
 
@@ -139,7 +177,7 @@ final class FunctionTarget: TargetKind {
         completion: @escaping (DeliveryOutcome) -> Void
     ) -> InvocationRefusal? {
         let invocation: Invocation = invocation(payload, of: reference)
-        let settings: AsyncSettings? = queues.settings(of: invocation.function)
+        let settings: AsyncSettings? = isSynchronous ? nil : queues.settings(of: invocation.function)
         let ref: DeliveryRef = payload.attempt.ref
         let count: Int = Int(payload.attempt.attempts) + 1
         let limit: Int? = settings.map { min($0.retries, target.retryPolicy.maximumRetryAttempts) }
@@ -199,6 +237,7 @@ final class FunctionTarget: TargetKind {
     /// The id that the function sees. All attempts of a delivery have the same, as on AWS, also after a restart and after the
     /// account has moved to another cell: functions tell by it what they have done already.
     static func requestID(of payload: TargetPayload, for target: RuleTarget) -> String {
+        if let record = payload.subscribed { return record.id }
         let (attempt, start) = (payload.attempt, payload.head.end)
         // The event's own id is in the first bytes of its content.
         let content = Fingerprint.of(attempt.event.prefix(start + 512))
@@ -223,6 +262,14 @@ final class FunctionTarget: TargetKind {
             }
             return .waiting(reasons + [workers.whyUnserved(reference)])
         }
+    }
+}
+
+extension FunctionReference {
+    /// The function with the qualifier that a subscriber's expression has given; nil if that is none.
+    func qualified(for payload: TargetPayload) -> FunctionReference? {
+        guard let qualifier = payload.subscribed?.parameter("Qualifier") else { return self }
+        return ARN("\(function.arn):\(qualifier)").flatMap(FunctionReference.init)
     }
 }
 

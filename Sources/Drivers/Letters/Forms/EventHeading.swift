@@ -1,6 +1,7 @@
 import Arrivals
 import EventModel
 import Queues
+import RetainedModel
 import SansIO
 
 /// The fields by which a person recognizes the event of a letter.
@@ -43,7 +44,14 @@ package struct EventHeading: Equatable, Sendable {
 
 extension StoredLetter {
     /// Nil for a letter without an event. The payload of an invocation may be one.
-    package var heading: EventHeading? { (kind == .invocation ? body : event).flatMap { EventHeading($0) } }
+    package var heading: EventHeading? {
+        guard let document else { return (kind == .invocation ? body : event).flatMap { EventHeading($0) } }
+        return EventHeading(
+            id: document[.eventID] ?? "",
+            source: document[.source] ?? "",
+            detailType: document[.detailType] ?? ""
+        )
+    }
 }
 
 extension QueuedMessage {

@@ -2,6 +2,7 @@ import Arrivals
 import Delivery
 import EventModel
 import Queues
+import RetainedModel
 import RuleCatalog
 import SansIO
 import StorePorts
@@ -10,6 +11,7 @@ import StorePorts
 public struct StoredLetter: Sendable {
     /// What has failed.
     package enum Kind: Sendable {
+        /// The target of a rule, or of a subscriber of a retained bus.
         case rule
         case schedule
         /// An asynchronous invocation of a function.
@@ -29,7 +31,7 @@ public struct StoredLetter: Sendable {
     public var sentAt: Timestamp
     /// Whether a consumer has received the letter and may still be working on it.
     public var isReceived: Bool
-    /// The ARN of the rule, the schedule, the MQTT source, or the function of an invocation.
+    /// The ARN of the rule, the subscriber, the schedule, the MQTT source, or the function of an invocation.
     public var rule: String
     /// The ARN of the target.
     public var target: String
@@ -61,7 +63,7 @@ public struct StoredLetter: Sendable {
             // Another cell may have written the letter.
             let value: String = CombiningMarks.limited(stored)
             switch attribute.name {
-            case "RULE_ARN", "SCHEDULE_ARN": rule = value
+            case "RULE_ARN", "SCHEDULE_ARN", "SUBSCRIBER_ARN": rule = value
             case "TARGET_ARN": target = value
             case "ERROR_CODE": code = value
             case "ERROR_MESSAGE": text = value
@@ -87,6 +89,10 @@ public struct StoredLetter: Sendable {
         body = content.body
         kept = content.keptDelivery.flatMap { [body] in KeptDelivery($0, beside: body) }
         event = kept?.event.envelope ?? (EnvelopeFacts(body) == nil ? nil : body)
+        if let document {
+            body = Array(document.bytes)
+            event = document.hasEnvelope ? Array(document.data) : nil
+        }
         guard kind == .invocation else { return }
         // The payload of an invocation is no event, and its first hop is its qualifier, or empty.
         body = event ?? body
@@ -109,6 +115,11 @@ public struct StoredLetter: Sendable {
         execution = nil
         receiver = nil
         event = EnvelopeFacts(content.body) == nil ? nil : content.body
+    }
+
+    /// The untransformed event of a subscriber's letter; nil for any other.
+    package var document: RetainedDocument? {
+        SubscriberARN(rule) == nil ? nil : kept.flatMap { RetainedDocument($0.event.envelope[...]) }
     }
 
     /// The ID of the target that has failed, and the hops of its event, as far as the letter has them.

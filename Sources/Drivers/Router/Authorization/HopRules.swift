@@ -3,17 +3,20 @@ import Delivery
 extension RouterSettings {
     /// Why an event may not make another hop (spec: patterns §6.3).
     func hopFailure(_ hops: [String], from bus: BusAddress, to destination: BusAddress) -> DeliveryFailure? {
-        guard strictCompatibility else {
-            if !hops.isEmpty, hops.contains(destination.arn) {
-                let path = hops.joined(separator: " > ")
-                return .permanent("LOOP_DETECTED", "The event has been on \(destination.arn) before: \(path).")
-            }
-            guard hops.count < maximumHops else {
-                return .permanent("LOOP_DETECTED", "The event has made \(hops.count) hops, the most that are allowed.")
-            }
-            return nil
-        }
+        guard strictCompatibility else { return loopFailure(hops, to: destination.arn) }
         return strictHopFailure(hops.compactMap(BusAddress.init(arn:)) + [bus], to: destination)
+    }
+
+    /// Why an event may not go on to a bus of either kind. `hops` are the buses before the one that it leaves.
+    package func loopFailure(_ hops: [String], to destination: @autoclosure () -> String) -> DeliveryFailure? {
+        if !hops.isEmpty, hops.contains(destination()) {
+            let path = hops.joined(separator: " > ")
+            return .permanent("LOOP_DETECTED", "The event has been on \(destination()) before: \(path).")
+        }
+        guard hops.count < maximumHops else {
+            return .permanent("LOOP_DETECTED", "The event has made \(hops.count) hops, the most that are allowed.")
+        }
+        return nil
     }
 
     /// EventBridge's own rule: one hop between regions, and one hop within each region.

@@ -44,7 +44,7 @@ package final class LocalBusTarget: TargetKind {
     package static func check(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn.description
         guard let destination = BusAddress(arn: arn) else { throw .malformed(arn) }
-        guard destination != request.bus || request.isPiped else {
+        guard destination != request.bus || !request.isOfRule else {
             throw .invalid("Parameter \(arn) is not valid. Reason: A rule's own event bus cannot be its target.")
         }
         try request.checkBusFields()
@@ -67,7 +67,7 @@ package final class LocalBusTarget: TargetKind {
 
     private func path(to destination: BusAddress) -> IntakePath {
         let path = IntakePath(
-            from: target.putsEvents ? nil : target.revision.bus,
+            from: target.sourceBus,
             to: destination,
             by: target.sender,
             canWait: destination.account != target.account,
@@ -116,7 +116,7 @@ package final class LocalBusTarget: TargetKind {
                 delivery: DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
             )
             // Between accounts, the policies are always asked.
-            if !target.putsEvents, destination.account != target.account {
+            if path.origin != nil, destination.account != target.account {
                 event.kind = intake.kinds.kind(ofEvent: attempt.ref.event, attempt.event, from: head.end)
             }
             event.mayRepeat = attempt.mayRepeat

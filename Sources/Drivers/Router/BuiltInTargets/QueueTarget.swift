@@ -44,7 +44,8 @@ final class QueueTarget: TargetKind {
     static func check(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn
         guard AccountID(arn.account) != nil, !arn.region.isEmpty else { throw .malformed("\(arn)") }
-        guard arn.resource.hasSuffix(".fifo"), request.subscribed == nil else { return }
+        if request.subscribed != nil { return try QueueParameters.check(request) }
+        guard arn.resource.hasSuffix(".fifo") else { return }
         let group = request.definition["SqsParameters"]?.object?["MessageGroupId"]?.string ?? ""
         guard !group.isEmpty else {
             throw .invalid("Parameter(s) SqsParameters must be specified for target: \(request.id).")

@@ -48,8 +48,10 @@ final class RemoteBusTarget: TargetKind {
 
     /// Events wait as long as the retention says, whatever the number of attempts.
     func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
-        // Schedules have a retry policy of their own.
-        guard !target.isScheduled, context.settings.peers != nil else { return target.retryPolicy }
+        // Schedules have a retry policy of their own, and subscribers can have one.
+        guard !target.isScheduled, target.subscriber == nil || !target.revision.hasRetryPolicy,
+            context.settings.peers != nil
+        else { return target.retryPolicy }
         return RetryPolicy(unlimitedRetriesWithin: context.retention(for: destination?.account, from: target.account))
     }
 
@@ -109,7 +111,7 @@ final class RemoteBusTarget: TargetKind {
     }
 
     private func path(to destination: BusAddress) -> IntakePath {
-        IntakePath(from: target.putsEvents ? nil : target.revision.bus, to: destination, by: target.sender)
+        IntakePath(from: target.sourceBus, to: destination, by: target.sender)
     }
 
     /// The entry for an attempt, if this cell's own rules allow it.
@@ -129,6 +131,7 @@ final class RemoteBusTarget: TargetKind {
         let id = DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
         if target.putsEvents { return put(attempt, head, id, by: path) }
         var event = ArrivingEvent(bytes: attempt.event, start: head.end, hops: head.hops)
+        if target.subscriber != nil { return subscribed(attempt, event, head, by: path) }
         if target.roleARN != nil { event.kind = intake.kinds.kind(ofEvent: id.event, attempt.event, from: head.end) }
         if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
         let trace = context.traceHeader(head, for: attempt)
@@ -138,6 +141,29 @@ final class RemoteBusTarget: TargetKind {
             return .success(ForwardEntry(id: id, like: previous, traceHeader: trace, content: content))
         }
         return .success(entry(id, Array(attempt.event[head.end...]), head.hops, trace))
+    }
+
+    /// The entry for the event of a subscriber, whose last hop is its retained bus already.
+    private func subscribed(
+        _ attempt: DeliveryAttempt,
+        _ event: ArrivingEvent,
+        _ head: StoredEvent.Head,
+        by path: IntakePath
+    ) -> Result<ForwardEntry, DeliveryFailure> {
+        if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
+        return .success(
+            ForwardEntry(
+                id: DeliveryID(event: attempt.ref.event, target: attempt.ref.target),
+                sourceAccount: target.account,
+                principal: target.principal,
+                session: target.session,
+                rule: target.rule,
+                bus: arn,
+                hops: head.hops,
+                traceHeader: context.traceHeader(head, for: attempt),
+                envelope: Array(attempt.event[head.end...])
+            )
+        )
     }
 
     /// The entry for the event of a schedule or a pipe, which comes as if a caller had put it.

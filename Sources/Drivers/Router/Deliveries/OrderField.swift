@@ -6,7 +6,12 @@ package struct OrderField {
         "detail", "source", "detail-type", "account", "region", "resources", "id", "time", "version",
     ]
 
+    /// The order of a FIFO subscriber, whose key is ``RetainedDocument/orderKey``.
+    static var group: OrderField { OrderField(path: InputPath(member: SubscriberTarget.orderField)) }
+
     let path: InputPath
+
+    private init(path: InputPath) { self.path = path }
 
     /// Reads a name such as `detail.device`; nil for one that selects no single value of an envelope.
     package init?(_ name: String) {

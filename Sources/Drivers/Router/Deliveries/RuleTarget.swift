@@ -32,6 +32,8 @@ package final class RuleTarget {
     package let isScheduled: Bool
     /// Whether the target belongs to a pipe, or to a function that sends its results in the same way.
     package let isPiped: Bool
+    /// Nil unless the target belongs to a subscriber of a retained bus.
+    package let subscriber: SubscriberForm?
     /// Whether that pipe or its queue has a tenant's key. The pipe sets it for each batch.
     package var isPipedUnderKey: Bool = false
     /// See ``RouterSettings/strictCompatibility``. The dispatcher sets it.
@@ -76,6 +78,9 @@ package final class RuleTarget {
     /// Whether a bus gets new events, as from a caller, and not those of the rule's bus.
     var putsEvents: Bool { isScheduled || isPiped }
 
+    /// The classic bus that the events leave; nil if they come from no such bus.
+    package var sourceBus: BusAddress? { putsEvents || subscriber != nil ? nil : revision.bus }
+
     init(_ revision: TargetRevision, events: ParsedEvents, author: Subscription? = nil) {
         self.author = author
         self.events = events
@@ -84,7 +89,10 @@ package final class RuleTarget {
         hasInputForm =
             definition["Input"]?.string != nil || definition["InputPath"]?.string != nil
             || definition["InputTransformer"]?.object != nil
-        order = revision.target.orderBy.flatMap(OrderField.init)
+        subscriber = SubscriberForm(revision)
+        order =
+            subscriber == nil
+            ? revision.target.orderBy.flatMap { OrderField($0) } : revision.target.orderBy.map { _ in .group }
         retryPolicy = RetryPolicy(ofTarget: definition) ?? RetryPolicy()
         let letters: String? = definition["DeadLetterConfig"]?.object?["Arn"]?.string
         // What a withdrawal stops must not reach the author as a dead letter. PutTargets refuses such a queue.
@@ -99,7 +107,9 @@ package final class RuleTarget {
         isPiped = revision.pipe != nil || revision.sendingFunction != nil
         scheduleKey = isScheduled ? ScheduleKey(definition[ScheduleKey.field]) : nil
         keyedBus = revision.keyedBus
-        session = revision.scheduleGroup ?? revision.pipe ?? revision.sendingFunction ?? revision.rule
+        session =
+            revision.scheduleGroup ?? revision.pipe ?? revision.sendingFunction ?? revision.subscriber?.name
+            ?? revision.rule
         principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"
     }
 
@@ -127,9 +137,9 @@ package final class RuleTarget {
 
     var origin: RequestOrigin { .service(sourceARN: rule, account: account) }
 
-    /// The role that delivers. A schedule sends its dead letters with it too, but a rule does not.
+    /// The role that delivers. Schedules and subscribers send their dead letters with it too, but a rule does not.
     func role(forDeadLetter isDeadLetter: Bool) -> EventSender.AssumedRole? {
-        isDeadLetter && !isScheduled ? nil : sender.role
+        isDeadLetter && !isScheduled && subscriber == nil ? nil : sender.role
     }
 
     /// Who delivers to anything but a bus, and uses its key.

@@ -77,8 +77,18 @@ package enum SubscriberTarget {
         }
     }
 
-    static func isExpression(_ text: String) -> Bool {
+    package static func isExpression(_ text: String) -> Bool {
         text.utf8.count > 4 && text.utf8.starts(with: "{%".utf8) && text.utf8.suffix(2).elementsEqual("%}".utf8)
+    }
+
+    /// The expressions among the names and the texts of parameters.
+    package static func expressions(in value: JSONValue) -> [String] {
+        switch value {
+        case .object(let object):
+            object.members.flatMap { (isExpression($0.key) ? [$0.key] : []) + expressions(in: $0.value) }
+        case .array(let elements): elements.flatMap(expressions(in:))
+        default: value.string.map { isExpression($0) ? [$0] : [] } ?? []
+        }
     }
 
     /// Whether the ARN of a function has a version or an alias.
@@ -117,5 +127,17 @@ extension TargetRevision {
 
     var subscriberSettings: JSONObject {
         subscriberPath == nil ? [:] : target.definition[SubscriberTarget.field]?.object ?? [:]
+    }
+}
+
+extension CatalogState {
+    /// The present revision of the subscriber with a name; nil if there is none.
+    package func revision(ofSubscriber name: String, region: String, account: AccountID) -> TargetRevision? {
+        let prefix: String = TargetRevision.rule(ofSubscriber: "\(name)/")
+        let keys: Set<UInt64> = index.revisions(of: account).filter { key in
+            guard let revision = revision(key), !index.retired.contains(key) else { return false }
+            return revision.bus.region == region && revision.rule.utf8.starts(with: prefix.utf8)
+        }
+        return keys.max().flatMap { revision($0) }
     }
 }

@@ -14,6 +14,9 @@ struct LetterForm {
 
     /// No consumer reads a kept letter, so it has the event instead of the rendered input.
     func keptMessage(of given: DeadLetter, after refusal: String?) -> QueueDelivery {
+        if let form = target.subscriber {
+            return SubscriberLetter(given, of: target, form: form, clock: context.clock).kept(after: refusal)
+        }
         var plain: DeadLetter = given
         let rejectedBytes: Int = given.failure.body?.count ?? .max
         if !target.isScheduled, rejectedBytes > Quotas.maximumEventBytes {
@@ -35,6 +38,9 @@ struct LetterForm {
 
     /// The letters of schedules are cut to the limit.
     func message(of letter: DeadLetter, limit: Int?) -> QueueDelivery {
+        if let form = target.subscriber {
+            return SubscriberLetter(letter, of: target, form: form, clock: context.clock).message(limit: limit)
+        }
         let attempt = dispatcher.opened(letter.attempt, of: target)
         if target.isScheduled, let head = StoredEvent.Head(of: attempt.event), let occurrence = StoredOccurrence(head) {
             return target.letter(letter, of: occurrence, attempt.event[head.end...], limit: limit)

@@ -107,6 +107,7 @@ extension RuleTarget {
     package var keptQueue: QueueKey { QueueKey(keeping: keptOrigin, region: revision.bus.region, account: account) }
 
     private var keptOrigin: KeptOrigin {
+        if let name = revision.subscriber?.name { return .subscriber(name) }
         if let group = revision.scheduleGroup {
             return .scheduleGroup(group, keyID: scheduleKey?.arn.split(separator: "/").last.map(String.init))
         }

@@ -18,10 +18,16 @@ extension TargetDispatcher {
 
     package func key(of event: [UInt8], target key: UInt64) -> UInt64 {
         guard let target = target(key)?.target, let order = target.order else { return 0 }
+        if target.subscriber != nil { return RetainedDocument(stored: event)?.orderKey ?? 0 }
         return target.events.hash(of: order, in: event)
     }
 
-    package func takesChains(_ key: UInt64) -> Bool { target(key)?.takesChains ?? false }
+    package func takesChains(_ key: UInt64) -> Bool {
+        guard let kind = target(key) else { return false }
+        // A subscriber retries an event that a classic bus denies, which the bus takes for the end of it.
+        return kind.target.subscriber.map { $0.takesArrays || kind.takesChains && !$0.forwardsEnvelopes }
+            ?? kind.takesChains
+    }
 
     /// Whether all keys of an ordered target wait for the events that were accepted before its rule's order was set or changed.
     /// Those are not filed by the present key.
@@ -72,7 +78,7 @@ extension TargetDispatcher {
             else { return false }
             let isSameOrder: Bool = revision.target.orderBy.hasSameTexts(as: own.target.orderBy)
             // A rule is renamed by creating the new one before the old one is deleted.
-            guard revision.rule == own.rule else { return isSameOrder }
+            guard revision.rule == own.rule else { return isSameOrder && own.subscriberPath == nil }
             return state.index.retired.contains(other) && (isSameOrder || revision.target.id == own.target.id)
         }.sorted()
     }
@@ -104,7 +110,9 @@ extension TargetDispatcher {
         let state = context.catalog.state
         return state.revisions.compactMap { key, revision -> OrderBreak? in
             let (arn, sender) = (revision.target.arn, orderedSenders[key])
-            guard revision.target.orderBy != nil || sender != nil, !state.index.retired.contains(key) else {
+            guard revision.target.orderBy != nil || sender != nil, revision.subscriberPath == nil,
+                !state.index.retired.contains(key)
+            else {
                 return nil
             }
             guard revision.target.orderBy == nil else {

@@ -5,6 +5,9 @@ import EventModel
 extension TargetDispatcher {
     /// Gives attempts to their target, except for the retries of a removed one.
     func attempt(_ attempts: [DeliveryAttempt], at kind: any TargetKind, report: @escaping ([DeliveryResult]) -> Void) {
+        if let form = kind.target.subscriber {
+            return SubscriberRun(at: kind, form: form, dispatcher: self, report: report).start(attempts)
+        }
         guard retired.contains(kind.target.revision.target.key), attempts.contains(where: { $0.attempts > 0 }),
             endsRetries(of: kind.target)
         else { return kind.attempt(attempts, report: report) }

@@ -163,7 +163,10 @@ extension TargetDispatcher: DeliveryDispatcher {
 
     package func isPipelined(_ key: UInt64) -> Bool { target(key)?.isPipelined ?? false }
 
-    package func concurrency(of key: UInt64) -> Int? { target(key)?.concurrency }
+    package func concurrency(of key: UInt64) -> Int? {
+        guard let kind = target(key), let calls = kind.concurrency else { return nil }
+        return kind.target.subscriber?.concurrency(forCalls: calls) ?? calls
+    }
 
     package func workerSlots(of key: UInt64) -> Int? { target(key)?.workerSlots }
 

@@ -16,7 +16,7 @@ struct PeerAuthority {
     /// Claims that stay within the source account; entries of a frame with equal claims share one instance.
     final class Claim {
         let destination: BusAddress
-        /// The bus whose rule forwards the event; nil for an event that a caller puts.
+        /// The bus whose rule forwards the event; nil for an event that a caller puts, or that a subscriber forwards.
         let lastBus: BusAddress?
         let sender: EventSender
         let organization: RemoteOrganization
@@ -50,7 +50,17 @@ struct PeerAuthority {
             owner == account || owner == destination.account && !entry.isDirect && principal.resource.hasPrefix("role/")
         else { return .failure(Refusal(.denied("\(entry.principal) is no principal of account \(account)."))) }
         var lastBus: BusAddress?
-        if !entry.isDirect || !entry.hops.isEmpty {
+        guard entry.hops.allSatisfy(Self.isHop) else {
+            return .failure(Refusal(.malformed("A hop is not the ARN of a bus.")))
+        }
+        if let subscriber = SubscriberARN(entry.rule) {
+            // The retained bus may belong to any account.
+            guard subscriber.account == account, owner == account,
+                entry.hops.last.flatMap({ RetainedBusARN($0) }) != nil
+            else {
+                return .failure(Refusal(.denied("The event did not come from a subscriber of account \(account).")))
+            }
+        } else if !entry.isDirect || !entry.hops.isEmpty {
             guard let hop = entry.hops.last.flatMap(BusAddress.init(arn:)), hop.account == account else {
                 return .failure(Refusal(.denied("The event did not come from a bus of account \(account).")))
             }
@@ -60,9 +70,6 @@ struct PeerAuthority {
                 !entry.rule.utf8.dropFirst(bus.utf8.count).contains(UInt8(ascii: "/"))
             else {
                 return .failure(Refusal(.denied("\(entry.rule) is no rule of \(hop.arn).")))
-            }
-            guard entry.hops.allSatisfy({ Self.bus($0) != nil }) else {
-                return .failure(Refusal(.malformed("A hop is not the ARN of a bus.")))
             }
             lastBus = hop
         }
@@ -116,6 +123,10 @@ struct PeerAuthority {
     private static func bus(_ arn: String) -> BusAddress? {
         guard arn.utf8.count <= longestARN else { return nil }
         return BusAddress(arn: arn)
+    }
+
+    static func isHop(_ arn: String) -> Bool {
+        arn.utf8.count <= longestARN && (BusAddress(arn: arn) != nil || RetainedBusARN(arn) != nil)
     }
 
     /// The fixed parts and the account take 39 bytes, the bus's name at most 256; the rest is enough for any region.

@@ -31,7 +31,7 @@ final class PeerBatch {
         init(_ entry: ForwardEntry, _ path: IntakePath, _ way: PeerReceiver.Way) {
             self.entry = entry
             self.path = path
-            hops = Array(entry.hops.dropLast())
+            hops = path.origin == nil ? entry.hops : Array(entry.hops.dropLast())
             self.way = way
         }
     }

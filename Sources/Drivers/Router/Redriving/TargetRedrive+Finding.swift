@@ -24,6 +24,7 @@ extension TargetRedrive {
             return refuse("another cell hosts account \(account): run the command there, with the ARN of this queue")
         }
         if letter.isScheduled { return occurrence(of: letter) }
+        if let subscriber = SubscriberARN(letter.rule) { return delivery(of: letter, to: subscriber) }
         if let text = lostKey(of: letter, in: order.queue) { return refuse(text) }
         guard letter.kind == .rule else { return handover(of: letter).map(RepeatedDelivery.handover) }
         let state = context.catalog.state
@@ -61,6 +62,35 @@ extension TargetRedrive {
             return refuse("an earlier version wrote the letter without its event: send the payload yourself")
         }
         return .success(.event(event, target: found.key, bus: bus))
+    }
+
+    /// The target of a subscriber cannot change, so its letters go to the one that has its name now.
+    private func delivery(of letter: StoredLetter, to subscriber: SubscriberARN) -> Result<
+        RepeatedDelivery, LetterFault
+    > {
+        let refuse = { (text: String) in Result<RepeatedDelivery, LetterFault>.failure(LetterFault(text: text)) }
+        let state: CatalogState = context.catalog.state
+        // Any cell can write a letter to a queue of another account.
+        guard let kept = letter.kept, letter.document != nil, order.queue.account == subscriber.account else {
+            return refuse("the letter has no event of a subscriber of this account")
+        }
+        let found: TargetRevision? =
+            subscribers[letter.rule]
+            ?? state.revision(ofSubscriber: subscriber.name, region: subscriber.region, account: subscriber.account)
+        subscribers[letter.rule] = .some(found)
+        guard let key = found?.target.key, let target = targets.target(key)?.target else {
+            return refuse("the subscriber does not exist any more")
+        }
+        guard !state.paused.contains(subscriber.account) else {
+            return refuse(context.suspensionNotice(of: subscriber.account) ?? "the account of the subscriber is moving")
+        }
+        let obstacle: String? = obstacles[key] ?? self.obstacle(of: target, schedule: nil)
+        obstacles[key] = .some(obstacle)
+        if let text = obstacle ?? refusal(of: CausedEvents(envelope: letter.event ?? [], isFromRule: true), to: target)
+        {
+            return refuse(text)
+        }
+        return .success(.event(kept.event.encoded, target: key, bus: target.revision.bus))
     }
 
     /// An owner may correct the account of its own target. The name of a subscription passes no letters on to its next holder.

@@ -151,7 +151,8 @@ struct QueueInbox: TargetInbox {
         guard String(validating: incoming.payload, as: UTF8.self) != nil else { return "The message is not UTF-8." }
         guard message.groupID.map(QueueMessageForm.isGroup) ?? !isFIFO else { return "The group is not valid." }
         // A redrive sends a letter to the target of the rule that it names.
-        for attribute in message.attributes where ["RULE_ARN", "SCHEDULE_ARN"].contains(attribute.name) {
+        for attribute in message.attributes
+        where ["RULE_ARN", "SCHEDULE_ARN", "SUBSCRIBER_ARN"].contains(attribute.name) {
             guard ARN(attribute.value).flatMap({ AccountID($0.account) }) == incoming.principal.account else {
                 return "The dead letter does not belong to account \(incoming.principal.account)."
             }

@@ -7,12 +7,17 @@ import SansIO
 extension RuleTarget {
     package var logStream: String {
         if isPiped { return revision.target.definition["LogStreamName"]?.string ?? revision.target.id }
+        if let path = revision.subscriberPath { return path }
         return "\(revision.bus.name)/\(revision.rule)/\(revision.target.id)"
     }
 
     /// The log event of a payload. A transformer makes an object with `timestamp` and `message`.
     package func logEvent(of payload: TargetPayload) -> Result<(time: Timestamp, message: String), DeliveryFailure> {
         if let record = payload.piped { return .success((record.time, String(decoding: payload.body, as: UTF8.self))) }
+        if let record = payload.subscribed {
+            return record.time.map { .success(($0, String(decoding: payload.body, as: UTF8.self))) }
+                ?? .failure(.unreadable)
+        }
         return logEvent(rendered: Array(payload.body))
     }
 

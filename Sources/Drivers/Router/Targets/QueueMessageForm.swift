@@ -30,6 +30,12 @@ struct QueueMessageForm {
             if isFIFO { delivery.deduplicationID = record.deduplicationID ?? record.id }
             return nil
         }
+        if let record = payload.subscribed {
+            do throws(DeliveryFailure) {
+                try QueueParameters(record.parameters, isFIFO: isFIFO).complete(&delivery, for: record, of: target.rule)
+                return nil
+            } catch { return error }
+        }
         guard group != nil || isFIFO else { return nil }
         let event: EventDocument = target.isScheduled ? EventDocument([]) : target.document(of: payload)
         let work: WorkBudget = target.events.linearWork
@@ -53,9 +59,7 @@ struct QueueMessageForm {
     private static let eventID = TargetParameter("$.id")
     private static let replay = TargetParameter("$.replay-name")
 
-    static func isGroup(_ id: String) -> Bool {
-        (1...128).contains(id.utf8.count) && id.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
-    }
+    static func isGroup(_ id: String) -> Bool { SubscribedRecord.isToken(id) }
 }
 
 extension TargetMessage {

@@ -13,6 +13,8 @@ package struct TargetPayload {
     package let body: ArraySlice<UInt8>
     /// The record, for the target of a pipe.
     package var piped: PipedRecord?
+    /// The record, for the target of a subscriber.
+    package var subscribed: SubscribedRecord?
 
     /// The event itself.
     package var envelope: ArraySlice<UInt8> { CloudEventField.removed(from: attempt.event[head.end...]) }
@@ -38,6 +40,7 @@ extension RuleTarget {
     package func document(of payload: TargetPayload) -> EventDocument {
         if let record = payload.piped { return EventDocument(record.document) }
         if isScheduled { return EventDocument(Array(payload.body)) }
+        if let record = payload.subscribed { return EventDocument(Array(record.document.data)) }
         return events.document(of: payload.attempt.event, from: payload.head.end)
     }
 
@@ -87,6 +90,10 @@ extension RuleTarget {
             body = occurrence.fill(body, attempt: attempt.attempts + 1)
         } else if isPiped {
             return .success(TargetPayload(attempt: attempt, head: head, body: body, piped: piped[attempt.ref.event]))
+        } else if let subscriber {
+            guard let record = subscriber.record(of: attempt) else { return .failure(.unreadable) }
+            if !head.traceHeader.isEmpty { head.traceHeader = host.traceHeader(head, for: attempt) }
+            return .success(TargetPayload(attempt: attempt, head: head, body: record.body, subscribed: record))
         } else if hasInputForm {
             let time = KeptDelivery.firstAcceptance(head.hops) ?? host.clock.wallTime(of: attempt.acceptedAt)
             switch render(attempt.event, from: head.end, acceptedAt: time, work: host.work(of: account)) {

@@ -20,7 +20,7 @@ final class BrokerTarget: TargetKind {
     private let destinations: DestinationCatalog
     /// A destination has neither tags nor a policy, so it is resolved once.
     private let place: Resolved<ResourceKey>?
-    /// The bus of the rule; empty for schedules and pipes, whose payloads were on none.
+    /// The bus of the rule or the subscriber; empty for schedules and pipes, whose payloads were on none.
     private let bus: [String]
     private var latestClearance: Clearance?
 
@@ -29,7 +29,7 @@ final class BrokerTarget: TargetKind {
         place = ARN(target.revision.target.arn).flatMap { ResourceKey(destination: $0) }.map {
             Resolved(destination: $0)
         }
-        bus = target.isScheduled || target.isPiped ? [] : [target.revision.bus.arn]
+        bus = (target.subscriber?.bus ?? target.sourceBus?.arn).map { [$0] } ?? []
     }
 
     static func covers(_ arn: ARN, backend: DestinationCatalog) -> Bool { ResourceKey(destination: arn) != nil }

@@ -34,7 +34,7 @@ struct ServiceBatch: Sendable {
     }
 
     /// Divides entries into those of one call each.
-    func divide(_ entries: [ServiceEntry], now: Timestamp) -> [[ServiceEntry]] {
+    func divide(_ entries: [ServiceEntry], limit: Int = .max, now: Timestamp) -> [[ServiceEntry]] {
         let times = answer == .rejection ? Self.logTimes(now) : nil
         var calls: [[ServiceEntry]] = []
         var batch: [ServiceEntry] = []
@@ -46,7 +46,7 @@ struct ServiceBatch: Sendable {
                 calls.append([entry])
                 continue
             }
-            if batch.count == maximumEntries || bytes + size > maximumBytes {
+            if batch.count == min(limit, maximumEntries) || bytes + size > maximumBytes {
                 calls.append(batch)
                 batch = []
                 bytes = 0
@@ -124,6 +124,8 @@ struct ServiceEntry {
     /// The bytes of the payload.
     let bytes: Int
     let completion: (DeliveryOutcome) -> Void
+    /// The time limit that a subscriber has set for the call.
+    var timeout: Duration?
 
     /// The time of a log event in milliseconds.
     var time: Int {

@@ -44,7 +44,7 @@ struct ServiceEvent {
     /// The event's id and a part that belongs to the delivery: the same text for all attempts.
     var uniqueName: String {
         if let occurrence { return occurrence.id }
-        if let record = payload.piped { return record.id }
+        if let id = payload.piped?.id ?? payload.subscribed?.id { return id }
         let ref = payload.attempt.ref
         var generator = SeededGenerator(seed: ref.event &* 0x9E37_79B9_7F4A_7C15 ^ ref.target)
         let suffix = EventID.make(using: &generator)
@@ -63,6 +63,7 @@ struct ServiceEvent {
     /// itself.
     var partitionKey: String? {
         if let record = payload.piped { return record.group }
+        if let record = payload.subscribed { return target.revision.target.orderBy == nil ? nil : record.defaultGroup }
         if target.isScheduled { return target.parameter("KinesisParameters", "PartitionKey") }
         guard case .path(let path)? = paths.partitionKey else { return nil }
         let selection: [UInt8]? = path.evaluate(target.document(of: payload), work: target.events.linearWork)

@@ -112,11 +112,13 @@ final class ServiceTarget: HTTPTarget {
                 url: url,
                 paths: paths
             )
-            switch way.service.input(event) {
+            switch way.service.input(event).flatMap({ SubscribedCall.complete($0, for: event) }) {
             case .failure(let failure): completion(.failed(failure))
             case .success(let input):
-                let entry = ServiceEntry(input: input, bytes: payload.body.count, completion: completion)
+                var entry = ServiceEntry(input: input, bytes: payload.body.count, completion: completion)
+                entry.timeout = payload.subscribed?.timeout
                 if let record = payload.piped, record.wantsResponse { return invoke(entry, for: record, by: way) }
+                if payload.subscribed?.isSynchronous == true { return invoke(entry, for: nil, by: way) }
                 entries.append(entry)
             }
         }
@@ -124,22 +126,26 @@ final class ServiceTarget: HTTPTarget {
             for entry in entries { send([entry], by: way) }
             return
         }
-        for entries in batch.divide(entries, now: host.clock.wall) { send(entries, by: way) }
+        let limit: Int = target.subscriber?.maximumBatch ?? .max
+        for entries in batch.divide(entries, limit: limit, now: host.clock.wall) { send(entries, by: way) }
     }
 
-    /// Invokes a function and waits for its response, as long as a run of a pipe may take (spec: pipes §6).
-    private func invoke(_ entry: ServiceEntry, for record: PipedRecord, by way: Way) {
+    /// Invokes a function and waits for its response, as long as a run of a pipe may take (spec: pipes §6). Without a
+    /// record, a subscriber waits, and retries if the function fails.
+    private func invoke(_ entry: ServiceEntry, for record: PipedRecord?, by way: Way) {
         guard var call = call(for: [entry], by: way) else {
             return entry.completion(.failed(.invalidURL(way.requests.url)))
         }
         call.waiter = record
-        call.timeout = .seconds(300)
+        call.timeout = entry.timeout ?? .seconds(record == nil ? 30 : 300)
         call.judge = { [host] response in
             guard response.headers.contains(where: { $0.name == "x-amz-function-error" }) else {
                 return way.judge(response, now: host.clock.wall)
             }
             let text = "The function failed: \(AnswerRules.words(of: response.body, way.secrets))"
-            return .failed(.permanent("ERROR_FROM_TARGET", text))
+            var failure: DeliveryFailure = .permanent("ERROR_FROM_TARGET", text)
+            if record == nil { (failure.isRetryable, failure.isOfEvent) = (true, true) }
+            return .failed(failure)
         }
         calls.send(call, completion: entry.completion)
     }
@@ -152,6 +158,7 @@ final class ServiceTarget: HTTPTarget {
         }
         let count = entries.count
         call.deliveries = count
+        if let timeout = entries[0].timeout { call.timeout = timeout }
         // What the answer tells about each entry.
         var answer: [DeliveryOutcome?]?
         call.judge = { [self] response in
@@ -286,6 +293,7 @@ extension ServiceTarget {
         if service.needsRole, request.definition["RoleArn"]?.string == nil {
             throw .invalid("RoleArn is required for target \(arn).")
         }
+        if let parameters = request.subscribed { return try SubscribedCall.check(parameters, for: service) }
         switch service.name {
         case "sqs": try checkQueue(request)
         case "kinesis": try checkStream(request)

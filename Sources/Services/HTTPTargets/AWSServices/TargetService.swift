@@ -235,7 +235,8 @@ struct TargetService: Sendable {
         let encoded = { (text: String) in String(decoding: URLEncoding.encode(text), as: UTF8.self) }
         var path = "/2015-03-31/functions/\(encoded(function.description))/invocations"
         if parts.count == 2 { path += "?Qualifier=\(encoded(parts[1]))" }
-        let type = event.payload.piped?.wantsResponse == true ? "RequestResponse" : "Event"
+        let waits: Bool = event.payload.piped?.wantsResponse == true || event.payload.subscribed?.isSynchronous == true
+        let type = waits ? "RequestResponse" : "Event"
         var headers = [HTTPField("x-amz-invocation-type", type)]
         let trace = event.payload.traceHeader
         // The sender of the event chooses the text, and a header takes only some.

@@ -59,8 +59,10 @@ final class EndpointTarget: HTTPTarget {
 
     static func check(_ request: TargetRequest) throws(TargetFault) {
         if let fault = HTTPParameters(request.definition).fault { throw .invalid(fault) }
-        let choices: [JSONValue] = OriginalCloudEvents.values(in: request.definition)
-        guard choices.allSatisfy({ !request.isPiped && $0 == .string(OriginalCloudEvents.value) }) else {
+        let choices: [JSONValue] = OriginalCloudEvents.values(
+            in: request.subscribed.map { ["HttpParameters": .object($0)] } ?? request.definition
+        )
+        guard choices.allSatisfy({ request.isOfRule && $0 == .string(OriginalCloudEvents.value) }) else {
             throw .invalid(
                 "The header parameter Busbar-CloudEvent is for the targets of rules, and its value must be original."
             )
@@ -261,7 +263,8 @@ final class EndpointTarget: HTTPTarget {
             if let signer = way.credentials.signer { sign(&request, of: payload, signer, endpoints.digest) }
             let startsNow: Bool = line.startsNow(now)
             let waiter: PipedRecord? = payload.piped?.wantsResponse == true ? payload.piped : nil
-            if startsNow, !needsToken, waiter == nil {
+            let timeout: Duration? = payload.subscribed?.timeout
+            if startsNow, !needsToken, waiter == nil, timeout == nil {
                 batch.add(request, for: index)
                 return nil
             }
@@ -269,6 +272,7 @@ final class EndpointTarget: HTTPTarget {
             sendBatch()
             var call: TargetCall = self.call(of: request, way)
             call.waiter = waiter
+            if let timeout { call.timeout = timeout }
             let completion: (DeliveryOutcome) -> Void = { results.add(DeliveryResult(index, $0)) }
             if startsNow {
                 send(call, way, under: clearance, at: now, completion: completion)
@@ -304,7 +308,7 @@ final class EndpointTarget: HTTPTarget {
     ) {
         let revision = target.revision
         let origin = "\(revision.bus.ruleARN(revision.rule)) \(revision.target.id) "
-        let event = payload.piped.map { Array($0.id.utf8)[...] } ?? payload.envelope
+        let event = (payload.piped?.id ?? payload.subscribed?.id).map { Array($0.utf8)[...] } ?? payload.envelope
         let id = "msg_" + Hexadecimal.text(digest.fingerprint(of: Array(origin.utf8) + event))
         for field in signer.headers(id: id, body: request.content, now: host.clock.wall, digest: digest) {
             request.headers.replace(with: field)

@@ -46,7 +46,9 @@ struct EndpointRequest {
         let shared = (credentials.query + credentials.headers).reduce(0) {
             $0 + $1.key.utf8.count + $1.value.utf8.count
         }
-        if parameters.areFixed, shared <= Self.maximumCachedBytes {
+        if parameters.areFixed, target.subscriber?.parameters.members.isEmpty != false,
+            shared <= Self.maximumCachedBytes
+        {
             fixedHead = try? head(for: EventDocument([])).get()
         }
     }
@@ -70,7 +72,7 @@ struct EndpointRequest {
     /// The request for a payload. Only a token is not in it.
     func make(_ payload: TargetPayload) -> Result<HTTPClientRequest, DeliveryFailure> {
         if let fixedHead { return fill(fixedHead, with: payload) }
-        return head(for: target.document(of: payload)).flatMap { fill($0, with: payload) }
+        return head(for: target.document(of: payload), payload.subscribed).flatMap { fill($0, with: payload) }
     }
 
     private func fill(_ head: Head, with payload: TargetPayload) -> Result<HTTPClientRequest, DeliveryFailure> {
@@ -101,10 +103,16 @@ struct EndpointRequest {
         if case .header(let field) = credentials.authorization { headers.replace(with: field) }
     }
 
-    private func head(for event: @autoclosure () -> EventDocument) -> Result<Head, DeliveryFailure> {
+    private func head(for event: @autoclosure () -> EventDocument, _ record: SubscribedRecord? = nil) -> Result<
+        Head, DeliveryFailure
+    > {
         let values: HTTPParameters.Resolved
         do throws(DeliveryFailure) {
-            values = try parameters.resolved(for: event(), work: target.events.newWork())
+            if let record {
+                values = try HTTPParameters.resolved(ofSubscriber: record.parameters)
+            } else {
+                values = try parameters.resolved(for: event(), work: target.events.newWork())
+            }
         } catch { return .failure(error) }
         guard let base = url(with: values.path) else {
             let text = "The values of the target do not fill the path of \(destination.endpoint)."
@@ -144,8 +152,8 @@ struct EndpointRequest {
         _ form: RequestForm,
         _ headers: inout [HTTPField]
     ) throws(DeliveryFailure) -> ArraySlice<UInt8> {
-        // A pipe has no envelope from which a CloudEvent could be made.
-        guard form != .plain, payload.piped == nil else {
+        // Pipes and subscribers have no envelope from which a CloudEvent could be made.
+        guard form != .plain, payload.piped == nil, payload.subscribed == nil else {
             if form != .plain { add(to: &headers) }
             return adding(credentials.body, to: payload.body)
         }

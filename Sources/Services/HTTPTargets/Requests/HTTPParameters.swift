@@ -78,6 +78,27 @@ struct HTTPParameters {
         return path + pairs("QueryStringParameters", .query) + pairs("HeaderParameters", .header)
     }
 
+    /// The parameters of a subscriber, whose expressions are evaluated already. It has no JSON paths.
+    static func resolved(ofSubscriber object: JSONObject) throws(DeliveryFailure) -> Resolved {
+        var resolved: Resolved = Resolved()
+        var bytes: Int = 0
+        for (place, key, text) in listed(in: object) {
+            bytes += key.utf8.count + text.utf8.count + separatorBytes
+            switch place {
+            case .path: resolved.path.append(text)
+            case .query: resolved.query.append((key, text))
+            case .header:
+                guard !key.isEmpty,
+                    key.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && !#""(),/:;<=>?@[\]{}"#.utf8.contains($0) }),
+                    text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 })
+                else { throw .permanent("INVALID_PARAMETER", "A header of the HttpParameters has invalid characters.") }
+                resolved.headers.append((key, text))
+            }
+        }
+        guard bytes <= maximumBytes else { throw .permanent("INVALID_PARAMETER", "\(tooLarge) for this event.") }
+        return resolved
+    }
+
     /// The parameters for an event, which is read once. Fails as soon as they exceed a limit.
     func resolved(for event: @autoclosure () -> EventDocument, work: WorkBudget) throws(DeliveryFailure) -> Resolved {
         if let fault { throw .permanent("INVALID_PARAMETER", fault) }

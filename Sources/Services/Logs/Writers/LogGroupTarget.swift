@@ -39,7 +39,7 @@ final class LogGroupTarget: TargetKind {
         guard group(request.arn, on: request.bus) != nil else {
             throw .invalid("Parameter \(request.arn) is not valid. Reason: \(gap("\(request.arn)"))")
         }
-        if !request.isPiped { try request.checkLogGroupFields() }
+        if request.isOfRule { try request.checkLogGroupFields() }
         guard request.definition["LogStreamName"]?.string.map(LogStream.isName) != false else {
             throw .invalid("LogStreamName must have 1 to 512 characters, and neither : nor *.")
         }
