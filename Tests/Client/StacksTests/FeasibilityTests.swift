@@ -1,4 +1,5 @@
 import AccessPolicy
+import Advice
 import EventModel
 import Foundation
 import SansIO
@@ -60,6 +61,67 @@ import Testing
     private static func document(of size: Int) -> String {
         let frame = "{'Statement':[{'Sid':'#','Effect':'Allow','Action':'sqs:SendMessage','Resource':'*'}]}"
         return frame.replacing("#", with: String(repeating: "s", count: size - frame.count + 1))
+    }
+
+    @Test(arguments: ["sns:us-east-1:777788889999:topic", "kinesis:us-east-1:777788889999:stream/s"])
+    func aTargetInAServiceThatTheNodeLacksIsRefused(resource: String) throws {
+        let resources = "R Events::Rule \(Self.pattern),'Targets':[{'Id':'t','Arn':'arn:aws:\(resource)'}]"
+        let found = try problems(resources)
+        #expect(found.count == 1 && found[0].hasPrefix("line 1: R: "), "\(found)")
+        #expect(bench.failure { try bench.deploy(resources) }.contains("is not valid"))
+    }
+
+    @Test(arguments: [
+        ("'ApiKeyAuthParameters':{'ApiKeyName':'Api Key','ApiKeyValue':'v'}", "not the name of an HTTP header"),
+        ("'ApiKeyAuthParameters':{'ApiKeyName':'Host','ApiKeyValue':'v'}", "cannot contain an API key"),
+        (
+            "'ApiKeyAuthParameters':{'ApiKeyName':'k','ApiKeyValue':'v'},"
+                + "'InvocationHttpParameters':{'HeaderParameters':[{'Key':'a b','Value':'v'}]}",
+            "not the name of an HTTP header"
+        ),
+    ])
+    func aConnectionThatCannotBeSentHasNoPlan(parameters: String, reason: String) {
+        let resources = "C Events::Connection 'AuthorizationType':'API_KEY','AuthParameters':{\(parameters)}"
+        #expect(bench.failure { _ = try bench.changes(resources) }.contains(reason))
+    }
+
+    @Test(arguments: [
+        ("'Id':'a b'", "the Id of a target"),
+        ("'Id':'t','DeadLetterConfig':{'Arn':'arn:aws:sqs:us-east-1:111122223333:d.fifo'}", "standard queue"),
+    ])
+    func aTargetThatEveryNodeRefusesHasNoPlan(fields: String, reason: String) {
+        let resources =
+            "R Events::Rule \(Self.pattern),'Targets':[{\(fields),'Arn':'arn:aws:sqs:us-east-1:111122223333:q'}]"
+        #expect(bench.failure { _ = try bench.changes(resources) }.contains(reason))
+    }
+
+    @Test func adviceIsAboutThePolicyAsItIsStored() throws {
+        let statement =
+            "{'Sid':'s','Effect':'Allow','Principal':'*','Action':'events:PutEvents','Resource':'\(Self.buses)/b',"
+            + "'Condition':{'StringEquals':{'events:source':'${aws:PrincipalAccount}'}}}"
+        let bus = "B Events::EventBus 'Name':'b','Policy':{'Statement':[\(statement)]}"
+        let part = "P Events::EventBusPolicy 'EventBusName':'b','StatementId':'t','Statement':\(statement)"
+        let warnings = try [bus, part, bus + "\n" + part].map { resources in
+            try bench.engine().plan(try bench.request(resources)).advice(at: bench.scene.site()) { PolicyVocabulary() }
+                .count { $0.text.contains("is literal") }
+        }
+        #expect(warnings == [1, 0, 0])
+    }
+
+    @Test func anAccountInAQueuesPolicyIsNoDrift() throws {
+        let statement =
+            "{'Effect':'Allow','Principal':{'AWS':['444455556666']},'Action':'sqs:SendMessage','Resource':'*'}"
+        let queue = "Q SQS::Queue 'QueueName':'q'"
+        let resources = "\(queue)\nP SQS::QueuePolicy 'Queues':[@Q],'PolicyDocument':{'Statement':[\(statement)]}"
+        try bench.deploy(resources)
+        #expect(try bench.changes(resources) == nil)
+        try bench.deploy(queue)
+        let left = try bench.scene.site().caller.call(
+            .sqs,
+            "GetQueueAttributes",
+            ["QueueUrl": "/111122223333/q", "AttributeNames": .array(["Policy"])]
+        )
+        #expect(left["Attributes"] == nil)
     }
 
     @Test func aMissingBusOrGroupIsRefused() throws {

@@ -152,16 +152,19 @@ import Testing
         #expect(try bodies(bench, url) == ["1", "2"])
     }
 
-    @Test func aShorterDelayKeepsTheOrder() throws {
-        let (former, url) = try make(["DelaySeconds": "60"])
+    @Test func aNewDelayHoldsForTheMessagesInTheQueue() throws {
+        let (former, url) = try make(["DelaySeconds": "0"])
+        let delay = { (seconds: JSONValue) -> JSONObject in
+            ["QueueUrl": .string(url), "Attributes": .object(["DelaySeconds": seconds])]
+        }
         try send(former, "1", to: url)
-        try former.call("SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": ["DelaySeconds": "0"]])
+        try former.call("SetQueueAttributes", delay("60"))
         let bench = try QueueBench(after: former)
         try send(bench, "2", to: url)
-        try send(bench, "3", to: url, group: "other")
-        #expect(try bodies(bench, url) == ["3"], "only the group of the delayed message waits")
-        bench.advance(.seconds(60))
-        #expect(try bodies(bench, url).filter { $0 != "3" } == ["1", "2"])
+        #expect(try bodies(bench, url).isEmpty)
+        try bench.call("SetQueueAttributes", delay("0"))
+        try send(bench, "3", to: url)
+        #expect(try bodies(bench, url) == ["1", "2", "3"])
         try bench.call("PurgeQueue", ["QueueUrl": .string(url)])
         try send(bench, "4", to: url)
         #expect(try bodies(bench, url) == ["4"])
@@ -183,8 +186,33 @@ import Testing
             "DeleteMessage",
             ["QueueUrl": .string(url), "ReceiptHandle": try #require(again[0]["ReceiptHandle"])]
         )
+        try expectRefusal(of: attempt, bench, url)
         bench.advance(.seconds(10))
-        #expect(try bench.receive(url, attempt).map { $0["Body"] } == ["2", "3"])
+        try expectRefusal(of: attempt, bench, url)
+        #expect(try bodies(bench, url) == ["2", "3"])
+    }
+
+    private func expectRefusal(of attempt: JSONObject, _ bench: QueueBench, _ url: String) throws {
+        var input = attempt
+        input["QueueUrl"] = .string(url)
+        let error = try bench.fail("ReceiveMessage", input)
+        #expect(error.kind.code == "InvalidParameterValue" && error.message.contains("ReceiveRequestAttemptId"))
+    }
+
+    @Test func aReceiveThatIsRepeatedAfterItsTimeoutIsANewOne() throws {
+        let (bench, url) = try make(["VisibilityTimeout": "30"])
+        try send(bench, "1", to: url)
+        let first = try bench.receive(url, ["ReceiveRequestAttemptId": "x"])
+        bench.advance(.seconds(30))
+        let again = try bench.receive(url, ["ReceiveRequestAttemptId": "x"])
+        #expect(again.map { $0["Body"] } == ["1"] && again != first)
+    }
+
+    @Test func aGroupThatWasNotSeenComesFirst() throws {
+        let (bench, url) = try make(["VisibilityTimeout": "0"])
+        for body in ["a", "b"] { try send(bench, body, to: url, group: body) }
+        #expect(try bodies(bench, url, 1) == ["a"])
+        #expect(try bodies(bench, url, 2) == ["b", "a"])
     }
 
     @Test func deadLettersKeepTheirGroupsAndMoveBack() throws {
@@ -268,7 +296,7 @@ import Testing
             "ChangeMessageVisibility",
             ["QueueUrl": .string(url), "ReceiptHandle": handle, "VisibilityTimeout": 99]
         )
-        #expect(try bench.receive(url, attempt).isEmpty)
+        try expectRefusal(of: attempt, bench, url)
         bench.advance(.seconds(60))
         #expect(try bodies(bench, url).isEmpty)
     }

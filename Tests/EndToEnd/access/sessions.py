@@ -79,7 +79,8 @@ inherited = {"StringEquals": {"aws:PrincipalTag/team": "shop", "aws:SourceIdenti
 second = assume(first, app, Policy=allow(Condition=inherited | {"Null": {"aws:PrincipalTag/once": "true"}}))
 client("events", url, second).list_rules()
 refused(first, app, "ValidationError", "role chaining", DurationSeconds=3_601)
-refused(first, app, "ValidationError", "inherited", Tags=[{"Key": "TEAM", "Value": "other"}])
+refused(first, app, "InvalidParameterValue", "inherited", Tags=[{"Key": "TEAM", "Value": "other"}])
+refused(first, app, "InvalidParameterValue", "Duplicate", Tags=[{"Key": key, "Value": "v"} for key in "kK"])
 refused(first, app, "ValidationError", "source identity", SourceIdentity="bob")
 
 part("CloudEvents, a tail and a worker")

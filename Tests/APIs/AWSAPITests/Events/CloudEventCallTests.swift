@@ -59,6 +59,18 @@ import Testing
         #expect(scene.front.sender(of: [HTTPField("authorization", "Bearer x")], claim: nil) == .unknown)
     }
 
+    @Test(arguments: [
+        ("application/x-ndjson", 200), ("text/plain; was=json", 200), ("application/cloudevents2", 200),
+        ("Application/JSON; charset=utf-8", 400), ("application/problem+json", 400),
+        ("application/cloudevents+avro", 400),
+    ])
+    func onlyATypeOfJSONNeedsOneValue(type: String, status: Int) {
+        let headers = [("specversion", "1.0"), ("id", "1"), ("source", "s"), ("type", "t")].map {
+            HTTPField("ce-\($0)", $1)
+        }
+        #expect(scene.call(request("/cloudevents/default", type, "{}\n{}\n", headers + [token()])).status == status)
+    }
+
     @Test func aSignedRequestBringsEvents() {
         let headers = [
             HTTPField("ce-specversion", "1.0"), HTTPField("ce-id", "1"), HTTPField("ce-source", "/shop"),

@@ -110,9 +110,10 @@ import Testing
             """
         #expect(runs.count == 2 && record == DenyScene.object(expected))
         let letter = scene.receive("dead")
-        for part in [#""Body":"[1.10]""#, "RequestID", id, "ErrorCode", "KeyError: x"] {
+        for part in [#""Body":"[1.10]""#, "RequestID", id, "ErrorCode", #""StringValue":"x""#] {
             #expect(letter.contains(part))
         }
+        #expect(letter.ranges(of: #""DataType":"Number""#).count == 1)
         #expect(letters.letters(in: kept) == [])
     }
 

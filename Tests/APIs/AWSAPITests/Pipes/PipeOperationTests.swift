@@ -17,6 +17,17 @@ import Testing
         #expect(scene.base.error("pipes:DescribePipe", "'Name':'x'") == "Pipe x does not exist.")
     }
 
+    @Test func aStoppedPipeNeedsItsSource() {
+        scene.create("'DesiredState':'STOPPED','Source':'\(scene.base.arn("sqs", "later"))'")
+        #expect(scene.described("CurrentState") == "CREATING")
+        scene.wait(11)
+        #expect(scene.described("CurrentState") == "CREATE_FAILED" && scene.described("DesiredState") == "STOPPED")
+        #expect(scene.described("StateReason").contains("does not exist"))
+        scene.base.root("sqs:CreateQueue", "'QueueName':'later'")
+        scene.call("StartPipe")
+        #expect(scene.described("CurrentState") == "RUNNING" && scene.described("StateReason") == "")
+    }
+
     @Test func aTransitionWaitsForPermissionsAndThenFails() {
         scene.base.deny("'Action':'sqs:DeleteMessage','Resource':'*'")
         scene.create()

@@ -229,6 +229,7 @@ import Testing
             "Schedule group none does not exist."
         )
         #expect(call("POST", "/schedules/s", body("rate(1 day)", #","GroupName":"g""#)).status == 200)
+        fails(call("POST", "/schedule-groups/default", "{}"), 400, "ValidationException", "default")
         fails(call("DELETE", "/schedule-groups/default"), 400, "ValidationException", "default")
         #expect(call("GET", "/schedule-groups/default").body["CreationDate"]?.integer ?? 0 > 0)
         fails(call("GET", "/schedules/s?groupName=none"), 404, "ResourceNotFoundException", "Schedule group none")

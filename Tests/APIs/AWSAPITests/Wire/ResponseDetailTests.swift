@@ -124,4 +124,64 @@ import Testing
             #expect(lastUse() == ["LastUsedDate": .string(time), "Region": .string(region)])
         }
     }
+
+    @Test func anAccountInAPolicyReadsBackAsItsRoot() {
+        let policy = { (principal: String, action: String) in
+            "{'Statement':[{'Effect':'Allow','Principal':{'AWS':'\(principal)'},'Action':\(action)}]}"
+        }
+        let (id, root) = (DenyScene.account, "arn:aws:iam::\(DenyScene.account):root")
+        let texts = [id, root].map { policy($0, "'sqs:SendMessage','Resource':'*'") }
+        for text in texts + texts {
+            scene.root("sqs:CreateQueue", "'QueueName':'p','Attributes':{'Policy':\(PipeScene.quoted(text))}")
+        }
+        let shown = scene.root("sqs:GetQueueAttributes", "'QueueUrl':'p','AttributeNames':['Policy']")["Attributes"]
+        #expect(shown?.object?["Policy"]?.string == texts[1].replacing("'", with: "\""))
+        let expected = "'ExpectedPolicy':\(PipeScene.quoted(texts[1]))"
+        scene.root("sqs:SetQueueAttributes", "'QueueUrl':'p','Attributes':{'Policy':''},\(expected)")
+        let trust = PipeScene.quoted(policy(id, "'sts:AssumeRole'"))
+        scene.root("iam:CreateRole", "'RoleName':'new','AssumeRolePolicyDocument':\(trust)")
+        let document = scene.root("iam:GetRole", "'RoleName':'new'")["Role"]?.object?["AssumeRolePolicyDocument"]
+        #expect(document?.string?.contains(PercentEncoding.encode(root)) == true)
+    }
+
+    @Test func listsHaveOnlyWhatTheirFiltersName() {
+        let destination = scene.arn("logs", "delivery-destination:d")
+        let group =
+            "'deliveryDestinationConfiguration':{'destinationResourceArn':'\(scene.arn("logs", "log-group:new"))'}"
+        let bus = scene.arn("events", "event-bus/default")
+        scene.root("logs:CreateLogGroup", "'logGroupName':'new','logGroupClass':'ESSENTIALS'")
+        scene.root("logs:PutDeliverySource", "'name':'s','resourceArn':'\(bus)','logType':'INFO_LOGS'")
+        scene.root("logs:PutDeliveryDestination", "'name':'d',\(group)")
+        scene.root("logs:CreateDelivery", "'deliverySourceName':'s','deliveryDestinationArn':'\(destination)'")
+        scene.root("kms:CreateKey", "'Description':'d'")
+        let count = { (operation: String, field: String, value: String) in
+            scene.root(operation, "'\(field)':['\(value)']").members.compactMap(\.value.array).first?.count
+        }
+        for (plural, field, value) in [
+            ("DeliverySources", "resourceArns", bus), ("DeliveryDestinations", "names", "d"),
+            ("Deliveries", "deliverySourceNames", "s"),
+        ] {
+            #expect([value, "other"].map { count("logs:Describe\(plural)", field, $0) } == [1, 0], "\(plural)")
+        }
+        #expect(count("kms:ListKeys", "ResourceOwners", "SELF") ?? 0 > 0)
+        #expect(count("kms:ListKeys", "ResourceOwners", "OTHER_ACCOUNTS_VIA_RAM") == 0)
+    }
+
+    @Test(arguments: [
+        ("iam:UpdateRole", "'RoleName':'admin'", "MaxSigninSessionDuration", "3600"),
+        ("iam:CreateOpenIDConnectProvider", "'Url':'https://a.example'", "ContextProvider", "{'SubjectSourceKey':'s'}"),
+        (
+            "lambda:UpdateFunctionConfiguration", "'FunctionName':'deployed'", "AcceleratorConfig",
+            "{'AcceleratorMemorySize':1}"
+        ),
+        ("lambda:UpdateFunctionConfiguration", "'FunctionName':'deployed'", "RuntimeConfig", "{'RuntimeAlias':'a'}"),
+        (
+            "lambda:UpdateFunctionCode", "'FunctionName':'deployed','ZipFile':'AAAA'", "S3ObjectStorageMode",
+            "'REFERENCE'"
+        ),
+        ("logs:PutDeliveryDestination", "'name':'d'", "roleArn", "'r'"),
+    ])
+    func aFieldThatCannotHaveItsEffectIsRefused(operation: String, fields: String, name: String, value: String) {
+        #expect(scene.error(operation, "\(fields),'\(name)':\(value)").contains(name))
+    }
 }
