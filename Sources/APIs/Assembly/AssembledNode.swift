@@ -48,6 +48,7 @@ package final class AssembledNode {
     package let brokerDestinations: DestinationCatalog
     package let logs: LogCatalog
     package let retainedBuses: RetainedBusCatalog
+    package let busReaders: BusReaders
     package let pipes: PipeCatalog
     package let stacks: StackCatalog
     package let health: HealthMonitor
@@ -88,6 +89,7 @@ package final class AssembledNode {
         brokerDestinations = DestinationCatalog(router, links: brokers, echoes: echoes)
         logs = LogCatalog(router)
         retainedBuses = RetainedBusCatalog(router, digest: environment.digest)
+        busReaders = BusReaders(router, buses: retainedBuses)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         stacks = StackCatalog(router)
         health = HealthMonitor(router, pollers: pollers)

@@ -31,7 +31,7 @@ public struct Subscription: Sendable, Equatable {
 }
 
 extension Subscription {
-    var json: JSONValue {
+    package var json: JSONValue {
         var object: JSONObject = [
             "account": .string(account.description), "principal": .string(principal), "session": .string(session),
             "isVoid": .bool(isVoid),
@@ -44,7 +44,7 @@ extension Subscription {
         return .object(object)
     }
 
-    init?(json: JSONValue) {
+    package init?(json: JSONValue) {
         guard let object = json.object, let number = object["account"]?.string, let account = AccountID(number),
             let principal = object["principal"]?.string, let session = object["session"]?.string,
             let isVoid = object["isVoid"]?.bool

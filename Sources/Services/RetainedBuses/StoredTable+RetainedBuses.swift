@@ -4,5 +4,7 @@ extension StoredTable {
     package static let ofRetainedBuses: [StoredTable] = [
         StoredTable(RetainedBusRecord.self),
         StoredTable(LogRow.self),
+        StoredTable(ReaderRecord.self),
+        StoredTable(Revocation.self),
     ]
 }

@@ -1,0 +1,84 @@
+import Authorization
+import BusFeeds
+import EventModel
+import Router
+import SansIO
+
+/// A subscriber as the owner of its bus has it in memory.
+final class Reader {
+    /// How long the log is held for a subscriber that the policies refuse.
+    static let withdrawnHold: Duration = .seconds(14 * 86_400)
+
+    /// As it is stored.
+    var record: ReaderRecord {
+        didSet { if !hasSameFilter(as: oldValue.attachment) { filter = ReaderFilter(record.attachment.filter) } }
+    }
+    /// It may be ahead of the record's.
+    var progress: ReaderProgress
+    private(set) var filter: ReaderFilter
+    var isRevoked: Bool
+    /// How much its next read of the past asks the store for.
+    var chunkBytes: Int = PastReads.chunkBytes.lowerBound
+    /// The time of the event at the position that it has last asked about, so that a paused one causes no reads.
+    var oldest: (position: BusPosition, time: Timestamp)?
+
+    init(_ record: ReaderRecord, isRevoked: Bool) {
+        (self.record, progress, self.isRevoked) = (record, record.progress, isRevoked)
+        filter = ReaderFilter(record.attachment.filter)
+    }
+
+    var link: FeedLink { record.link }
+
+    /// Whose turns its work takes. An account of another cell has its own too, so that it delays neither the owner nor other
+    /// subscribers. The shard remembers only those that a bus's policy has admitted.
+    var payer: WorkOwner { .account(link.subscriber.account) }
+
+    func hasSameFilter(as other: FeedAttachment) -> Bool {
+        TextKey(record.attachment.filter.patternText) == TextKey(other.filter.patternText)
+    }
+
+    /// Moves its position back to a sequence that it needs.
+    func hold(from sequence: UInt64, in log: BusLog) {
+        guard sequence < log.resolve(progress.position).next else { return }
+        progress.position = BusPosition(epoch: log.head.epoch, next: sequence)
+    }
+
+    /// Whether it keeps the log from its position on.
+    func isHolding(at now: Timestamp, isShortOfSpace: Bool) -> Bool {
+        if isRevoked { return false }
+        if let end = progress.end, progress.position.next >= end { return false }
+        guard let withdrawn = progress.withdrawn else { return true }
+        return !isShortOfSpace && now - withdrawn < Self.withdrawnHold
+    }
+}
+
+/// A valid filter, with what is derived from it once.
+final class ReaderFilter {
+    let filter: FeedFilter
+    /// The same for equal filters. `String` would equate different spellings of one character.
+    private(set) lazy var key: TextKey = TextKey(filter.patternText)
+    private(set) lazy var conditionKeys: Result<ConditionValues, FeedRefusal> = Result {
+        [filter] () throws(FeedRefusal) in
+        try filter.conditionKeys()
+    }
+
+    init(_ filter: FeedFilter) { self.filter = filter }
+}
+
+/// A subscriber as the owner of its bus sees it.
+package struct ReaderView: Equatable, Sendable {
+    package let link: FeedLink
+    package let attachment: FeedAttachment
+    /// Wall times.
+    package let created: Timestamp
+    package let modified: Timestamp
+    /// As the subscriber has last reported it.
+    package let position: BusPosition
+    /// The events from there on, matching or not.
+    package let lag: UInt64
+    package let isRevoked: Bool
+    /// Since which wall time the bus's policy or a guardrail refuses it.
+    package let withdrawn: Timestamp?
+    /// Whether the default retention keeps events for it.
+    package let isHolding: Bool
+}

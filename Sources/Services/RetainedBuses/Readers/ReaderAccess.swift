@@ -1,0 +1,133 @@
+import AccessPolicy
+import Authorization
+import BusFeeds
+import EventModel
+import KeyManagement
+import Router
+import SansIO
+
+/// Asks the policy of a bus and the guardrails of its owner about subscribers. It keeps no answer, so a change holds at once.
+struct ReaderAccess {
+    private static let action: String = "events:CreateSubscriber"
+    private static let maximumTextBytes: Int = 2_048
+
+    let buses: RetainedBusCatalog
+    let context: RouterContext
+
+    /// The log of a bus whose owner serves subscribers now.
+    func log(of bus: RetainedBusARN) throws(FeedRefusal) -> BusLog {
+        let state: AccountState = context.accounts[bus.account]
+        // Only the cell of an account can say that a bus is gone, which is final for its subscribers.
+        guard context.isServing, state == .active || state == .absent && !context.isRemote(bus.account) else {
+            throw FeedRefusal(.unavailable, "Account \(bus.account), which has the bus, is not available now.")
+        }
+        guard let log = buses.log(of: bus) else { throw FeedRefusal(.noBus, "Event bus \(bus) does not exist.") }
+        return log
+    }
+
+    /// An attachment without what the caller cannot prove.
+    func believed(_ claimed: FeedAttachment, on link: FeedLink) throws(FeedRefusal) -> FeedAttachment {
+        let (author, account): (Subscription, AccountID) = (claimed.author, link.subscriber.account)
+        let texts: [String] = [link.subscriber.description, author.principal, author.session, claimed.targetARN]
+        guard texts.allSatisfy({ $0.utf8.count <= Self.maximumTextBytes }),
+            (texts[0] + texts[1]).utf8.allSatisfy({ (0x21..<0x7F).contains($0) }),
+            SubscriberARN(texts[0]) == link.subscriber
+        else { throw FeedRefusal(.invalid, "The name of the subscriber, of its author or of its target is not valid.") }
+        guard author.account == account, ARN(author.principal).flatMap({ AccountID($0.account) }) == account else {
+            throw FeedRefusal(.denied, "The author of a subscriber must belong to its account, \(account).")
+        }
+        var attachment: FeedAttachment = claimed
+        var place: OrganizationPlace?
+        if case .proven(let proven) = organization(of: account, recorded: nil) { place = proven }
+        attachment.author = Subscription(
+            account: account,
+            principal: author.principal,
+            session: author.session,
+            organization: place
+        )
+        return attachment
+    }
+
+    /// Throws unless an author may create a subscriber, or with `isUpdate` change its filter.
+    func admit(_ attachment: FeedAttachment, on link: FeedLink, isUpdate: Bool) throws(FeedRefusal) {
+        let keys: ConditionValues = try attachment.filter.conditionKeys()
+        let author: Subscription = attachment.author
+        let bus: PolicyResource = buses.resource(link.bus)
+        // The API has asked the policies of the owner's principals, which need no grant of the bus.
+        let isOwn: Bool = link.subscriber.account == link.bus.account
+        let origin: RequestOrigin =
+            isOwn
+            ? .service(sourceARN: link.subscriber.description, account: author.account) : .node(in: link.bus.region)
+        if !isOwn { _ = try entitlement(of: author, keys: keys, on: link) }
+        _ = try Entitlement(work: context.work(about: author.account)) { events, work in
+            let action: String = isUpdate ? "events:UpdateSubscriber" : Self.action
+            var request: AccessRequest = events.request(
+                by: subject(author),
+                action: action,
+                on: bus,
+                from: origin,
+                keys: keys
+            )
+            request.needsAllow = false
+            if case .denied(let text) = context.decider.decide(request, work: work) { return text }
+            guard let key = buses.keyARN(of: link.bus) else { return nil }
+            let user: KeyUser = KeyUser(subject(author), from: origin, work: work)
+            return context.keys.denial(of: .receive, to: key, for: .bus(bus.arn), by: user)
+        }
+    }
+
+    /// What a subscriber may have now. It notes whether the subscriber is withdrawn.
+    func entitlement(of reader: Reader) throws(FeedRefusal) -> Entitlement {
+        do throws(FeedRefusal) {
+            let keys: ConditionValues = try reader.filter.conditionKeys.get()
+            let found: Entitlement = try entitlement(of: reader.record.attachment.author, keys: keys, on: reader.link)
+            reader.progress.withdrawn = nil
+            return found
+        } catch {
+            if error.code == .denied, reader.progress.withdrawn == nil { reader.progress.withdrawn = context.clock.now }
+            throw error
+        }
+    }
+
+    /// Why a subscriber may have no event now.
+    func refusal(of reader: Reader) -> FeedRefusal? {
+        do throws(FeedRefusal) { _ = try entitlement(of: reader) } catch { return error }
+        return nil
+    }
+
+    private func entitlement(of author: Subscription, keys: ConditionValues, on link: FeedLink) throws(FeedRefusal)
+        -> Entitlement
+    {
+        let work: WorkBudget = context.work(about: author.account)
+        // Within the owner's account, a route outlives its author.
+        guard link.subscriber.account != link.bus.account else { return try Entitlement(work: work) { _, _ in nil } }
+        let (bus, caller): (PolicyResource, AccessRequest.Subject) = (buses.resource(link.bus), subject(author))
+        let origin: RequestOrigin = .node(in: link.bus.region)
+        return try Entitlement(work: work) { [context] events, work in
+            let request: AccessRequest = events.request(
+                by: caller,
+                action: Self.action,
+                on: bus,
+                from: origin,
+                keys: keys
+            )
+            if case .denied(let text) = context.decider.decide(request, work: work) { return text }
+            return FeedHop(link, in: context).refusalToLeave(events, work: work)
+        }
+    }
+
+    /// An author as another cell would see it, because either account may move.
+    private func subject(_ author: Subscription) -> AccessRequest.Subject {
+        let known: RemoteOrganization = organization(of: author.account, recorded: author.organization)
+        return .remote(arn: author.principal, session: author.session, account: author.account, organization: known)
+    }
+
+    /// What is proven for an account now, or else was when its subscriber attached.
+    private func organization(of account: AccountID, recorded: OrganizationPlace?) -> RemoteOrganization {
+        let isHosted: Bool = context.hosts(account)
+        let stated: RemoteOrganization = isHosted ? .unheard : context.statedOrganizations[account]
+        guard stated == .unheard else { return stated }
+        let place: OrganizationPlace? = (isHosted ? nil : recorded) ?? context.decider.place(of: account).organization
+        return place.map(RemoteOrganization.proven) ?? .unstated
+    }
+}
