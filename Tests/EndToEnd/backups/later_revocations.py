@@ -8,7 +8,6 @@ import re
 import subprocess
 import time
 
-import boto3
 import buckets
 import cluster
 import free_ports
@@ -46,7 +45,7 @@ def serve():
 
 
 def client(service, key):
-    session = boto3.Session(*key, region_name=harness.REGION)
+    session = harness.patient_session(*key, region_name=harness.REGION)
     return session.client(service, endpoint_url=ENDPOINT, verify=str(CONFIG.with_name("hub.ca.pem")))
 
 

@@ -9,7 +9,6 @@ import shutil
 import subprocess
 import time
 
-import boto3
 import buckets
 import clock
 import cluster
@@ -69,7 +68,7 @@ def stop(node):
 
 def queues():
     url = f"https://127.0.0.1:{ports['api']}"
-    return boto3.Session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
+    return harness.patient_session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
 
 
 def await_next_second():

@@ -14,7 +14,6 @@ import socket
 import subprocess
 import sys
 
-import boto3
 import buckets
 import cluster
 import free_ports
@@ -53,7 +52,7 @@ def serve():
 
 def queues():
     url = f"https://127.0.0.1:{ports['api']}"
-    return boto3.Session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
+    return harness.patient_session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
 
 
 def was_dialled():

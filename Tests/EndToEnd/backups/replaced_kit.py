@@ -9,7 +9,6 @@ import ssl
 import subprocess
 import time
 
-import boto3
 import cluster
 import free_ports
 import harness
@@ -46,7 +45,7 @@ def serve():
 
 def queues():
     url = f"https://127.0.0.1:{ports['api']}"
-    return boto3.Session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
+    return harness.patient_session(**key, region_name=REGION).client("sqs", endpoint_url=url, verify=str(CONFIG.with_name("hub.ca.pem")))
 
 
 def shows(directory, text):

@@ -11,7 +11,6 @@ from by_hand import ACCOUNT
 
 # isort: split
 
-import boto3
 import buckets
 import cluster
 import harness
@@ -34,7 +33,7 @@ def busbar(*arguments, status=0):
 
 
 def sqs(key):
-    return boto3.Session(*key, region_name=harness.REGION).client("sqs", endpoint_url=survivor.api_url)
+    return harness.patient_session(*key, region_name=harness.REGION).client("sqs", endpoint_url=survivor.api_url)
 
 
 def serve():

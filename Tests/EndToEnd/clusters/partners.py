@@ -5,7 +5,6 @@ import pathlib
 import re
 import subprocess
 
-import boto3
 import cluster
 import harness
 import yaml
@@ -26,7 +25,7 @@ def start(cell, accounts, seeds):
     for account in accounts:
         command = [node.program, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1"]
         key = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
-        sessions[account] = boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+        sessions[account] = harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
     return node.start()
 
 

@@ -5,7 +5,6 @@ import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-import boto3
 import cluster
 import harness
 from harness import A, B, entry, equal, part, put, queue_arn, until
@@ -21,7 +20,7 @@ def start(cell, resident, tenant, seeds):
     command = [cluster.BUSBAR, "tenant", "add", tenant, "--json", "--endpoint", "http://127.0.0.1"]
     key = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
     homes[tenant] = node
-    sessions[tenant] = boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+    sessions[tenant] = harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
     return node.start()
 
 

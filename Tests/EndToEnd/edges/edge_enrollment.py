@@ -14,7 +14,6 @@ import ssl
 import subprocess
 import sys
 
-import boto3
 import cluster
 import free_ports
 import harness
@@ -89,8 +88,10 @@ class Edge(cluster.Node):
         return harness.metrics(f"http://{HOST}:{self.monitoring}")
 
     def service(self, name):
-        return boto3.client(name, harness.REGION, endpoint_url=f"http://{HOST}:{self.api}", aws_access_key_id=self.key[0],
-                            aws_secret_access_key=self.key[1])
+        return harness.patient_session().client(
+            name, harness.REGION, endpoint_url=f"http://{HOST}:{self.api}", aws_access_key_id=self.key[0],
+            aws_secret_access_key=self.key[1],
+        )
 
     def is_refused_by(self, node):
         """Whether a peer listener ends the handshake because this edge's certificate is revoked."""

@@ -6,7 +6,6 @@ import secrets
 import subprocess
 from pathlib import Path
 
-import boto3
 import cluster
 import harness
 from harness import (
@@ -57,7 +56,7 @@ def address(node):
 
 
 def clients(node, account):
-    session = boto3.Session(*credentials[account], region_name=harness.REGION)
+    session = harness.patient_session(*credentials[account], region_name=harness.REGION)
     return [session.client(name, endpoint_url=address(node), config=harness._once) for name in ("kms", "events", "sqs")]
 
 
@@ -94,7 +93,7 @@ data_key = kms.generate_data_key(KeyId="alias/orders", KeySpec="AES_256", Encryp
 
 part("a caller of another cell needs the key in its own policies")
 sqs.add_permission(QueueUrl=url, Label="b", AWSAccountIds=[B], Actions=["*"])
-iam = boto3.Session(*credentials[B], region_name=harness.REGION).client("iam", endpoint_url=address(east))
+iam = harness.patient_session(*credentials[B], region_name=harness.REGION).client("iam", endpoint_url=address(east))
 iam.create_user(UserName="bob")
 access = iam.create_access_key(UserName="bob")["AccessKey"]
 credentials["bob"] = (access["AccessKeyId"], access["SecretAccessKey"])

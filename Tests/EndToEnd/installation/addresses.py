@@ -7,7 +7,6 @@ import ssl
 import subprocess
 import time
 
-import boto3
 import cluster
 import harness
 import installed_hosts
@@ -73,7 +72,7 @@ def refused(host, command, says):
 
 
 def client(host, service, account):
-    return boto3.Session(**keys[account], region_name=REGION).client(service, endpoint_url=f"https://{host.place.host}", verify=authority)
+    return harness.patient_session(**keys[account], region_name=REGION).client(service, endpoint_url=f"https://{host.place.host}", verify=authority)
 
 
 def expect_forwarding(number):

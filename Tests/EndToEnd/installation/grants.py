@@ -6,7 +6,6 @@ import socket
 import ssl
 import subprocess
 
-import boto3
 import cluster
 import harness
 import installed_hosts
@@ -42,7 +41,7 @@ def add(host, account, options=""):
     text = host.run(f"busbar tenant add {account} {options}")
     check(f"https://{host.place.host}" in text, text)
     key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", text))
-    session = boto3.Session(**key, region_name=REGION)
+    session = harness.patient_session(**key, region_name=REGION)
     return lambda service, at: session.client(service, endpoint_url=f"https://{at.place.host}", verify=str(data(hub, "roots.pem")))
 
 

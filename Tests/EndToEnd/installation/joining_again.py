@@ -3,7 +3,6 @@
 import json
 import re
 
-import boto3
 import harness
 import installed_hosts
 import namespaces
@@ -29,7 +28,7 @@ hub, east, shop = (Host(namespaces.Place(number)) for number in (1, 2, 3))
 hub.run(f"busbar init --address {hub.place.host} --start")
 east.run(f"busbar join {hub.run('busbar cell invite --new-cell east --name east.example.com').strip()} --start")
 key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", east.run(f"busbar tenant add {A}")))
-sqs = boto3.Session(**key, region_name=REGION).client("sqs", endpoint_url="https://east.example.com", verify=str(east.etc / "busbar/east.ca.pem"))
+sqs = harness.patient_session(**key, region_name=REGION).client("sqs", endpoint_url="https://east.example.com", verify=str(east.etc / "busbar/east.ca.pem"))
 queue = harness.make_queue(sqs, A, "orders")
 sqs.send_message(QueueUrl=queue, MessageBody="kept")
 

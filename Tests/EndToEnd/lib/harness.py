@@ -50,6 +50,13 @@ def client(service, profile, endpoint=None, **options):
     return session.client(service, endpoint_url=endpoint or ENDPOINT, config=_once, **options)
 
 
+def patient_session(*arguments, **options):
+    """A `boto3.Session` whose clients retry for some seconds. By default they give up within 150 ms, before a restart or a move ends."""
+    core = botocore.session.get_session()
+    core.set_default_client_config(Config(retries={"mode": "legacy"}))
+    return boto3.Session(*arguments, botocore_session=core, **options)
+
+
 def rounds(normal: int, long: int) -> int:
     """How often to repeat a fault: by default, or with `deploy/test --long`. BUSBAR_ROUNDS overrides both."""
     return int(os.environ.get("BUSBAR_ROUNDS", long if LONG else normal))

@@ -10,7 +10,6 @@ import sys
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import boto3
 import cluster
 import harness
 from harness import A, check, equal
@@ -33,7 +32,7 @@ def start_node(**extra):
 class Tenant:
     def __init__(self, url, account=A, key=(f"AKIATEST{A}", f"a-secret-of-forty-characters-{A}")):
         self.url, self.account, self.key = url, account, key
-        self.session = boto3.Session(*key, region_name=harness.REGION)
+        self.session = harness.patient_session(*key, region_name=harness.REGION)
         self.events, self.sqs = (self.session.client(name, endpoint_url=url) for name in ("events", "sqs"))
 
     def source(self, *arguments, fails=None, given=None):

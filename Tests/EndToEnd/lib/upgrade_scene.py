@@ -3,8 +3,8 @@
 import json
 from pathlib import Path
 
-import boto3
 import cluster
+import harness
 from cell_members import Cell
 from harness import REGION, A, B, until
 from operator_commands import busbar, run
@@ -40,7 +40,7 @@ def mixed_cell(**settings):
 def add_tenant(node, account):
     words = ["tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1", "--config", node._write_configuration()]
     key = json.loads(busbar(None, *words, executable=node.program))
-    return boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=REGION)
+    return harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=REGION)
 
 
 def two_cells(program, west_settings, east_settings):

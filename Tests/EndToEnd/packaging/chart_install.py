@@ -16,7 +16,6 @@ import sys
 import textwrap
 import time
 
-import boto3
 import cluster
 import harness
 import namespaces
@@ -92,8 +91,10 @@ def client(service, namespace, key, authority):
     """A client of the first endpoint of the service."""
     with (WORK / "hosts").open("a") as file:
         file.write(f"{endpoints(namespace)[0]} busbar.{namespace}.svc\n")
-    return boto3.client(service, harness.REGION, endpoint_url=f"https://busbar.{namespace}.svc:8443", aws_access_key_id=key[0],
-                        aws_secret_access_key=key[1], verify=str(WORK / authority))
+    return harness.patient_session().client(
+        service, harness.REGION, endpoint_url=f"https://busbar.{namespace}.svc:8443", aws_access_key_id=key[0],
+        aws_secret_access_key=key[1], verify=str(WORK / authority),
+    )
 
 
 def tenant(pod, container, account):
@@ -252,8 +253,10 @@ def crash(pod, cell):
 def relays(pod, key):
     """Whether a request through this pod's gateway reaches the tenant's queue."""
     (WORK / "hosts").write_text(f"127.0.0.1 localhost\n{pod.host} busbar.shared.svc\n")
-    sqs = boto3.client("sqs", harness.REGION, endpoint_url="https://busbar.shared.svc:8443", aws_access_key_id=key[0],
-                       aws_secret_access_key=key[1], verify=str(WORK / "ca.pem"))
+    sqs = harness.patient_session().client(
+        "sqs", harness.REGION, endpoint_url="https://busbar.shared.svc:8443", aws_access_key_id=key[0],
+        aws_secret_access_key=key[1], verify=str(WORK / "ca.pem"),
+    )
     return sqs.list_queues().get("QueueUrls")
 
 

@@ -16,7 +16,6 @@ import subprocess
 import sys
 import threading
 
-import boto3
 import cluster
 import free_ports
 import harness
@@ -93,8 +92,10 @@ def tenant(member, account):
     """Adds an account, and returns its client at the common address."""
     printed = member.run("tenant", "add", account)
     key, secret = (re.search(rf"(?i){name}\W+?\s*([\w/+]{{20,}})", printed).group(1) for name in ("access_key_id", "secret_access_key"))
-    return boto3.client("sqs", harness.REGION, endpoint_url=f"https://{HOSTS[2]}:{PORTS['8443']}", aws_access_key_id=key,
-                        aws_secret_access_key=secret, verify=str(member.etc / "api.pem"))
+    return harness.patient_session().client(
+        "sqs", harness.REGION, endpoint_url=f"https://{HOSTS[2]}:{PORTS['8443']}", aws_access_key_id=key,
+        aws_secret_access_key=secret, verify=str(member.etc / "api.pem"),
+    )
 
 
 part("each machine leads one cell")

@@ -6,7 +6,6 @@ from by_hand import ACCOUNT
 
 # isort: split
 
-import boto3
 import buckets
 import cell_members
 import harness
@@ -85,7 +84,7 @@ until("the restored cell serves", lambda: harness.page("/readyz", old.admin_url)
 equal(ask(old, "config", "get", "endpoints.allowedNetworks"), "[127.0.0.0/8]\n")
 equal(ask(old, "config", "get", "offsite.standby"), "[dr.example.com]\n")
 harness.put(old.service("events"), *fifteen)
-later = boto3.Session("AKIALATER", "a-later-secret-of-many-letters", region_name=harness.REGION).client("events", endpoint_url=old.api_url)
+later = harness.patient_session("AKIALATER", "a-later-secret-of-many-letters", region_name=harness.REGION).client("events", endpoint_url=old.api_url)
 harness.put(later, entry(1))
 check("endpoints.allowedNetworks: only in the cell" in old.get("/cell/state")["differences"])
 equal((tools.offsite(old), bucket.objects()), ({}, objects))

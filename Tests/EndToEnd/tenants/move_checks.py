@@ -5,7 +5,6 @@ import os
 import subprocess
 from pathlib import Path
 
-import boto3
 import cluster
 import harness
 from harness import A, B, check, equal, part, until
@@ -52,7 +51,7 @@ def install(cell, account, seeds, settings):
     node.extra["identities"] = {"file": str(data / "identities.json"), "sealingKeyFile": str(data.parent / "sealing")}
     key = json.loads(busbar("tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1", "--config", node._write_configuration()))
     node.extra |= settings
-    return node, boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+    return node, harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
 
 
 def move(*flags, status=0):

@@ -8,7 +8,6 @@ import subprocess
 from by_hand import ACCOUNT
 
 # isort: split
-import boto3
 import cluster
 import harness
 from cell_members import Cell
@@ -27,7 +26,7 @@ def tenant(member, *arguments, status=0):
 
 def add(member, account):
     key = json.loads(tenant(member, "add", account, "--json").stdout)
-    return boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+    return harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
 
 
 def clients(member, session):

@@ -9,7 +9,6 @@ import subprocess
 import by_hand  # noqa: F401
 
 # isort: split
-import boto3
 import clock
 import cluster
 import harness
@@ -57,7 +56,7 @@ for one in cell.members:
 cell.start()
 first = await_leader(cell.members)
 key = json.loads(tenant(first, "add", f"{SHOP}=007", "--json").stdout)
-session = boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+session = harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
 
 part("a rule, a pipe and a sender are counted, and a standby reports them")
 sqs, events = client(first, "sqs"), client(first, "events")

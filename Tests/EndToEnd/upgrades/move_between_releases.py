@@ -5,7 +5,6 @@ import os
 import subprocess
 import sys
 
-import boto3
 import cluster
 import harness
 from harness import bus_arn, entry, equal, part, plain, queue_arn, until
@@ -76,7 +75,7 @@ former = start("west", "444455556666", sys.argv[1], [])
 current = start("east", "555566667777", cluster.BUSBAR, [former.peer_address])
 until("the cells know each other", lambda: former.states().get("east-1") == current.states().get("west-1") == "alive")
 key = add_tenant(former, TENANT)
-session = boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+session = harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
 fill(former)
 expected = resources(former)
 

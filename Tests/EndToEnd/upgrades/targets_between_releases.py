@@ -5,7 +5,6 @@ import os
 import subprocess
 import sys
 
-import boto3
 import cluster
 import harness
 import session_tools
@@ -33,7 +32,7 @@ def start(cell, account, program, seeds):
     node.extra = {"identities": {key: os.path.join(node.directory, name) for key, name in files.items()}}
     command = [program, "tenant", "add", TENANT if seeds else "555566667777", "--json", "--endpoint", "http://127.0.0.1"]
     key = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
-    return node.start(), boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+    return node.start(), harness.patient_session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
 
 
 former, _ = start("east", B, sys.argv[1], [])
