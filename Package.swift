@@ -106,6 +106,7 @@ let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 
 let systemTargets: [Target] = [
     system("CExpat", pkgConfig: "expat", apt: "libexpat1-dev"),
+    system("CMath", apt: "libc6-dev"),
     system("CNghttp2", pkgConfig: "libnghttp2", apt: "libnghttp2-dev"),
     system("COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
     system("CPCRE2", pkgConfig: "libpcre2-8", apt: "libpcre2-dev"),
@@ -139,7 +140,7 @@ let modules: [Target] = [
     library(.cores, "EventModel", ["CScan", "SansIO"]),
     library(.cores, "EventPattern", ["EventModel"]),
     library(.cores, "EventTransform", ["EventModel"]),
-    library(.cores, "Expressions", ["CPCRE2", "EventModel"]),
+    library(.cores, "Expressions", ["CMath", "COpenSSL", "CPCRE2", "EventModel"]),
     library(.cores, "JSONRecords", ["EventModel"]),
     library(.cores, "MQTT", ["EventModel"]),
     library(.cores, "Membership", ["EventModel", collections("HeapModule")]),

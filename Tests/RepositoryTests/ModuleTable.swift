@@ -48,7 +48,7 @@ enum ModuleTable {
         "Checksums": ["CChecksum"],
         "EventModel": ["CScan"],
         "EventPattern": ["CScan", "Synchronization"],
-        "Expressions": ["CPCRE2", "CScan"],
+        "Expressions": ["CMath", "COpenSSL", "CPCRE2", "CScan"],
         "XMLReader": ["CExpat"],
         "Consensus": ["CRaft", "Synchronization"],
         "Backups": ["Synchronization"],

@@ -149,24 +149,21 @@ struct Calls {
             return try apply(second, to: try Run(value, in: heap))
         case .regex(let regex):
             guard let text = arguments.first?.text else { return .nothing }
-            return try match(regex, in: text, from: 0, characters: 0, isFirst: true)
+            return try match(regex, in: text, after: nil, characters: 0)
         case .nextMatch(let regex, let text, let offset, let characters):
-            return offset < text.count
-                ? try match(regex, in: text, from: offset, characters: characters, isFirst: false) : .nothing
+            return try match(regex, in: text, after: offset, characters: characters)
         case .closure:
             preconditionFailure("a closure is not native")
         }
     }
 
     /// A match as the object that a regular expression gives when it is called.
-    private func match(_ regex: RegularExpression, in text: Text, from offset: Int, characters: Int, isFirst: Bool)
+    private func match(_ regex: RegularExpression, in text: Text, after offset: Int?, characters: Int)
         throws -> Value
     {
-        guard let match = try regex.match(in: text, from: offset, in: heap) else { return .nothing }
-        guard isFirst || match.end > match.start else {
-            throw ExpressionError("D1004", "The regular expression matches an empty string")
-        }
-        let start: Int = characters + text.part(offset, match.start).characterCount
+        guard let match = try regex.match(in: text, after: offset, in: heap) else { return .nothing }
+        try heap.charge(characters: match.end - (offset ?? 0))
+        let start: Int = characters + text.part(offset ?? 0, match.start).characterCount
         let end: Int = start + text.part(match.start, match.end).characterCount
         let members: Members = try Members(capacity: 5, in: heap)
         try members.set(Text("match"), to: .string(text.part(match.start, match.end)), in: heap)

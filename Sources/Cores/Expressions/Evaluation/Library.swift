@@ -20,6 +20,16 @@ struct Invocation {
         return self[index].text
     }
 
+    /// An argument that is a picture, or a text that is read by one. Both are short, and slow to work with.
+    func picture(_ index: Int) throws -> Scalars? {
+        guard let text = self[index].text else { return nil }
+        guard text.count <= 1_024 else {
+            throw ExpressionError("U1008", "A picture, a date or a number can have at most 1024 bytes")
+        }
+        try heap.charge(100 + text.count * 20)
+        return Array(text.string.unicodeScalars)
+    }
+
     /// Calls a function with as many of these arguments as it declares, but at least with `least`.
     func apply(_ function: Value, _ offered: Value..., least: Int = 1) throws -> Value {
         let calls: Calls = Calls(evaluator)
@@ -57,7 +67,9 @@ struct Library: @unchecked Sendable {
     private var indices: [String: Int] = [:]
 
     private init() {
-        let all: [Builtin] = ValueFunctions.all
+        let all: [Builtin] =
+            ValueFunctions.all + ArrayFunctions.all + NumberFunctions.all + StringFunctions.all + SearchFunctions.all
+            + EncodingFunctions.all + TimeAndChanceFunctions.all
         let heap: Heap = Heap(limits: .maximum)
         entries = .allocate(capacity: all.count)
         for (index, builtin) in all.enumerated() {

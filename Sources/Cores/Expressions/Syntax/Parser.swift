@@ -52,6 +52,7 @@ struct Parser {
         if case .end = token.kind {
             throw ExpressionError("S0203", "Expected \(symbol) before the end", at: token.position)
         }
+        if token.symbol == "!" || token.symbol == "~" { throw unexpected("S0204", token) }
         guard token.symbol == symbol else {
             throw ExpressionError(
                 "S0202",
@@ -63,9 +64,8 @@ struct Parser {
     }
 
     private func unexpected(_ code: String, _ token: Token) -> ExpressionError {
-        let isUnknown: Bool = token.symbol == "!" || token.symbol == "~"
-        return ExpressionError(
-            isUnknown ? "S0204" : code,
+        ExpressionError(
+            code,
             "Unexpected \(token.source.string.prefix(40))",
             at: token.position
         )

@@ -75,10 +75,18 @@ struct RegularExpression: BitwiseCopyable {
         return largest
     }
 
-    /// The first match at or behind an offset.
-    ///
-    /// - Precondition: an offset other than 0 is the end of an earlier match in this text, which has checked its UTF-8.
-    func match(in text: Text, from offset: Int, in heap: Heap) throws -> Match? {
+    /// The first match, or the next after one in this text that ended at an offset. That must not be empty, or it would repeat.
+    func match(in text: Text, after end: Int?, in heap: Heap) throws -> Match? {
+        guard let end else { return try search(text, from: 0, in: heap) }
+        guard end < text.count, let match = try search(text, from: end, in: heap) else { return nil }
+        guard match.end > match.start else {
+            throw ExpressionError("D1004", "The regular expression matches an empty string")
+        }
+        return match
+    }
+
+    /// Only a search from the start checks the text's UTF-8, so one must come first.
+    private func search(_ text: Text, from offset: Int, in heap: Heap) throws -> Match? {
         try heap.charge(10 + (offset == 0 ? text.count >> 5 : 0))
         guard let data = pcre2_match_data_create_from_pattern_8(code, nil),
             let context = pcre2_match_context_create_8(nil)

@@ -107,11 +107,11 @@ struct Signature: BitwiseCopyable {
         var next: Int = 0
         for index in 0..<parameters.count {
             let parameter: Parameter = parameters[index]
-            if counts[index] == 0 {
-                guard !parameter.takesContext || parameter.types & Self.type(of: context) != 0 else {
+            if counts[index] == 0, parameter.takesContext {
+                guard parameter.types & Self.type(of: context) != 0 else {
                     throw ExpressionError("T0411", "The context does not have the type of argument \(index + 1)")
                 }
-                try valid.append(parameter.takesContext ? context : .nothing, in: heap)
+                try valid.append(context, in: heap)
             }
             for _ in 0..<counts[index] {
                 let argument: Value = arguments[next]
