@@ -212,6 +212,7 @@ let modules: [Target] = [
     library(.services, "RetainedBuses", ["BusFeeds", "SigV4"]),
     library(.services, "Sessions", ["Router", "SigV4"]),
     library(.services, "StackRecords", ["Router"]),
+    library(.services, "Subscribers", ["BusFeeds"]),
     library(.services, "WebhookSources", ["Router", "Webhooks"]),
     library(.apis, "AWSWire", ["KeyManagement", "SigV4"]),
     library(
@@ -220,7 +221,7 @@ let modules: [Target] = [
         [
             "AccountMigration", "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI",
             "KMSAPI", "LogsAPI", "Metering", "PipesAPI", "QueuesAPI", "RetainedBuses", "SchedulerAPI", "SourcesAPI",
-            "StacksAPI",
+            "StacksAPI", "Subscribers",
         ]
     ),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),

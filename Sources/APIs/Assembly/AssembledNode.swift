@@ -4,6 +4,7 @@ import Accounting
 import Archiving
 import Authorization
 import Brokers
+import BusFeeds
 import Cluster
 import Encryption
 import EventModel
@@ -27,6 +28,7 @@ import Sessions
 import SigV4
 import StackRecords
 import StorePorts
+import Subscribers
 import WebhookSources
 
 /// The router, the services and the APIs of a node. Production, the simulator and the tests all make them here (architecture §13).
@@ -49,6 +51,7 @@ package final class AssembledNode {
     package let logs: LogCatalog
     package let retainedBuses: RetainedBusCatalog
     package let busReaders: BusReaders
+    package let subscribers: SubscriberCatalog
     package let pipes: PipeCatalog
     package let stacks: StackCatalog
     package let health: HealthMonitor
@@ -90,6 +93,7 @@ package final class AssembledNode {
         logs = LogCatalog(router)
         retainedBuses = RetainedBusCatalog(router, digest: environment.digest)
         busReaders = BusReaders(router, buses: retainedBuses)
+        subscribers = SubscriberCatalog(router, feed: FeedRouter(router, local: busReaders))
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         stacks = StackCatalog(router)
         health = HealthMonitor(router, pollers: pollers)

@@ -20,6 +20,7 @@ import ServiceKit
 import Sessions
 import SourcesAPI
 import StackRecords
+import Subscribers
 import WebhookSources
 
 extension StoredTable {
@@ -30,6 +31,7 @@ extension StoredTable {
         ofServiceKit, ofEncryption, ofKeyManagement, ofRuleCatalog, ofDeduplication, ofLetters, ofRouter, ofArchiving,
         ofBrokers,
         ofFunctions, ofHTTPTargets, ofIAM, ofLogs, ofMappings, ofPartners, ofPipes, ofSessions, ofWebhookSources,
-        ofMetering, ofRetainedBuses, ofStackRecords, ofHealth, [StoredTable(TemplateMark.prefix, .goesBack)],
+        ofMetering, ofRetainedBuses, ofStackRecords, ofSubscribers, ofHealth,
+        [StoredTable(TemplateMark.prefix, .goesBack)],
     ]
 }

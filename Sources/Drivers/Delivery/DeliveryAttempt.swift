@@ -11,6 +11,8 @@ public struct DeliveryAttempt: Sendable, Equatable {
         case parked(ParkedRef)
         /// Nowhere in the store: a pipe calls the target itself, and its source queue keeps the message.
         case unstored
+        /// The log of a retained bus: the first attempt. Its ``LogReader`` hears of the outcome.
+        case log
     }
 
     /// Which delivery.

@@ -69,7 +69,7 @@ final class DeliveryBatch {
     }
 
     /// Whether the attempts are of deliveries in the retry queue; those of one batch all are, or none is.
-    var isRetry: Bool { attempts.first.map { $0.source != .intake } ?? false }
+    var isRetry: Bool { attempts.areParked }
 
     var underWay: [DeliveryAttempt] {
         zip(attempts, isUnderWay).compactMap { $1 ? $0 : nil }

@@ -37,6 +37,9 @@ public protocol DeliveryDispatcher: AnyObject {
     /// Whether the deliveries of a target end on this cell's own disk.
     func isLocal(_ target: UInt64) -> Bool
 
+    /// Whether the write that gives a target events of a log also stores the position of their reader.
+    func storesPositions(_ target: UInt64) -> Bool
+
     /// How many attempts of a target may be under way; nil for ``DeliverySettings/inFlightPerTarget``.
     func concurrency(of target: UInt64) -> Int?
 
@@ -136,6 +139,9 @@ extension DeliveryDispatcher {
 
     /// False.
     public func isLocal(_ target: UInt64) -> Bool { false }
+
+    /// False.
+    public func storesPositions(_ target: UInt64) -> Bool { false }
 
     /// Nil.
     public func concurrency(of target: UInt64) -> Int? { nil }

@@ -8,7 +8,7 @@ extension DeliveryDriver {
     func bury(_ letters: [DeadLetter], on queue: TargetQueue) {
         let isOverflow: Bool = letters.first?.isOverflow == true
         countMemory(of: queue)
-        let isFresh = letters.first?.attempt.source == .intake
+        let isFresh = letters.first.map { $0.attempt.source == .intake || $0.attempt.source == .log } ?? false
         let leaving = isFresh ? letters.lazy.map(\.attempt).size : .zero
         queue.fresh.bury(leaving)
         // A dead letter contains the rendered payload.
@@ -45,7 +45,7 @@ extension DeliveryDriver {
         let due: Timestamp = clock.now + settings.letterRetryDelay
         queue.backlog.deferLetters(until: due)
         // Fresh events that fail must not keep the backlog from being read.
-        if letter.attempt.source != .intake { queue.backlog.rest(until: clock.now + settings.heldBackDelay) }
+        if case .parked = letter.attempt.source { queue.backlog.rest(until: clock.now + settings.heldBackDelay) }
         // Its successors may have been delivered, so an ordered target must not get it any more.
         let state: [UInt8]? = mayAttempt && queue.order == nil ? nil : letter.parkedState
         let attempts: UInt32 = letter.attempt.attempts

@@ -243,6 +243,7 @@ extension DeliveryDriver {
             guard let queue = queues[target] else { continue }
             queue.health.comeBack(isBehindLink: dispatcher.isPipelined(target), now: now)
             queue.isBack = true
+            queue.log?.reader?.noteReturn()
             queue.suspicion = nil
             // What failed often has a long wait before it.
             if let order = queue.order {

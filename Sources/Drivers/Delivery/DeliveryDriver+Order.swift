@@ -23,7 +23,7 @@ extension DeliveryDriver {
         begun: [DeliveryAttempt], hasMore: Bool
     ) {
         let (now, target, chains) = (clock.now, queue.target, dispatcher.takesChains(queue.target))
-        let evicts = order.blockedSince.map { now - $0 >= settings.heldBackDelay } ?? false
+        let evicts = queue.log == nil && order.blockedSince.map { now - $0 >= settings.heldBackDelay } ?? false
         order.batchNumber += 1
         let earlier: [Precedence] = precedences(of: queue, order)
         var handled: Int = 0

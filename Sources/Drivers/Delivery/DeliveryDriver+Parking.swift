@@ -26,6 +26,8 @@ extension DeliveryDriver {
     /// Keeps memory bounded while a target is slow: what exceeds the head goes to the retry queue on disk, and no more than that,
     /// because each delivery costs several times as much there. Returns whether one part was enough.
     @discardableResult func spill(_ queue: TargetQueue, now: Timestamp) -> Bool {
+        // The reader of a log bounds what waits.
+        guard queue.logged.count == 0 else { return true }
         let excess: Int = max(
             queue.fresh.number(worth: surplus(of: queue.line)),
             queue.fresh.count - longestHead(of: queue)
@@ -87,6 +89,7 @@ extension DeliveryDriver {
     /// Parks one part of so many of the oldest deliveries in memory. Returns whether that was all; if not, the target gets a
     /// further turn.
     @discardableResult func parkOldest(_ count: Int, of queue: TargetQueue, due: Timestamp) -> Bool {
+        if let log = queue.log, !log.parksWhileDown, min(count, queue.fresh.count) > 0 { stall(queue, log, until: due) }
         let wanted: Int = min(count, queue.fresh.count)
         guard wanted > 0 else { return true }
         let part: Int = min(wanted, queue.fresh.number(worth: Self.partBytes))
@@ -104,6 +107,10 @@ extension DeliveryDriver {
     /// Stops counting first attempts that were taken out of memory.
     func releaseFresh(_ attempts: [DeliveryAttempt], of queue: TargetQueue) {
         for attempt in attempts {
+            guard attempt.source != .log else {
+                queue.logged -= attempt.size
+                continue
+            }
             pendingBytes -=
                 attempt.event.count - queue.line.shared.release(attempt.ref.event, bytes: attempt.event.count)
         }
@@ -150,6 +157,7 @@ extension DeliveryDriver {
             switch result {
             case .success:
                 queue.backlog.arrive(deliveries.size)
+                queue.log?.reader?.finish(deliveries.map { $0.ref }, as: .diverted)
                 if let suspicion = queue.suspicion { noteParked(deliveries, on: queue, suspicion) }
                 let due = queue.order == nil ? deliveries.lazy.map(\.due).min() : nil
                 scheduleDrain(of: queue, at: due ?? clock.now)

@@ -17,6 +17,11 @@ extension DeliveryDriver {
         /// What this side had no room to attempt.
         var heldBack = 0
         var heldBackBy: DeliveryFailure?
+        /// The events of a log that have ended, and how.
+        var logged: [DeliveryRef] = []
+        var ending: LogEnding = .diverted
+        /// The failed attempts of events of a log.
+        var unjudged: [(attempt: DeliveryAttempt, failure: DeliveryFailure)] = []
     }
 
     /// Does what follows from outcomes of a batch. These are outdated when it was heard since the batch began that the target is
@@ -39,10 +44,16 @@ extension DeliveryDriver {
                 aftermath.delivered += 1
                 if attempt.attempts > 0 { aftermath.retried += 1 }
                 end(attempt, on: queue, isGone: result.outcome == .settled, &aftermath)
+                aftermath.ending = result.outcome == .settled ? .settled : .delivered
             case .discarded:
                 aftermath.discarded += 1
                 end(attempt, on: queue, &aftermath)
             case .failed(let failure) where failure.isOwn:
+                guard attempt.source != .log else {
+                    aftermath.heldBack += 1
+                    aftermath.unjudged.append((attempt, failure))
+                    continue
+                }
                 holdBack(attempt, failure, on: queue, now: now, &aftermath)
             case .failed(let failure):
                 let hasHung: Bool = now - batch.began >= settings.patience
@@ -51,24 +62,18 @@ extension DeliveryDriver {
                 if let limit = failure.retryWithin {
                     verdict.passesWithin = min(limit, verdict.passesWithin ?? limit)
                 }
-                fail(attempt, failure, on: queue, now: now, &aftermath)
+                if attempt.source == .log {
+                    aftermath.unjudged.append((attempt, failure))
+                } else {
+                    fail(attempt, failure, on: queue, now: now, &aftermath)
+                }
             }
         }
-        if aftermath.delivered > 0 {
-            queue.pace.note(aftermath.delivered, now: now)
-            queue.lastSuccessBegan = batch.began
-        }
+        noteSuccesses(of: batch, on: queue, &aftermath)
         verdict.troubles = failures.ofTarget + failures.unexplained
         verdict.excused = failures.excused
         verdict.tried = results.count - aftermath.heldBack - failures.excused
-        if !batch.isRetry {
-            queue.fresh.end(ended)
-            if queue.line.shared.isEmpty {
-                pendingBytes -= Int(ended.bytes)
-            } else {
-                releaseFresh(results.map { batch.attempts[$0.index] }, of: queue)
-            }
-        }
+        if !batch.isRetry { endFresh(results, of: batch, size: ended, on: queue) }
         countInFlight(-cost, of: queue, isLocal: batch.isLocal)
         batch.forgetEvents(of: results)
         // What failed before the target was back tells nothing of it.
@@ -90,6 +95,33 @@ extension DeliveryDriver {
         goOn(queue)
     }
 
+    private func noteSuccesses(of batch: DeliveryBatch, on queue: TargetQueue, _ aftermath: inout Aftermath) {
+        if aftermath.delivered > 0 {
+            queue.pace.note(aftermath.delivered, now: clock.now)
+            queue.lastSuccessBegan = batch.began
+        }
+        guard let log = queue.log else { return }
+        if aftermath.delivered > 0, let newest = aftermath.logged.max() {
+            log.blamesBefore = max(log.blamesBefore, newest.event)
+        }
+        let failed = aftermath.unjudged
+        judge(failed, on: queue, log, &aftermath)
+    }
+
+    private func endFresh(
+        _ results: [DeliveryResult],
+        of batch: DeliveryBatch,
+        size: BacklogSize,
+        on queue: TargetQueue
+    ) {
+        queue.fresh.end(size)
+        if queue.line.shared.isEmpty, queue.log == nil {
+            pendingBytes -= Int(size.bytes)
+        } else {
+            releaseFresh(results.map { batch.attempts[$0.index] }, of: queue)
+        }
+    }
+
     private func policy(of attempt: DeliveryAttempt) -> RetryPolicy {
         dispatcher.retryPolicy(of: attempt.ref.target, acceptedAt: attempt.acceptedAt) ?? RetryPolicy()
     }
@@ -106,6 +138,7 @@ extension DeliveryDriver {
         case .unstored: preconditionFailure("the driver attempts only stored deliveries")
         case .intake:
             if !isGone { aftermath.resolved.append(attempt.ref) }
+        case .log: aftermath.logged.append(attempt.ref)
         case .parked(let parked):
             queue.backlog.leave(attempt)
             if !isGone { aftermath.finished.append(parked) }
@@ -118,7 +151,7 @@ extension DeliveryDriver {
         if queue.backlog.comeBack(attempt) { scheduleDrain(of: queue, at: due) }
     }
 
-    private func fail(
+    func fail(
         _ attempt: DeliveryAttempt,
         _ failure: DeliveryFailure,
         on queue: TargetQueue,
@@ -199,7 +232,7 @@ extension DeliveryDriver {
         state.insert(contentsOf: attempt.lastFailure[...].markedFormerIDs, at: 0)
         switch attempt.source {
         case .unstored: preconditionFailure("the driver attempts only stored deliveries")
-        case .intake:
+        case .intake, .log:
             releaseKey(of: attempt, on: queue, retryAt: due)
             aftermath.parked.append(
                 ParkedDelivery(
@@ -237,6 +270,7 @@ extension DeliveryDriver {
         if let failure = aftermath.heldBackBy {
             dispatcher.record(.heldBack(failure, count: aftermath.heldBack), target: queue.target)
         }
+        if !aftermath.logged.isEmpty { queue.log?.reader?.finish(aftermath.logged, as: aftermath.ending) }
         if !aftermath.resolved.isEmpty { store.resolve(aftermath.resolved) }
         if !aftermath.finished.isEmpty { store.finish(aftermath.finished) }
         if !aftermath.rescheduled.isEmpty { reschedule(aftermath.rescheduled, on: queue) }

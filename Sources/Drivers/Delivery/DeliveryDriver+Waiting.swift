@@ -26,6 +26,9 @@ extension DeliveryDriver {
     /// Whether the retry queue of a target has deliveries.
     package func hasRetries(_ target: UInt64) -> Bool { queues[target]?.backlog.size.count ?? 0 > 0 }
 
+    /// The deliveries in the retry queue of a target.
+    package func retries(of target: UInt64) -> UInt64 { queues[target]?.backlog.size.count ?? 0 }
+
     /// When the oldest event was accepted whose first attempt waits in memory; nil when none waits there.
     public func oldestInMemory(_ target: UInt64) -> Timestamp? { queues[target]?.fresh.next?.acceptedAt }
 }

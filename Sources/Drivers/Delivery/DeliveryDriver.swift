@@ -256,6 +256,8 @@ public final class DeliveryDriver {
     /// Dispatches one batch of new deliveries; returns whether another could follow.
     func pumpOnce(_ queue: TargetQueue) -> Bool {
         guard queue.fresh.count > 0 else { return false }
+        // The write of a batch stores a position, which can include only what is known to have succeeded.
+        if queue.log != nil, queue.fresh.attempted.count > 0, dispatcher.storesPositions(queue.target) { return false }
         guard shedFresh(queue) else { return true }
         if let suspicion = queue.suspicion, !queue.health.isClosed, !admitsArrival(to: queue, suspicion, now: clock.now)
         {
@@ -284,7 +286,9 @@ public final class DeliveryDriver {
             return false
         case .probing:
             // The probes end soon, and decide.
-            hold(queue, until: now + .seconds(1), now: now)
+            if queue.logged.count == 0 || queue.fresh.attempted.count == 0 {
+                hold(queue, until: now + .seconds(1), now: now)
+            }
             return false
         case .admitted(let pass):
             let allowance = allowance(of: queue)
@@ -301,6 +305,7 @@ public final class DeliveryDriver {
             }
             queue.spend(max(growth.cost(of: batch), batch.count << 10))
             queue.health.beginFresh(batch.count, now: now)
+            queue.log?.reader?.noteRoom()
             dispatch(batch, pass: pass, growth: growth, on: queue, probe: .arrival)
             return queue.fresh.count > 0
         }

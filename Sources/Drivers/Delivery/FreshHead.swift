@@ -18,10 +18,10 @@ struct FreshHead {
     /// What has waited longest.
     var next: DeliveryAttempt? { first < attempts.count ? attempts[first] : nil }
 
+    var waitingSize: BacklogSize { BacklogSize(count: UInt64(count), bytes: waitingBytes) }
+
     /// Everything that waits or is under way.
-    var size: BacklogSize {
-        BacklogSize(count: UInt64(count), bytes: waitingBytes) + attempted + leaving
-    }
+    var size: BacklogSize { waitingSize + attempted + leaving }
 
     mutating func append(_ attempt: DeliveryAttempt) {
         attempts.append(attempt)

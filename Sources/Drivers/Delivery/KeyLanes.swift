@@ -130,7 +130,9 @@ final class KeyLanes {
 
     /// Ends the hold of an attempt. `retryAt` is nil if its delivery has ended.
     func release(_ attempt: DeliveryAttempt, in lane: Lane, retryAt: Timestamp?, now: Timestamp) {
-        if retryAt != nil, attempt.source == .intake { noteWrite(of: attempt.ref.event, in: lane) }
+        if retryAt != nil, attempt.source == .intake || attempt.source == .log {
+            noteWrite(of: attempt.ref.event, in: lane)
+        }
         // The earliest of a chain's random delays would be nearly none.
         if let retryAt, retryAt > now, attempt.predecessor == nil || !lane.isResting {
             rest(lane, until: retryAt)

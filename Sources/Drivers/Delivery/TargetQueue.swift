@@ -18,6 +18,10 @@ final class TargetQueue: TurnTaker {
     let line: AccountLine
     var fresh = FreshHead() { didSet { tellAccount() } }
     var backlog = Backlog() { didSet { tellAccount() } }
+    /// Nil unless first attempts come from a log.
+    var log: LogHead?
+    /// The part of ``fresh`` that the log holds, and that costs the account no storage.
+    var logged: BacklogSize = .zero { didSet { tellAccount() } }
     var health: TargetHealth
     /// Nil unless single events may be the cause of the target's failures.
     var suspicion: Suspicion?
@@ -93,7 +97,8 @@ final class TargetQueue: TurnTaker {
 
     /// Tells the account what changed. Runs with each change, so that nobody has to add up queues.
     private func tellAccount() {
-        let size = self.fresh.size
+        var size = self.fresh.size
+        size -= logged
         let fresh = Int(size.bytes)
         let stored = fresh + Int(backlog.size.bytes)
         // An account whose events come faster than the disk takes their deliveries is slowed, or more and more would have to be
@@ -109,5 +114,7 @@ final class TargetQueue: TurnTaker {
     }
 
     /// Whether nothing waits and nothing is under way.
-    var isIdle: Bool { fresh.size.count == 0 && backlog.isEmpty && backlog.underWay.count == 0 }
+    var isIdle: Bool {
+        fresh.size.count == 0 && backlog.isEmpty && backlog.underWay.count == 0 && log?.undecided.isEmpty != false
+    }
 }

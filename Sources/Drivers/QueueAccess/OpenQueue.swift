@@ -75,7 +75,7 @@ package struct OpenQueue {
         return .success(AdmittedMessage(delivery))
     }
 
-    /// Writes all messages or none, as ``QueueDriver/deliver(_:to:settling:finishing:mayRepeat:payer:isDurable:completion:)`` describes.
+    /// Writes all messages or none, as ``QueueDriver/deliver(_:to:settling:finishing:mayRepeat:payer:isDurable:row:completion:)`` describes.
     package func write(
         _ messages: [AdmittedMessage],
         settling: [DeliveryRef] = [],
@@ -83,6 +83,7 @@ package struct OpenQueue {
         mayRepeat: Bool = false,
         payer: AccountID? = nil,
         isDurable: Bool,
+        row: QueueSend.Row? = nil,
         completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
     ) {
         driver.deliver(
@@ -93,6 +94,7 @@ package struct OpenQueue {
             mayRepeat: mayRepeat,
             payer: payer,
             isDurable: isDurable,
+            row: row,
             completion: completion
         )
     }

@@ -226,8 +226,9 @@ extension QueueDriver {
     ///   - payer: the account that the deliveries count for until they are in the queue. If it owns the queue, it stores no more
     ///     than before, so no quota refuses them.
     ///   - isDurable: whether the write waits for the fsync, because another cell has the deliveries.
+    ///   - row: the position of the subscriber whose log holds the deliveries.
     ///   - completion: receives the outcome.
-    public func deliver(
+    package func deliver(
         _ batch: [QueueDelivery],
         to queue: ARN,
         settling: [DeliveryRef],
@@ -235,6 +236,7 @@ extension QueueDriver {
         mayRepeat: Bool,
         payer: AccountID? = nil,
         isDurable: Bool = false,
+        row: QueueSend.Row? = nil,
         completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
     ) {
         guard let state = state(of: queue) else { return completion(.failure(.noSuchQueue)) }
@@ -248,6 +250,7 @@ extension QueueDriver {
                     mayRepeat: mayRepeat,
                     payer: payer,
                     isDurable: isDurable,
+                    row: row,
                     completion: completion
                 )
             }
@@ -277,6 +280,7 @@ extension QueueDriver {
             mayRepeat: mayRepeat,
             durable: isDurable
         )
+        send.row = row
         send.isShortLived = state.expectsConsumer(of: send, at: now)
         // The completion does not keep the messages, so an encrypted store can free their plaintext at once.
         store.send(send) { [self, age, available = state.countAvailable(stored)] result in

@@ -307,6 +307,11 @@ public final class Catalog {
         if isSuspended { state.suspensions.insert(account) } else { state.suspensions.remove(account) }
     }
 
+    /// Keeps a target revision that no rule has, or lets it be deleted once no delivery waits for it. This is not stored.
+    package func setPinned(_ isPinned: Bool, revision key: UInt64) {
+        if isPinned { state.pin(key) } else { state.unpin(key) }
+    }
+
     package func nextKey() -> UInt64 {
         store.nextSequence()
     }

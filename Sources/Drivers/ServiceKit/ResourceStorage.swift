@@ -59,7 +59,7 @@ package final class ResourceStorage {
 
 /// A validated change of one row.
 package struct PreparedWrite {
-    var change: ConfigurationChange
+    package var change: ConfigurationChange
     /// Updates the table in memory.
     let apply: () -> Void
 

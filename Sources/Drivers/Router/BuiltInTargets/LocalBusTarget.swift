@@ -120,7 +120,7 @@ package final class LocalBusTarget: TargetKind {
                 event.kind = intake.kinds.kind(ofEvent: attempt.ref.event, attempt.event, from: head.end)
             }
             event.mayRepeat = attempt.mayRepeat
-            event.isRemembered = attempt.source != .intake && !target.isPiped
+            event.isRemembered = attempt.source != .intake && attempt.source != .log && !target.isPiped
             switch intake.take(event, by: path, into: &batch) {
             case .taken: taken.append(index)
             case .unmatched, .duplicate: results.append(DeliveryResult(index, .delivered))

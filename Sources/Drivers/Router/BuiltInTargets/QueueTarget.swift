@@ -117,13 +117,15 @@ final class QueueTarget: TargetKind {
         let sent = batch.map { attempts[$0.index] }
         let indices: [Int] = batch.map { $0.index }
         let all = { (outcome: DeliveryOutcome) in indices.map { DeliveryResult($0, outcome) } }
+        let row: QueueSend.Row? = sent.contains { $0.source == .log } ? host.subscribers.position(sent) : nil
         queue.write(
             batch.map { $0.message },
             settling: sent.settling,
             finishing: sent.finishing,
             mayRepeat: sent.contains(where: \.mayRepeat),
-            payer: target.isPiped ? nil : target.account,
-            isDurable: target.isPiped
+            payer: target.isPiped || row != nil ? nil : target.account,
+            isDurable: target.isPiped,
+            row: row
         ) { [self] result in
             switch result {
             case .success: report(all(.settled))

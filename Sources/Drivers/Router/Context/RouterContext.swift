@@ -48,6 +48,7 @@ package final class RouterContext {
     package private(set) lazy var roleBindings: RoleBindings = RoleBindings(resourceStorage)
     package let knownAccounts: KnownAccounts
     package let formerTargets: FormerTargets
+    package let subscribers: SubscriberTargets = SubscriberTargets()
     package let settings: RouterSettings
     /// The retention and the limits of the queues towards remote cells. They begin as in the settings; an edge's template can change them.
     package lazy var backlogs: (retention: Duration, limits: BacklogLimits)? = settings.peers.map {

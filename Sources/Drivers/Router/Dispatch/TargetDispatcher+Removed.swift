@@ -27,6 +27,9 @@ extension TargetDispatcher {
     private func endsRetries(of target: RuleTarget) -> Bool {
         let own: TargetRevision = target.revision
         let state: CatalogState = context.catalog.state
+        if own.subscriberPath != nil {
+            return !context.subscribers.existing.contains(own.rule) && deadLetterObstacle(of: target) == nil
+        }
         guard target.keyedBus != nil, !target.isStrict, state.index.retired.contains(own.target.key),
             !context.formerTargets.holds(revision: own.target.key), !isInDoubt(own.target.key)
         else { return false }

@@ -28,8 +28,9 @@ extension TargetDispatcher {
         return DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
     }
 
-    /// Whether the rule of a target is paused. That also holds for the rule's former targets.
+    /// Whether the rule of a target is paused, or its subscriber stopped. That also holds for the rule's former targets.
     @inline(__always) package func isRulePaused(_ key: UInt64) -> Bool {
+        if !context.subscribers.stopped.isEmpty, context.subscribers.stopped.contains(key) { return true }
         guard !context.catalog.state.pausedRules.isEmpty, let revision = context.catalog.state.revision(key) else {
             return false
         }

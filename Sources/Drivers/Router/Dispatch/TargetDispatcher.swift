@@ -161,6 +161,8 @@ extension TargetDispatcher: DeliveryDispatcher {
 
     package func isLocal(_ key: UInt64) -> Bool { target(key).map { type(of: $0).isLocal } ?? true }
 
+    package func storesPositions(_ key: UInt64) -> Bool { target(key) is QueueTarget }
+
     package func isPipelined(_ key: UInt64) -> Bool { target(key)?.isPipelined ?? false }
 
     package func concurrency(of key: UInt64) -> Int? {

@@ -48,6 +48,9 @@ final class EventMetrics {
     /// Counts what became of deliveries.
     func record(_ fact: DeliveryFact, of target: UInt64, _ revision: TargetRevision) {
         let tally = tally(of: target, revision)
+        if tally.subject.kind == .subscriber {
+            return tally.countForSubscriber(fact, hasQueue: revision.target.definition["DeadLetterConfig"] != nil)
+        }
         let isScheduled = tally.subject.kind == .scheduleGroup
         switch fact {
         case .delivered(let count, _), .discarded(let count):
@@ -87,7 +90,9 @@ final class EventMetrics {
         _ report: @escaping ([DeliveryResult]) -> Void
     ) -> ([DeliveryResult]) -> Void {
         // The attempts themselves have the events, whose memory must become free as soon as each is delivered.
-        let starts = attempts.map { AttemptStart(acceptedAt: $0.acceptedAt, isRetry: $0.attempts > 0) }
+        let starts = attempts.map {
+            AttemptStart(acceptedAt: $0.acceptedAt, isRetry: $0.attempts > 0, bytes: Int32(clamping: $0.event.count))
+        }
         let begun = clock.now
         return { [self] results in
             count(results, of: starts, begun: begun, in: tally(of: key, target.revision))
@@ -98,9 +103,13 @@ final class EventMetrics {
     private struct AttemptStart {
         var acceptedAt: Timestamp
         var isRetry: Bool
+        var bytes: Int32
     }
 
     private func count(_ results: [DeliveryResult], of starts: [AttemptStart], begun: Timestamp, in tally: Tally) {
+        if tally.subject.kind == .subscriber {
+            return tally.countForSubscriber(results) { (starts[$0].isRetry, Int(starts[$0].bytes)) }
+        }
         let isScheduled = tally.subject.kind == .scheduleGroup
         let now = clock.now
         var (tried, succeeded, retried) = (0, 0, 0)
@@ -182,6 +191,9 @@ final class EventMetrics {
 
     private func tally(of target: UInt64, _ revision: TargetRevision) -> Tally {
         tallies.tally(.target(target)) {
+            if let subscriber = revision.subscriber, let bus = revision.subscribedBus {
+                return MetricSubject(subscriber, on: bus)
+            }
             guard let group = revision.scheduleGroup else { return Self.subject(of: revision.rule, on: revision.bus) }
             return MetricSubject(
                 .scheduleGroup,

@@ -27,6 +27,8 @@ package protocol TargetHost: AnyObject {
     /// Whether a bus or queue of this cell has taken a delivery of an account before a move.
     func hasTaken(_ attempt: DeliveryAttempt, of account: AccountID, on arn: String) -> Bool
 
+    var subscribers: SubscriberTargets { get }
+
     /// The trace header that the target of an attempt gets.
     func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String
 }

@@ -62,7 +62,7 @@ final class ArchiveBatch {
                 repeated.add(event, attempt.ref, acceptedAt: attempt.acceptedAt)
             }
         case .parked(let parked): finishing.append(parked)
-        case .unstored: break
+        case .unstored, .log: break
         }
         return true
     }

@@ -1,0 +1,96 @@
+import BusFeeds
+import RetainedModel
+import SansIO
+
+/// The events of a subscriber that the delivery driver has, and where the next read begins.
+///
+/// An event stands for its own sequence and the unmatched ones behind it. One that is handed back leaves a hole, which a further pass
+/// from the position fills.
+struct ReadWindow {
+    private struct Entry {
+        var sequences: Range<UInt64>
+        let bytes: Int
+        let time: Timestamp
+    }
+
+    var progress: Progress
+    private(set) var cursor: UInt64
+    private(set) var bytes: Int = 0
+    /// By the store sequence of the delivery.
+    private var entries: [UInt64: Entry] = [:]
+    private var newest: UInt64 = 0
+    /// No event from here on was taken.
+    private var highest: UInt64 = 0
+
+    init(_ progress: Progress) { (self.progress, cursor) = (progress, progress.position.next) }
+
+    var count: Int { entries.count }
+    var isEmpty: Bool { entries.isEmpty }
+    var readPosition: BusPosition { BusPosition(epoch: progress.position.epoch, next: cursor) }
+
+    /// When the bus took the event of a delivery.
+    func time(of ref: UInt64) -> Timestamp? { entries[ref]?.time }
+
+    mutating func restart() { cursor = progress.position.next }
+
+    /// Follows a restored bus.
+    mutating func enter(_ position: BusPosition) {
+        assert(isEmpty, "the sequences of two epochs do not mix")
+        progress.enter(position)
+        (cursor, highest) = (position.next, 0)
+    }
+
+    /// Takes a page that was read from the cursor. Returns the events to deliver, each with a sequence from `number`.
+    mutating func take(_ page: FeedPage, number: () -> UInt64) -> [(ref: UInt64, event: RetainedEvent)] {
+        let end: UInt64 = max(cursor, page.next.next)
+        let first: UInt64 = max(cursor, page.events.first?.sequence ?? end)
+        if let last = entries[newest], last.sequences.upperBound == cursor {
+            entries[newest]?.sequences = last.sequences.lowerBound..<first
+        } else {
+            progress.finish(cursor..<first)
+        }
+        let underWay: Set<UInt64> = first < highest ? Set(entries.values.map { $0.sequences.lowerBound }) : []
+        var taken: [(ref: UInt64, event: RetainedEvent)] = []
+        taken.reserveCapacity(page.events.count)
+        for (index, event) in page.events.enumerated() {
+            let next: UInt64 = index + 1 < page.events.count ? page.events[index + 1].sequence : end
+            guard event.sequence < next else { continue }
+            if progress.contains(event.sequence) || underWay.contains(event.sequence) {
+                progress.finish(event.sequence + 1..<next)
+            } else {
+                taken.append((open(event, through: next, as: number()), event))
+            }
+        }
+        cursor = max(end, progress.position.next)
+        return taken
+    }
+
+    /// Notes an event that the driver gets under a sequence of the store, and returns that.
+    mutating func open(_ event: RetainedEvent, through end: UInt64, as ref: UInt64) -> UInt64 {
+        entries[ref] = Entry(sequences: event.sequence..<end, bytes: event.stored.count, time: event.time)
+        bytes += event.stored.count
+        (newest, highest) = (ref, max(highest, end))
+        return ref
+    }
+
+    /// Removes deliveries, and returns their sequences of the log in few ranges.
+    mutating func remove(_ refs: [UInt64]) -> [Range<UInt64>] {
+        let ranges: [Range<UInt64>] = sequences(of: refs)
+        for ref in refs { bytes -= entries.removeValue(forKey: ref)?.bytes ?? 0 }
+        if entries.isEmpty, entries.capacity > 64 { entries = [:] }
+        return ranges
+    }
+
+    func sequences(of refs: [UInt64]) -> [Range<UInt64>] {
+        var ranges: [Range<UInt64>] = []
+        for ref in refs {
+            guard let sequences = entries[ref]?.sequences else { continue }
+            if let last = ranges.last, last.upperBound == sequences.lowerBound {
+                ranges[ranges.count - 1] = last.lowerBound..<sequences.upperBound
+            } else {
+                ranges.append(sequences)
+            }
+        }
+        return ranges
+    }
+}

@@ -1,0 +1,147 @@
+import BusFeeds
+import EventModel
+import RetainedModel
+import RuleCatalog
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// A subscriber of a retained bus, in its own account. Times are those of the wall clock.
+package struct SubscriberRecord: TaggedRecord, Equatable {
+    package static let kind: ResourceKey.Kind = ResourceKey.Kind("subscriber")
+    package static let restoration: Restoration = .goesBack
+    package static let pluralName: String = "subscribers"
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
+    package static let maximumTags: Int = 200
+    package static let maximumPerRegion: Int = 50_000
+
+    package let arn: SubscriberARN
+    package let bus: RetainedBusARN
+    /// Who has created the subscriber or last changed its filter.
+    package var author: Subscription
+    package var filter: FeedFilter = FeedFilter()
+    /// Whether the type is `FIFO`.
+    package var isOrdered: Bool = false
+    /// The start as it was given. A rewind does not change it.
+    package var start: StartingPoint = .latest
+    package var end: Timestamp?
+    /// False for the state `STOPPED`.
+    package var isRunning: Bool = true
+    package internal(set) var isRevoked: Bool = false
+    package var description: String?
+    /// `InvokeConfiguration`, `Transformer`, `BatchConfiguration`, `RetryPolicy` and `OnFailureConfiguration`, as the API got them.
+    package var configuration: JSONObject
+    /// What only the API reads, such as the digest of the request that had the client token.
+    package var notes: JSONObject = [:]
+    package var clientToken: String?
+    package var tags: [Tag] = []
+    package var createdAt: Timestamp
+    package var modifiedAt: Timestamp
+    /// The catalog sets it.
+    var run: SubscriberRun = SubscriberRun()
+
+    package init(
+        arn: SubscriberARN,
+        bus: RetainedBusARN,
+        author: Subscription,
+        configuration: JSONObject,
+        createdAt: Timestamp
+    ) {
+        (self.arn, self.bus, self.author, self.configuration) = (arn, bus, author, configuration)
+        (self.createdAt, modifiedAt) = (createdAt, createdAt)
+    }
+
+    package var targetARN: String { invocation?["TargetArn"]?.string ?? "" }
+    package var role: String? { invocation?["RoleArn"]?.string }
+    package var link: FeedLink { FeedLink(bus: bus, subscriber: arn) }
+    /// An estimate of its pump and its prepared target.
+    package var compiledBytes: Int { 2 << 10 }
+
+    private var invocation: JSONObject? { configuration["InvokeConfiguration"]?.object }
+
+    /// Whether the subscriber has limited its retries.
+    var hasRetryPolicy: Bool {
+        configuration["RetryPolicy"]?.object?.members.contains { $0.value.integer != nil } ?? false
+    }
+
+    var attachment: FeedAttachment {
+        FeedAttachment(author: author, filter: filter, targetARN: targetARN, isOrdered: isOrdered, isRunning: isRunning)
+    }
+
+    package init?(_ object: JSONObject) {
+        guard let arn = object["arn"]?.string.flatMap({ SubscriberARN($0) }),
+            let bus = object["bus"]?.string.flatMap({ RetainedBusARN($0) }),
+            let author = object["author"].flatMap({ Subscription(json: $0) }),
+            let configuration = object["configuration"]?.object, let created = Timestamp(stored: object["createdAt"]),
+            let run = SubscriberRun(stored: object["run"])
+        else { return nil }
+        self.init(arn: arn, bus: bus, author: author, configuration: configuration, createdAt: created)
+        self.run = run
+        filter = FeedFilter(
+            data: object["data"]?.string,
+            metadata: object["metadata"]?.string,
+            systemMetadata: object["systemMetadata"]?.string
+        )
+        let named: StartingPoint = object["start"]?.string == "horizon" ? .horizon : .latest
+        start = Timestamp(stored: object["start"]).map(StartingPoint.time) ?? named
+        end = Timestamp(stored: object["end"])
+        isOrdered = object["isOrdered"]?.bool ?? false
+        isRunning = object["isRunning"]?.bool ?? true
+        isRevoked = object["isRevoked"]?.bool ?? false
+        description = object["description"]?.string
+        notes = object["notes"]?.object ?? [:]
+        clientToken = object["clientToken"]?.string
+        modifiedAt = Timestamp(stored: object["modifiedAt"]) ?? created
+    }
+
+    package var object: JSONObject {
+        var object: JSONObject = [
+            "arn": .string(arn.description), "bus": .string(bus.description), "author": author.json,
+            "configuration": .object(configuration), "notes": .object(notes), "run": run.stored,
+            "isOrdered": .bool(isOrdered), "isRunning": .bool(isRunning), "isRevoked": .bool(isRevoked),
+            "createdAt": createdAt.stored, "modifiedAt": modifiedAt.stored,
+        ]
+        switch start {
+        case .latest: object["start"] = "latest"
+        case .horizon: object["start"] = "horizon"
+        case .time(let time): object["start"] = time.stored
+        }
+        object["end"] = end?.stored
+        object["data"] = filter.data.map(JSONValue.string)
+        object["metadata"] = filter.metadata.map(JSONValue.string)
+        object["systemMetadata"] = filter.systemMetadata.map(JSONValue.string)
+        object["description"] = description.map(JSONValue.string)
+        object["clientToken"] = clientToken.map(JSONValue.string)
+        return object
+    }
+}
+
+/// One pass of a subscriber through the log. Its creation begins the first, and each rewind or skip another.
+struct SubscriberRun: Equatable {
+    var number: Int = 0
+    var origin: BusPosition = BusPosition(epoch: 0, next: 1)
+    /// The head of the bus at the beginning. Earlier events are marked as replayed.
+    var head: BusPosition = BusPosition(epoch: 0, next: 1)
+
+    var stored: JSONValue { .array([.integer(number), origin.stored, head.stored]) }
+
+    func next(at status: FeedStatus) -> SubscriberRun {
+        SubscriberRun(number: number + 1, origin: status.position, head: status.head)
+    }
+}
+
+extension SubscriberRun {
+    init?(stored: JSONValue?) {
+        guard let parts = stored?.array, parts.count == 3, let number = parts[0].integer,
+            let origin = BusPosition(stored: parts[1]), let head = BusPosition(stored: parts[2])
+        else { return nil }
+        self.init(number: number, origin: origin, head: head)
+    }
+}
+
+extension ResourceKey {
+    /// Names are unique in an account and a region.
+    package init(_ subscriber: SubscriberARN) {
+        self.init(SubscriberRecord.kind, region: subscriber.region, account: subscriber.account, name: subscriber.name)
+    }
+}

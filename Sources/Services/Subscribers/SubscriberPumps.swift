@@ -1,0 +1,169 @@
+import BusFeeds
+import Delivery
+import EventModel
+import PeerProtocol
+import RetainedModel
+import Router
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Gives each subscriber of the cell a pump, and looks at all of them regularly.
+final class SubscriberPumps: DurableService {
+    private static let reviewInterval: Duration = .seconds(15)
+    /// How often a subscriber that does not read asks for its lag.
+    private static let askingInterval: Duration = .seconds(120)
+
+    let name: String = "subscriber-pumps"
+    let host: PumpHost
+    let positions: PositionRows
+    private let table: ResourceTable<SubscriberRecord>
+    private var pumps: [ResourceKey: SubscriberPump] = [:]
+    /// The pumps of deleted subscribers, until their attempts have ended.
+    private var ending: [SubscriberARN: SubscriberPump] = [:]
+    private var isReviewScheduled: Bool = false
+
+    init(_ table: ResourceTable<SubscriberRecord>, host: PumpHost) {
+        (self.table, self.host, positions) = (table, host, PositionRows(host.store))
+        table.onChange = { [weak self] in self?.follow($0) }
+        positions.current = { [weak self] in self?.pumps(of: $0).map { ($0.record.arn, $0.progress) } ?? [] }
+        host.router.context.subscribers.position = { [weak host] attempts in
+            attempts.first.flatMap { host?.readers[$0.ref.target]?.pump?.row(after: attempts.map { $0.ref.event }) }
+        }
+    }
+
+    subscript(subscriber: SubscriberARN) -> SubscriberPump? {
+        pumps[ResourceKey(subscriber)].flatMap { $0.record.arn == subscriber ? $0 : nil }
+    }
+
+    func isEnding(_ subscriber: SubscriberARN) -> Bool { ending[subscriber]?.isAtRest == false }
+
+    private func pumps(of account: AccountID) -> [SubscriberPump] { table.keys(of: account).compactMap { pumps[$0] } }
+
+    private func follow(_ key: ResourceKey) {
+        let record: SubscriberRecord? = table[key]
+        if let pump = pumps[key] {
+            if let record, record.arn == pump.record.arn { return pump.update(record) }
+            pumps[key] = nil
+            host.router.context.subscribers.existing.remove(pump.record.rule)
+            pump.close()
+            if !pump.isAtRest { ending[pump.record.arn] = pump }
+        }
+        guard let record else { return }
+        let pump: SubscriberPump = SubscriberPump(record, progress: positions.take(record.arn), host: host)
+        pumps[key] = pump
+        host.router.context.subscribers.existing.insert(record.rule)
+        guard host.isActive(key.account) else { return }
+        pump.poke()
+        scheduleReview()
+    }
+
+    func status(of pump: SubscriberPump) -> SubscriberStatus {
+        let (record, progress): (SubscriberRecord, Progress) = (pump.record, pump.progress)
+        let feed: FeedStatus? = pump.owner.status
+        let isCurrent: Bool = pump.owner.reported == progress.position
+        let next: UInt64 = isCurrent ? feed?.position.next ?? 0 : progress.position.next
+        let events: UInt64? = feed.map { _ in progress.hasEnded ? 0 : pump.owner.head - min(pump.owner.head, next) }
+        let age: Duration? = feed?.oldestTime.map { max(.zero, host.clock.wall - $0) }
+        return SubscriberStatus(
+            position: progress.position,
+            feed: feed,
+            lagEvents: events,
+            lag: events.map { $0 == 0 ? .zero : age ?? .zero },
+            wait: wait(of: pump),
+            isReplaying: !progress.hasEnded && progress.position.epoch == record.run.head.epoch
+                && progress.position.next < record.run.head.next,
+            retrying: pump.revisions.all.reduce(0) { $0 + host.driver.retries(of: $1) },
+            gaps: progress.gaps
+        )
+    }
+
+    private func wait(of pump: SubscriberPump) -> SubscriberStatus.Wait? {
+        if pump.record.isRevoked || pump.owner.refusal?.code == .revoked { return .revoked }
+        if pump.progress.hasEnded { return .ended }
+        if !pump.record.isRunning { return .stopped }
+        if !host.isActive(pump.account) { return .accountPaused }
+        if let refusal = pump.owner.refusal { return .owner(refusal) }
+        return pump.isFull ? .accountFull : pump.outage?.failure.map(SubscriberStatus.Wait.target)
+    }
+
+    private func scheduleReview() {
+        guard !isReviewScheduled, !pumps.isEmpty || !ending.isEmpty else { return }
+        isReviewScheduled = true
+        _ = host.clock.schedule(after: Self.reviewInterval, for: .node) { [weak self] in self?.reviewAll() }
+    }
+
+    private func reviewAll() {
+        guard host.isServing else { return }
+        ending = ending.filter { !$0.value.isAtRest }
+        let all: [SubscriberPump] = Set(pumps.keys.map { $0.account }).sorted().flatMap { pumps(of: $0) }
+        host.clock.inPieces(all[...], for: .node, of: 256, pause: .milliseconds(50)) { [weak self] in
+            self?.review($0)
+        } then: { [weak self] in
+            self?.isReviewScheduled = false
+            self?.scheduleReview()
+        }
+    }
+
+    /// Stores and reports a position that has moved, also over unmatched events.
+    private func review(_ pump: SubscriberPump) {
+        guard host.isActive(pump.account), !pump.record.isRevoked else { return }
+        let status: SubscriberStatus = status(of: pump)
+        let isStale: Bool =
+            (status.wait != nil || status.lagEvents != 0) && host.clock.now - pump.owner.heardAt >= Self.askingInterval
+        if pump.isUnsaved || pump.owner.isAttached && (isStale || pump.owner.reported != pump.safePosition) {
+            pump.report()
+        }
+    }
+
+    /// Pins the revisions before the router forgets those that nothing uses.
+    func load(completion: @escaping StoreCompletion<[String]>) {
+        for account in Set(pumps.keys.map { $0.account }).sorted() { findRevisions(of: account) }
+        completion(.success([]))
+    }
+
+    private func findRevisions(of account: AccountID) {
+        let own: [SubscriberPump] = pumps(of: account)
+        guard !own.isEmpty else { return }
+        let state: CatalogState = host.router.catalog.state
+        let keys: [String: [UInt64]] = Dictionary(grouping: state.index.revisions(of: account).sorted()) {
+            state.revision($0)?.rule ?? ""
+        }
+        for pump in own { pump.revisions.adopt(keys[pump.record.rule] ?? [], of: pump.record) }
+    }
+
+    func start() {
+        host.isServing = true
+        for account in Set(pumps.keys.map { $0.account }).sorted() { for pump in pumps(of: account) { pump.poke() } }
+        scheduleReview()
+    }
+
+    func stop() {
+        host.saveNow()
+        host.isServing = false
+    }
+
+    func accountChanged(_ account: AccountID) {
+        guard host.isServing else { return }
+        findRevisions(of: account)
+        for pump in pumps(of: account) { pump.poke() }
+        scheduleReview()
+    }
+
+    /// The subscribers are counted.
+    func inventory(of account: AccountID) -> [String: Int] { [:] }
+
+    func quiesce(_ account: AccountID) -> () -> AccountActivity {
+        let all: [SubscriberPump] = pumps(of: account) + ending.values.filter { $0.account == account }
+        for pump in pumps(of: account) { pump.poke() }
+        return { all.allSatisfy { $0.isAtRest } ? .idle : .delivering }
+    }
+
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) { completion(.success(())) }
+
+    func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] { [] }
+
+    func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        completion(.failure(MoveFault("pumps have no data")))
+    }
+}
