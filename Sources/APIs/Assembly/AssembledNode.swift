@@ -92,6 +92,7 @@ package final class AssembledNode {
         brokerDestinations = DestinationCatalog(router, links: brokers, echoes: echoes)
         logs = LogCatalog(router)
         retainedBuses = RetainedBusCatalog(router, digest: environment.digest)
+        RetainedIntake.connect(retainedBuses, to: router)
         busReaders = BusReaders(router, buses: retainedBuses)
         subscribers = SubscriberCatalog(router, feed: FeedRouter(router, local: busReaders))
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)

@@ -60,7 +60,7 @@ extension Queue {
     /// The write of a queue that no client creates: a kept one, or one that moves to this cell.
     var creation: ConfigurationChange {
         var change: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: configuration)
-        if key.expiredFrom != nil { change.minimumFormat = StoreMark.formatWithKeeping }
+        if key.needsFormatWithKeeping { change.minimumFormat = StoreMark.formatWithKeeping }
         return change
     }
 

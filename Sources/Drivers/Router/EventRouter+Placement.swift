@@ -7,7 +7,7 @@ extension EventRouter {
     /// Whether an ARN names a bus, queue or function of another cell, and not of this one or of an external service.
     package func isInAnotherCell(_ text: String) -> Bool {
         guard let arn = ARN(text), let account = AccountID(arn.account), context.isRemote(account),
-            LocalBusTarget.isBus(arn) || arn.service == "sqs" || arn.service == "lambda"
+            LocalBusTarget.isBus(arn) || RetainedBusARN(arn) != nil || arn.service == "sqs" || arn.service == "lambda"
         else { return false }
         return targets.kinds.entry(for: arn)?.kind.isExternal != true
     }

@@ -22,6 +22,11 @@ extension EventRouter {
             throw .invalid(text)
         }
         try entry.kind.checkScheduled(request)
+        for field in ["EventBridgePutEventsV2Parameters", "EventBridgePutRawEventsParameters"] {
+            guard definition[field]?.object == nil || RetainedBusARN(arn) != nil else {
+                throw .invalid("\(field) is only for a retained event bus.")
+            }
+        }
         if let input = definition["Input"]?.string {
             try Self.checkInput(input, as: entry.kind.scheduledInput(for: arn), for: arn)
         }

@@ -146,6 +146,9 @@ extension TargetRevision {
     /// Whether the deliveries are invocations that a caller of Invoke left to this cell, and not events of a rule.
     package var isInvocation: Bool { rule == Self.invocationRule }
 
+    /// Whether the target is a retained bus, which version 0.5.0 would take for a missing resource.
+    package var leadsToRetainedBus: Bool { ARN(target.arn)?.resource.utf8.starts(with: "event-busv2/".utf8) ?? false }
+
     private static let pipePrefix: String = "pipes:"
 
     /// The name of the pipe that has this target. Such a revision is not in the catalog.

@@ -92,7 +92,8 @@ extension ScheduledTarget {
         ("Arn", []), ("RoleArn", []), ("DeadLetterConfig", ["Arn"]),
         ("RetryPolicy", ["MaximumRetryAttempts", "MaximumEventAgeInSeconds"]),
         ("EventBridgeParameters", ["DetailType", "Source"]), ("SqsParameters", ["MessageGroupId"]),
-        ("KinesisParameters", ["PartitionKey"]),
+        ("KinesisParameters", ["PartitionKey"]), ("EventBridgePutEventsV2Parameters", ["DetailType", "Source"]),
+        ("EventBridgePutRawEventsParameters", ["Metadata"]),
     ]
 
     /// What deliveries need of a schedule's `Target`. Revisions stay in memory, and unknown fields can be large.

@@ -58,7 +58,11 @@ final class CatalogData: DurableService {
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {}
 
     func minimumFormat(of account: AccountID) -> UInt8 {
-        context.catalog.state.pausedRules.accounts.contains(account) ? StoreMark.formatWithKeeping : 0
+        let state: CatalogState = context.catalog.state
+        let forwards: Bool = state.index.revisions(of: account).contains {
+            state.revision($0)?.leadsToRetainedBus == true
+        }
+        return forwards || state.pausedRules.accounts.contains(account) ? StoreMark.formatWithKeeping : 0
     }
 
     private enum Entity {

@@ -27,7 +27,7 @@ final class KeptLetterData: DurableService {
 
     func minimumFormat(of account: AccountID) -> UInt8 {
         let hasExpired: Bool = context.queues.keptQueues(of: account).contains {
-            $0.key.expiredFrom != nil && $0.size.count > 0
+            $0.key.needsFormatWithKeeping && $0.size.count > 0
         }
         return hasExpired ? StoreMark.formatWithKeeping : 0
     }

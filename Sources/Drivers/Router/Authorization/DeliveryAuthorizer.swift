@@ -104,6 +104,15 @@ package struct DeliveryAuthorizer {
         return parent
     }
 
+    /// Why a target may not act as its role or its account, for a kind that asks the policies itself. Another account that has put
+    /// the target could send only to its own classic bus.
+    package func refusalToAct(for target: RuleTarget) -> DeliveryFailure? {
+        guard target.author == nil else {
+            return .permanent("NO_PERMISSIONS", "A target that another account has put must be a classic event bus.")
+        }
+        return target.sender.role.flatMap { refusalToAssume($0, work: context.work(of: target.account)) }
+    }
+
     /// Why the service may not assume a role for a rule or a group of schedules; nil when it may.
     func refusalToAssume(_ role: EventSender.AssumedRole, work: WorkBudget) -> DeliveryFailure? {
         // Only the intake checks bindings, and the configuration can redirect a bus to an external service.

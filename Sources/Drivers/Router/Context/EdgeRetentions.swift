@@ -46,7 +46,7 @@ package final class EdgeRetentions {
 
 extension RouterContext {
     /// How long events wait for the cell of an account. An edge can extend this cell's retention, but not shorten it.
-    func retention(for account: AccountID?, from sender: AccountID) -> Duration {
+    package func retention(for account: AccountID?, from sender: AccountID) -> Duration {
         max(backlogs?.retention ?? .zero, account.map { edgeRetention(for: $0, from: sender) } ?? .zero)
     }
 

@@ -27,7 +27,7 @@ package final class RuleTarget {
     /// The other account that has put the target without a role.
     let author: Subscription?
     /// The ARN of the rule, or of the group of schedules.
-    let rule: String
+    package let rule: String
     /// Whether the target belongs to schedules and not to a rule.
     package let isScheduled: Bool
     /// Whether the target belongs to a pipe, or to a function that sends its results in the same way.
@@ -114,7 +114,7 @@ package final class RuleTarget {
     }
 
     /// The rule as the sender of events to another bus (spec: control §7.5). A schedule puts events as any caller does.
-    private(set) lazy var sender: EventSender = {
+    package private(set) lazy var sender: EventSender = {
         let subscription: Subscription? = revision.target.subscription
         var role = roleARN.map {
             EventSender.AssumedRole(arn: $0, rule: rule, account: subscription?.account ?? account, service: service)
@@ -135,7 +135,7 @@ package final class RuleTarget {
         return sender
     }()
 
-    var origin: RequestOrigin { .service(sourceARN: rule, account: account) }
+    package var origin: RequestOrigin { .service(sourceARN: rule, account: account) }
 
     /// The role that delivers. Schedules and subscribers send their dead letters with it too, but a rule does not.
     func role(forDeadLetter isDeadLetter: Bool) -> EventSender.AssumedRole? {

@@ -96,7 +96,9 @@ final class SubscriberRun {
         failure.isRetryable = true
         failure.retryWithin = .seconds(60)
         // The policy of a bus can refuse single events.
-        failure.mayBeOfEvent = form.forwardsEnvelopes && failure.code == "NO_PERMISSIONS"
+        failure.mayBeOfEvent =
+            failure.code == "NO_PERMISSIONS"
+            && (form.forwardsEnvelopes || RetainedBusARN(kind.target.revision.target.arn) != nil)
         return .failed(failure)
     }
 

@@ -63,7 +63,8 @@ package final class TargetDispatcher {
     }
 
     private static func owner(of revision: TargetRevision) -> AccountID? {
-        BusAddress(arn: revision.target.arn)?.account ?? RuleTarget.owner(ofQueueOrFunction: revision.target.arn)
+        BusAddress(arn: revision.target.arn)?.account ?? RetainedBusARN(revision.target.arn)?.account
+            ?? RuleTarget.owner(ofQueueOrFunction: revision.target.arn)
     }
 
     /// Whether a target still needs its revision for events whose deliveries have ended or are still to come.

@@ -130,7 +130,8 @@ extension TargetRedrive {
 
     /// Why the caller may not send an event to a target that is a bus.
     func refusal(of event: CausedEvents, to target: RuleTarget) -> String? {
-        guard BusAddress(arn: target.revision.target.arn) != nil else { return nil }
+        let arn: String = target.revision.target.arn
+        guard BusAddress(arn: arn) != nil || RetainedBusARN(arn) != nil else { return nil }
         var asked: LetterRoute = route(to: target, schedule: nil)
         asked.event = event
         return order.refusal(asked)

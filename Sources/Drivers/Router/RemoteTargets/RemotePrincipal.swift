@@ -63,7 +63,9 @@ package struct RemotePrincipal: Equatable {
             return arn.resource.utf8.count { $0 == UInt8(ascii: ":") } == 1 ? ServicePrincipal.lambda : nil
         }
         guard !arn.resource.utf8.contains(UInt8(ascii: ":")) else { return nil }
-        if arn.service == "events", arn.resource.hasPrefix("rule/") { return ServicePrincipal.events }
+        if arn.service == "events", arn.resource.hasPrefix("rule/") || SubscriberARN(arn) != nil {
+            return ServicePrincipal.events
+        }
         if arn.service == "pipes", arn.resource.hasPrefix("pipe/") { return ServicePrincipal.pipes }
         let isGroup = arn.service == "scheduler" && arn.resource.hasPrefix("schedule-group/")
         return isGroup ? ServicePrincipal.scheduler : nil
@@ -73,6 +75,7 @@ package struct RemotePrincipal: Equatable {
     package func request(
         _ action: String,
         on resource: PolicyResource,
+        keys: [(key: String, values: [String])] = [],
         organization: RemoteOrganization,
         host: any TargetHost
     ) -> AccessRequest {
@@ -81,7 +84,7 @@ package struct RemotePrincipal: Equatable {
             ? .service(name: name, sourceARN: sourceARN, sourceAccount: account)
             : .remote(arn: name, session: session, account: account, organization: organization)
         let origin = RequestOrigin(remoteSource: sourceARN, of: account, in: resource.region ?? "")
-        var request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin)
+        var request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin, keys: keys)
         if !host.hosts(account) { request.sourceOrganization = organization }
         return request
     }

@@ -66,10 +66,11 @@ extension RuleTarget {
 
     /// The event that a schedule puts to a bus, which `EventBridgeParameters` describe (spec: patterns §8.7). All attempts put the
     /// same event, except for the number of the attempt if `Input` contains it. A pipe's record describes its own event.
-    func event(
+    package func event(
         for attempt: DeliveryAttempt,
         _ head: StoredEvent.Head,
         to bus: BusAddress,
+        from field: String = "EventBridgeParameters",
         in context: RouterContext
     ) -> Result<[UInt8], DeliveryFailure> {
         if let record = piped[attempt.ref.event] {
@@ -77,7 +78,7 @@ extension RuleTarget {
         }
         guard let occurrence = StoredOccurrence(head) else { return .failure(.unreadable) }
         let detail = Array(occurrence.fill(attempt.event[head.end...], attempt: attempt.attempts + 1))
-        let parameters = revision.target.definition["EventBridgeParameters"]?.object
+        let parameters = revision.target.definition[field]?.object
         let envelope = EventEnvelope(
             id: OccurrenceID.eventID(of: occurrence.id),
             detailType: parameters?["DetailType"]?.string ?? "",

@@ -47,11 +47,11 @@ extension TargetRequest {
 /// Checks for buses, in the cluster or at an external service.
 extension TargetRequest {
     /// Checks what a schedule says about the event that it puts (spec: control §5.2).
-    package func checkScheduledEvent() throws(TargetFault) {
-        _ = try parameter("EventBridgeParameters", "DetailType", longest: 128)
-        let source = try parameter("EventBridgeParameters", "Source", longest: 256)
+    package func checkScheduledEvent(in field: String = "EventBridgeParameters") throws(TargetFault) {
+        _ = try parameter(field, "DetailType", longest: 128)
+        let source = try parameter(field, "Source", longest: 256)
         guard !source.utf8.starts(with: "aws.".utf8) else {
-            throw .invalid("EventBridgeParameters.Source cannot begin with aws.: \(source).")
+            throw .invalid("\(field).Source cannot begin with aws.: \(source).")
         }
     }
 

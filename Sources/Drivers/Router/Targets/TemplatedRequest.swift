@@ -38,7 +38,7 @@ struct TemplatedRequest {
         case "firehose":
             operation = "firehose:putRecord"
             fields = ["DeliveryStreamName": name, "Record": .object(["Data": text])]
-        case "events":
+        case "events" where RetainedBusARN(arn) == nil:
             operation = "eventbridge:putEvents"
             var entry: JSONObject = ["Detail": text, "EventBusName": resource]
             for key in ["DetailType", "Source"] { entry[key] = parameter("EventBridgeParameters", key) }
