@@ -47,6 +47,9 @@ final class FeedServer {
         guard let decoded = RequestCall.decode(call.body), decoded.link.bus.account == call.account,
             decoded.link.subscriber.account == call.source
         else { return respond(.rejected("The request of the subscriber is malformed, or names another account.")) }
+        if let refusal = refusal(ofHosted: decoded.link) {
+            return respond(.success(RequestCall.encode(response: .failure(refusal))))
+        }
         var request: FeedRequest = decoded.request
         if case .attach(var attachment, let start) = request, case .proven(let place) = call.organization {
             let author: Subscription = attachment.author
@@ -75,9 +78,17 @@ final class FeedServer {
             )
         }
         session.ask(decoded.orders) {
-            call.scope.covers($0.subscriber.account) ? nil : .uncovered($0.subscriber.account)
+            call.scope.covers($0.subscriber.account) ? refusal(ofHosted: $0) : .uncovered($0.subscriber.account)
         }
         respond(.success(SessionReply().encoded))
+    }
+
+    /// The owner's subscribers need no grant, so no other cell may act for them. A move leads here for a moment.
+    private func refusal(ofHosted link: FeedLink) -> FeedRefusal? {
+        guard context.hosts(link.subscriber.account) else { return nil }
+        let text: String =
+            "The cell of the bus hosts account \(link.subscriber.account), so no other cell reads for it."
+        return FeedRefusal(.unavailable, text)
     }
 
     private func collect(_ call: IncomingCall, respond: @escaping (CallResponse) -> Void) {
