@@ -40,6 +40,7 @@ struct ServiceFixture: Sendable {
 
         "role-binding": roleBindings, "suspension": suspensions,
         "missing-periods": missingPeriods,
+        "bus-reader": busReaders, "bus-revocation": busReaders,
         "stack": stacks, "account": accountRecords, "target-health": health,
     ]
 
