@@ -92,6 +92,12 @@ public final class MemoryStore: StorePort {
         for (records, sequences) in appended { onDurable(records, sequences) }
     }
 
+    /// Writes everything to disk, and copies it.
+    public func backUp() -> Image {
+        synchronise()
+        return Image(state: state, sequence: sequence)
+    }
+
     /// Writes lazy changes to disk when many have gathered.
     private func limitTail() {
         guard state.unsynchronised > Self.longestTail, !faults.isStalled, !faults.isFailing else { return }

@@ -34,6 +34,8 @@ struct SimulateCommand: AsyncParsableCommand {
         case gateways
         /// Rules deliver to queues and functions of other cells, and one cell lies.
         case targets
+        /// Subscribers of a retained bus pause, rewind, move and are revoked, in several cells and on an edge.
+        case retained
         /// An operator changes, loses and recovers cells and edges over years.
         case trust
     }
@@ -44,7 +46,8 @@ struct SimulateCommand: AsyncParsableCommand {
             (cells with edges behind relays) or cell (3 \
             members replicate the log of one cell). With quorum, one cell grows and shrinks, and must commit whenever a majority \
             is connected. With gateways, calls are relayed to cells, one of which lies. \
-            With targets, rules deliver to queues and functions of other cells. With trust, an operator enrolls, revokes, \
+            With targets, rules deliver to queues and functions of other cells. With retained, subscribers in several cells \
+            read a retained bus. With trust, an operator enrolls, revokes, \
             rotates, backs up and recovers cells and edges over years.
             """
     )
@@ -139,6 +142,7 @@ struct SimulateCommand: AsyncParsableCommand {
         options.edges = leaves
         if workload == .cell { options = .cell(seed: seed, duration: duration, faults: kinds) }
         if workload == .quorum { options = .quorum(seed: seed, duration: duration, faults: kinds) }
+        if workload == .retained { options = .retainedBus(seed: seed, nodes: nodes, duration: duration, faults: kinds) }
         print("workload \(workload.rawValue), \(workload == .trust ? TrustRun.summary(of: options) : options.summary)")
         let report = simulate(options)
         print("faults: \(report.faultLine)")
@@ -173,6 +177,7 @@ struct SimulateCommand: AsyncParsableCommand {
             case .cells: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true)
             case .gateways: Scenario.gateways(in: world)
             case .targets: Scenario.remoteTargets(in: world, nodes: options.nodes)
+            case .retained: Scenario.retainedBus(in: world, nodes: options.nodes)
             case .tunnels: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true, hasTunnels: true)
             case .cell: Scenario.cell(faults: options.faults)
             case .quorum: Scenario.quorum(faults: options.faults)

@@ -184,10 +184,10 @@ public final class Machine: ClockPort {
         powerFailures += 1
     }
 
-    /// Puts a new machine with an empty disk in the place of this one.
-    public func replace() {
+    /// Puts a new machine in the place of this one. Its disk has a backup, or is empty.
+    public func replace(with backup: MemoryStore.Image? = nil) {
         cutPower()
-        store = MemoryStore { [unowned self] action in diskFinished(action) }
+        store = MemoryStore(backup) { [unowned self] action in diskFinished(action) }
     }
 
     /// Releases the process, and what would start another one. Nothing may run here afterwards, because the world may
