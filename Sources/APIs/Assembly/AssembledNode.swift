@@ -94,7 +94,7 @@ package final class AssembledNode {
         retainedBuses = RetainedBusCatalog(router, digest: environment.digest)
         RetainedIntake.connect(retainedBuses, to: router)
         busReaders = BusReaders(router, buses: retainedBuses)
-        subscribers = SubscriberCatalog(router, feed: FeedRouter(router, local: busReaders))
+        subscribers = SubscriberCatalog(router, feed: GuardedFeed(router, FeedRouter(router, local: busReaders)))
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         stacks = StackCatalog(router)
         health = HealthMonitor(router, pollers: pollers)
