@@ -26,8 +26,6 @@ package protocol NodeEnvironment: RouterEnvironment {
     /// Decompresses the bodies of requests.
     var gunzip: Gunzip { get }
     var digest: any SigV4Digest { get }
-    /// Runs what would hold the shard for too long.
-    var side: any SidePort { get }
     var codeInspector: CodeInspector { get }
     /// Keeps the identities of accounts that move.
     var identities: (any IdentityKeeper)? { get }

@@ -121,6 +121,11 @@ package final class RouterContext {
     package weak var observer: (any DeliveryObserver)?
     /// The accounts whose successful deliveries the observer wants to hear of. Those of the others cost nothing.
     package var watchedAccounts: Set<AccountID> = []
+    package private(set) lazy var expressions: ExpressionRunner = ExpressionRunner(
+        side: environment.side,
+        clock: clock,
+        ledger: ledger
+    )
     /// Whoever watches the events of a bus.
     private(set) lazy var tails = EventTails(clock)
     /// Called in the middle of whatever read the clock, when the wall clock was set.

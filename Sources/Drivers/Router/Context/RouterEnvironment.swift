@@ -1,4 +1,5 @@
 import Accounting
+import SansIO
 import Schedules
 import ServiceKit
 import StorePorts
@@ -7,6 +8,8 @@ import StorePorts
 package protocol RouterEnvironment {
     /// The time zones of schedules.
     var zones: any TimeZones { get }
+    /// Runs what would hold the shard for too long.
+    var side: any SidePort { get }
     /// The randomness of keys and other secrets.
     var secrets: any RandomNumberGenerator { get }
     /// Keeps what becomes of each event; nil if the node keeps no history.
