@@ -15,30 +15,8 @@ package struct RetainedEvent: Sendable, Equatable {
     }
 
     package init(_ entry: PublishedEntry, id: String, publisher: AccountID, sequence: UInt64, time: Timestamp) {
-        let capacity: Int = entry.data.count + 512
-        var bytes: [UInt8] = StoredEvent.head(hops: entry.hops, traceHeader: entry.traceHeader, envelopeBytes: capacity)
-        func member(_ name: RetainedDocument.Field, _ value: String?) {
-            guard let value else { return }
-            bytes += name.opening
-            JSONValue.string(value).write(to: &bytes)
-        }
-        bytes += RetainedDocument.liveOpening
-        member(.eventID, id)
-        member(.sequenceNumber, Self.text(ofSequence: sequence))
-        member(.ingestionTime, CivilTime(time).iso8601Milliseconds)
-        member(.publisher, publisher.description)
-        member(.contentType, entry.contentType)
-        member(.source, entry.kind?.source)
-        member(.detailType, entry.kind?.detailType)
-        member(.group, entry.group)
-        member(.deduplicationID, entry.deduplicationID)
-        bytes.append(UInt8(ascii: "}"))
-        bytes += RetainedDocument.metadataOpening
-        JSONValue.object(entry.metadata).write(to: &bytes)
-        bytes += RetainedDocument.dataOpening
-        bytes += entry.data
-        bytes.append(UInt8(ascii: "}"))
-        self.init(sequence: sequence, time: time, stored: bytes)
+        var composer = Composer(time: time)
+        self = composer.event(entry, id: id, publisher: publisher, sequence: sequence)
     }
 
     /// A sequence as the API shows it, with 20 digits.
@@ -57,5 +35,75 @@ package struct RetainedEvent: Sendable, Equatable {
         var bytes: [UInt8] = stored
         bytes.replaceSubrange(start..<start + RetainedDocument.liveOpening.count, with: RetainedDocument.replayOpening)
         return RetainedEvent(sequence: sequence, time: time, stored: bytes)
+    }
+}
+
+extension RetainedEvent {
+    /// Writes the events that a bus takes at one time. What adjacent events have in common is rendered once.
+    package struct Composer {
+        private static let idOpening: [UInt8] = RetainedDocument.liveOpening + RetainedDocument.Field.eventID.opening
+        private static let sequenceOpening: [UInt8] =
+            RetainedDocument.Field.sequenceNumber.opening + [UInt8(ascii: "\"")]
+        private static let sourceOpening: [UInt8] = RetainedDocument.Field.source.opening
+        private static let detailTypeOpening: [UInt8] = RetainedDocument.Field.detailType.opening
+        private static let groupOpening: [UInt8] = RetainedDocument.Field.group.opening
+        private static let deduplicationOpening: [UInt8] = RetainedDocument.Field.deduplicationID.opening
+
+        private let time: Timestamp
+        /// The members from the time to the content type, as the latest event has them.
+        private var shared: (publisher: AccountID, contentType: TextKey, bytes: [UInt8])?
+
+        package init(time: Timestamp) { self.time = time }
+
+        package mutating func event(_ entry: PublishedEntry, id: String, publisher: AccountID, sequence: UInt64)
+            -> RetainedEvent
+        {
+            let capacity: Int = entry.data.count + 512
+            var bytes: [UInt8] = StoredEvent.head(
+                hops: entry.hops,
+                traceHeader: entry.traceHeader,
+                envelopeBytes: capacity
+            )
+            Self.append(Self.idOpening, id, to: &bytes)
+            bytes += Self.sequenceOpening
+            bytes += repeatElement(UInt8(ascii: "0"), count: 20)
+            var (rest, index): (UInt64, Int) = (sequence, bytes.count - 1)
+            while rest > 0 {
+                bytes[index] += UInt8(rest % 10)
+                (rest, index) = (rest / 10, index - 1)
+            }
+            bytes.append(UInt8(ascii: "\""))
+            bytes += sharedMembers(publisher, entry.contentType)
+            if let kind = entry.kind {
+                Self.append(Self.sourceOpening, kind.source, to: &bytes)
+                Self.append(Self.detailTypeOpening, kind.detailType, to: &bytes)
+            }
+            if let group = entry.group { Self.append(Self.groupOpening, group, to: &bytes) }
+            if let key = entry.deduplicationID { Self.append(Self.deduplicationOpening, key, to: &bytes) }
+            bytes.append(UInt8(ascii: "}"))
+            bytes += RetainedDocument.metadataOpening
+            JSONValue.object(entry.metadata).write(to: &bytes)
+            bytes += RetainedDocument.dataOpening
+            bytes += entry.data
+            bytes.append(UInt8(ascii: "}"))
+            return RetainedEvent(sequence: sequence, time: time, stored: bytes)
+        }
+
+        private mutating func sharedMembers(_ publisher: AccountID, _ contentType: String) -> [UInt8] {
+            if let shared, shared.publisher == publisher, shared.contentType == TextKey(contentType) {
+                return shared.bytes
+            }
+            var bytes: [UInt8] = []
+            Self.append(RetainedDocument.Field.ingestionTime.opening, CivilTime(time).iso8601Milliseconds, to: &bytes)
+            Self.append(RetainedDocument.Field.publisher.opening, publisher.description, to: &bytes)
+            Self.append(RetainedDocument.Field.contentType.opening, contentType, to: &bytes)
+            shared = (publisher, TextKey(contentType), bytes)
+            return bytes
+        }
+
+        private static func append(_ opening: [UInt8], _ value: String, to bytes: inout [UInt8]) {
+            bytes += opening
+            JSONValue.string(value).write(to: &bytes)
+        }
     }
 }

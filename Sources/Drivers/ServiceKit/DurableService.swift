@@ -41,6 +41,8 @@ package protocol DurableService: AnyObject {
     func addRequirements(of account: AccountID, to offer: inout MoveOffer)
     /// The highest ``ConfigurationChange/minimumFormat`` of the account's data. It moves only to a cell that stores such rows.
     func minimumFormat(of account: AccountID) -> UInt8
+    /// The steps that copy data which no longer changes, while the account is still served. The other cell gets them first.
+    func exportAhead(in move: MoveContext) -> [ExportStep]
     /// The steps that read one stage of a paused, idle account.
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep]
     /// Whether a piece of a kind that carries no service name belongs to this service. Configuration pieces are offered row by row.
@@ -70,6 +72,7 @@ extension DurableService {
     package func quiesce(_ account: AccountID) -> () -> AccountActivity { { .idle } }
     package func obstacle(toMoving account: AccountID) -> String? { nil }
     package func minimumFormat(of account: AccountID) -> UInt8 { 0 }
+    package func exportAhead(in move: MoveContext) -> [ExportStep] { [] }
     package func owns(_ piece: MovePiece) -> Bool { false }
 
     package func addRequirements(of account: AccountID, to offer: inout MoveOffer) {

@@ -157,17 +157,15 @@ final class AccountDeparture {
         store { [self] in send(.offer, .offer(moves.offer(for: account))) }
     }
 
-    /// Sends the next piece. Before the first one, the account is frozen and comes to rest.
+    /// Sends the next piece. After those that can go ahead, the account is frozen and comes to rest.
     private func proceed() {
-        guard isStored else {
-            isStored = true
-            return store { [self] in proceed() }
-        }
-        guard let source else {
+        let source: AccountSource = self.source ?? AccountSource(account, to: cell, moves)
+        self.source = source
+        guard source.isWhole || !isStored else {
             status.text = "waiting until nothing is in progress for the account"
             return AccountData(account, moves).whenAtRest { [self] fault in
                 if let fault { return giveUp(fault) }
-                self.source = AccountSource(account, to: cell, moves)
+                source.takeRest(moves)
                 status.text = "copying"
                 proceed()
             }
@@ -178,11 +176,20 @@ final class AccountDeparture {
             switch result {
             case .failure(let fault): giveUp(fault.text)
             case .success(let piece?):
+                if !isStored { status.text = "copying the events of retained buses, while the account is served" }
                 pieces += 1
                 send(.piece, .piece(pieces, piece))
-            case .success(nil): commit()
+            case .success(nil): if isStored { commit() } else { freeze() }
             }
         }
+    }
+
+    private func freeze() {
+        guard context.catalog.state.accounts.contains(account) else {
+            return giveUp("this node no longer hosts the account")
+        }
+        isStored = true
+        store { [self] in proceed() }
     }
 
     /// Keeps the account here, because it cannot be copied.
@@ -297,7 +304,7 @@ final class AccountDeparture {
 
     private func lose(_ sent: MoveDeparture.Sent, _ text: String) {
         // Nothing has happened yet, so the operator decides whether to try again.
-        guard isStored else { return end(fault ?? "cell \(cell) does not respond: \(text)") }
+        guard isStored || sent == .piece else { return end(fault ?? "cell \(cell) does not respond: \(text)") }
         stall(text)
         let step = state.lost(sent)
         if step == .again { later { [self] in act(step) } } else { act(step) }

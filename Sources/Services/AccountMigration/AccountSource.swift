@@ -4,10 +4,12 @@ import Router
 import ServiceKit
 import StorePorts
 
-/// Reads everything that an account has in this cell, piece by piece. The account must be paused and at rest.
+/// Reads everything that an account has in this cell, piece by piece: at first only what can go ahead while it is served.
 final class AccountSource {
     /// What was read so far.
     var totals: MoveTotals { move.totals }
+    /// Whether the steps include all of the account.
+    private(set) var isWhole: Bool = false
     private let move: MoveContext
     /// The steps that are left, the next one last.
     private var steps: [ExportStep]
@@ -19,11 +21,17 @@ final class AccountSource {
     init(_ account: AccountID, to cell: String, _ moves: AccountMoves) {
         let move = MoveContext(account: account, peer: cell, origin: moves.router.context.origin)
         self.move = move
+        steps = moves.router.durableServices.all.flatMap { $0.exportAhead(in: move) }.reversed()
+    }
+
+    /// Goes on with all that has not been read. The account must be paused and at rest.
+    func takeRest(_ moves: AccountMoves) {
+        isWhole = true
         steps = ExportStage.allCases.flatMap { stage in
             moves.router.durableServices.all.flatMap { $0.export(stage, in: move) }
         }
         // Last, so that an access key that is deactivated while the rest is copied is not active again in the other cell.
-        steps.append(Self.identities(of: account, moves.keeper))
+        steps.append(Self.identities(of: move.account, moves.keeper))
         steps.reverse()
     }
 

@@ -7,6 +7,9 @@ extension MemoryStore {
         let first = takeSequences(write.events.count)
         // Events that may use the reserve of a full disk still need their sequences.
         if let unreserved { return run(.lazy, completion) { () throws(StoreError) in throw unreserved } }
+        let fault: StoreError? =
+            faults.isArchiveUncertain ? StoreError(.failed, "the disk does not confirm a write") : nil
+        let completion: StoreCompletion<Void> = { completion(fault.map { .failure($0) } ?? $0) }
         replace(
             write.settling,
             write.finishing,

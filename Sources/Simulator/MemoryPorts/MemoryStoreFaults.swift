@@ -18,6 +18,8 @@ public struct MemoryStoreFaults: Sendable, Equatable {
     public var isStalled = false
     /// Configuration writes of keys that begin with this wait until it is nil, while others go on.
     public var stalledConfiguration: String?
+    /// Writes to archives fail with `failed`, although they take effect.
+    public var isArchiveUncertain: Bool = false
     /// What each page of an archive tells of damaged places.
     public var archiveDamage: [String] = []
     /// The newest log format that all members of the cell read. A change that needs a later one is refused.

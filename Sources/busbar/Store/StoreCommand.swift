@@ -1,9 +1,12 @@
 import AdminAPI
 import ArgumentParser
+import Backups
 import CellMember
 import EmbeddedStore
 import NodeSettings
 import NodeSupport
+import RetainedBuses
+import ServiceKit
 import StorePorts
 import Transport
 
@@ -106,14 +109,31 @@ struct StoreCommand: AsyncParsableCommand {
                         """
                 )
             }
-            let repair = try prepare(directory, location)
-            guard let kept = try BackupCommand.attempt(repair.install) else {
+            guard let (report, kept) = try repair(directory) else {
                 return print("The store in \(directory) is intact. Nothing was changed.")
             }
-            for line in repair.report.lines { print(line) }
+            for line in report.lines { print(line) }
+            if report.mayRedeliver { try Self.renewLogs(in: directory) }
             print(
                 "The store is repaired. \(kept) has this report and the former files; remove it when you no longer need them."
             )
+        }
+
+        /// Nil if the store is intact. The directory is unlocked afterwards.
+        private func repair(_ directory: String) throws -> (report: RepairReport, kept: String)? {
+            let repair: StoreRepair = try prepare(directory, location)
+            return try BackupCommand.attempt(repair.install).map { (repair.report, $0) }
+        }
+
+        /// A retained bus that has lost its newest events uses their sequences again, so it needs a new epoch, as after a restore.
+        private static func renewLogs(in directory: String) throws {
+            let store: StandbyStore = try StandbyStore.open(
+                configuration: EmbeddedStoreConfiguration(directory: directory)
+            )
+            defer { store.close() }
+            guard try !store.configuration(prefix: StoredTable(RetainedBusRecord.self).prefix).isEmpty else { return }
+            let kept = ConfigurationChange(key: PlannedSwitch.row, value: try store.value(at: PlannedSwitch.row))
+            try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: [kept])
         }
     }
 

@@ -31,6 +31,9 @@ package struct CatalogNames {
         case ("log-events", 4):
             guard let number = object["number"]?.string.flatMap({ UInt64($0) }) else { return }
             names[.archive(number)] = "a log group in account \(path[2]), \(path[1])"
+        case ("retained-log", 4):
+            guard let number = object["number"]?.string.flatMap({ UInt64($0) }) else { return }
+            names[.archive(number)] = object["bus"]?.string
         case ("peer", 2) where path[1] == "window":
             guard let number = UInt64(String(decoding: entry.value, as: UTF8.self)) else { return }
             names[.target(number)] = "the duplicate window, which holds no events"

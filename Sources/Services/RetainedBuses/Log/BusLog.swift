@@ -30,6 +30,8 @@ package final class BusLog {
     private(set) var row: LogRow
     let archive: LogArchive
     let host: LogHost
+    /// The sequences below this one may have been used, although the store cannot read their events.
+    private var unreadableEnd: UInt64 = 0
     /// The newest events, up to the head.
     private var newest: [RetainedEvent] = []
     private var newestBytes: Int = 0
@@ -48,6 +50,9 @@ package final class BusLog {
 
     /// The position behind the newest event.
     package var head: BusPosition { BusPosition(epoch: row.epoch, next: next) }
+
+    /// The sequence that the next event gets.
+    var nextUnused: UInt64 { max(next, unreadableEnd) }
 
     /// The bytes of the log on the disk, as of a few seconds ago.
     package var storedBytes: Int { archive.bytes }
@@ -142,11 +147,14 @@ package final class BusLog {
 extension BusLog {
     /// Finds the head in the store.
     func open(completion: @escaping StoreCompletion<Void>) {
-        archive.findEnd(floor: row.floor) { [self] result in
-            if case .success(let end) = result {
+        archive.findEnd { [self] result in
+            if case .success(let (last, unused)) = result {
                 assert(newest.isEmpty, "a log is opened before it takes events")
-                next = max(next, end.next)
-                if let last = end.last { trailer = last.trailer.following(last.sequence) }
+                // Another member may read the end of this minute, so the head passes it only when the row says so.
+                let minute: UInt64 = (max(1, unused) - 1) / LogRecord.sequencesPerMinute
+                next = max(next, last.map { $0.sequence + 1 } ?? minute * LogRecord.sequencesPerMinute)
+                unreadableEnd = unused
+                if let last { trailer = last.trailer.following(last.sequence) }
             }
             completion(result.map { _ in })
         }
@@ -155,7 +163,10 @@ extension BusLog {
     func adopt(_ row: LogRow) {
         assert(row.number == archive.number && row.bus == bus, "a log keeps its archive")
         self.row = row
-        next = max(next, row.floor)
+        if row.floor > next {
+            release(newest.count)
+            next = row.floor
+        }
         forget(before: row.first, takenBefore: row.windowStart)
     }
 
@@ -183,12 +194,13 @@ extension BusLog {
         next += UInt64(events.count)
         trailer = following
         let bytes: Int = events.reduce(0) { $0 + $1.stored.count + Self.eventOverhead }
-        if newestBytes + bytes > host.limits.recentBytesOfLog || host.recentBytes + bytes > host.limits.recentBytes {
+        if newestBytes + bytes > host.recentLimit / 4 || host.recentBytes + bytes > host.recentLimit {
             release(newest.count - newest.count / 2)
         }
         newest += events
         newestBytes += bytes
         host.recentBytes += bytes
+        if host.recentBytes > host.recentLimit { release(newest.count) }
         if unannounced.isEmpty {
             context.clock.yield(for: .account(bus.account), as: "retained log") { [self] in
                 let events: [RetainedEvent] = unannounced

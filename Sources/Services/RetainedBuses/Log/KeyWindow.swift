@@ -43,7 +43,7 @@ final class KeyWindow {
     /// How many more keys the owner may have remembered. Those of repetitions displace the oldest instead.
     var room: Int {
         let used: Int = host.statedKeys.byOwner[log.bus.account] ?? 0
-        let free: Int = max(0, host.limits.statedKeys - host.statedKeys.total)
+        let free: Int = max(0, host.statedKeyLimit - host.statedKeys.total)
         return min(free, host.context.ledger[log.bus.account].share(used: used, free: free) - used)
     }
 
@@ -51,8 +51,8 @@ final class KeyWindow {
         guard insert(key, first) else { return }
         order.append(key)
         // A small window stays, so that a busy bus does not displace what a quiet one needs.
-        if kind == .repetition, host.repetitionKeys > host.limits.repetitionKeys,
-            order.count > host.limits.repetitionKeys / 64
+        if kind == .repetition, host.repetitionKeys > host.repetitionKeyLimit,
+            order.count > host.repetitionKeyLimit / 64
         {
             removeOldest()
         }
@@ -102,7 +102,7 @@ final class KeyWindow {
     }
 
     private func recover(from last: UInt64, completion: @escaping StoreCompletion<Void>) {
-        let isFull: Bool = kind == .repetition && order.count >= host.limits.repetitionKeys
+        let isFull: Bool = kind == .repetition && order.count >= host.repetitionKeyLimit
         guard last >= log.first, last < log.next, !isFull else { return completion(.success(())) }
         let start: UInt64 = max(log.first, last - last % Self.span)
         read(start..<last + 1, []) { [self] result in

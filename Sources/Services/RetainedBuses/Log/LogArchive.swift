@@ -13,6 +13,7 @@ final class LogArchive {
         let cursor: ArchiveCursor
     }
 
+    static let healingTime: Duration = .seconds(900)
     private static let maximumBookmarks: Int = 128
 
     let bus: RetainedBusARN
@@ -24,6 +25,10 @@ final class LogArchive {
     private let context: RouterContext
     private var bookmarks: [Bookmark] = []
     private var writtenBytes: Int = 0
+    /// When a read has first met damage, by the minute in which it began.
+    private var damage: [Int64: Timestamp] = [:]
+    /// Whether all records are being removed. A reader must not take that for a loss.
+    private var isEmptied: Bool = false
     private var isClosed: Bool = false
 
     init(_ row: LogRow, _ context: RouterContext) { (bus, number, self.context) = (row.bus, row.number, context) }
@@ -45,36 +50,52 @@ final class LogArchive {
             after: marks.map(\.cursor).max(),
             bytes: max(1, bytes)
         )
-        read(reading, ending: range.upperBound, for: owner, completion: completion)
+        read(reading, range, isDamaged: false, for: owner, completion: completion)
     }
 
     private func read(
         _ reading: ArchiveReading,
-        ending end: UInt64,
+        _ range: Range<UInt64>,
+        isDamaged: Bool,
         for owner: WorkOwner,
         completion: @escaping StoreCompletion<[LogRecord]>
     ) {
         page(reading, for: owner) { [self] result in
             guard case .success(let page) = result else { return completion(result.map { _ in [] }) }
+            guard !isEmptied else { return completion(.failure(StoreError(.conflict, "the log is removed"))) }
+            let isDamaged: Bool = isDamaged || !page.damage.isEmpty
             var records: [LogRecord] = []
             records.reserveCapacity(page.events.count)
             for event in page.events {
                 // A move may have stored a piece twice.
                 guard let record = LogRecord(event), record.sequence > records.last?.sequence ?? 0 else { continue }
+                if isDamaged, let last = records.last, record.sequence > last.sequence + 1 { break }
                 records.append(record)
             }
-            guard let cursor = page.cursor else { return completion(.success(records)) }
-            guard let last = records.last else {
+            if records.isEmpty, let cursor = page.cursor {
                 var next: ArchiveReading = reading
                 next.after = cursor
                 return context.clock.yield(for: owner) { [self] in
-                    read(next, ending: end, for: owner, completion: completion)
+                    read(next, range, isDamaged: isDamaged, for: owner, completion: completion)
                 }
             }
-            // The end of the range may have cut the last block. Behind damage, the cursor may have passed further sequences.
-            if last.sequence + 1 < end, page.damage.isEmpty { note(Bookmark(next: last.sequence + 1, cursor: cursor)) }
+            if isDamaged, records.first?.sequence != range.lowerBound, awaitsHealing(at: range.lowerBound) {
+                return completion(.failure(StoreError(.corrupt, "the log of \(bus) is corrupt")))
+            }
+            // The end of the range may have cut the last block.
+            if !isDamaged, let cursor = page.cursor, let last = records.last, last.sequence + 1 < range.upperBound {
+                note(Bookmark(next: last.sequence + 1, cursor: cursor))
+            }
             completion(.success(records))
         }
+    }
+
+    /// Whether unreadable records do not count as lost yet, because another member of the cell may have them.
+    private func awaitsHealing(at sequence: UInt64) -> Bool {
+        let (minute, now): (Int64, Timestamp) = (LogRecord.place(of: sequence).minute, context.clock.now)
+        let since: Timestamp = damage[minute] ?? now
+        damage[minute] = since
+        return now - since < Self.healingTime
     }
 
     private func note(_ bookmark: Bookmark) {
@@ -103,27 +124,23 @@ final class LogArchive {
         }
     }
 
-    /// Finds the sequence behind the newest record, and that record. If the end of the log is unreadable, it leaves out all
-    /// sequences that may have been used.
-    func findEnd(floor: UInt64, completion: @escaping StoreCompletion<(next: UInt64, last: LogRecord?)>) {
+    /// Finds the newest readable record, and the sequence from which none has been used. Unless the end of the log is unreadable,
+    /// the one follows the other.
+    func findEnd(completion: @escaping StoreCompletion<(last: LogRecord?, unused: UInt64)>) {
         measure { [self] result in
             guard case .success(let days) = result, let minute = days.map(\.lastMinute).max() else {
-                return completion(result.map { _ in (floor, nil) })
+                return completion(result.map { _ in (nil, 0) })
             }
-            let (start, end) = (
-                LogRecord.firstSequence(ofMinute: minute), LogRecord.firstSequence(ofMinute: minute + 1)
-            )
+            let end: UInt64 = LogRecord.firstSequence(ofMinute: minute + 1)
             let reading = ArchiveReading(
                 archive: number,
-                from: LogRecord.place(of: start),
+                from: LogRecord.place(of: LogRecord.firstSequence(ofMinute: minute)),
                 before: LogRecord.place(of: end),
                 bytes: 1 << 20
             )
             findLast(reading, nil, isDamaged: false) { result in
                 completion(
-                    result.map { last, isDamaged in
-                        (max(floor, isDamaged ? end : last.map { $0.sequence + 1 } ?? end), last)
-                    }
+                    result.map { last, isDamaged in (last, isDamaged ? end : last.map { $0.sequence + 1 } ?? end) }
                 )
             }
         }
@@ -183,6 +200,7 @@ final class LogArchive {
 
     /// Removes the records before a day, or all.
     func expire(before day: Int64?, completion: @escaping StoreCompletion<Void>) {
+        if day == nil { isEmptied = true }
         context.store.expireArchive(number, before: day) { [self] result in
             guard case .success = result else { return completion(result.map { _ in }) }
             measure { completion($0.map { _ in }) }

@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import RetainedModel
 import Router
@@ -18,7 +19,6 @@ final class LogHost {
     /// The stated keys that the logs remember, in all and by owner.
     var statedKeys: (total: Int, byOwner: [AccountID: Int]) = (0, [:])
     var repetitionKeys: Int = 0
-    var limits: LogLimits = LogLimits()
 
     init(_ context: RouterContext, digest: any SigV4Digest) {
         (self.context, self.digest) = (context, digest)
@@ -26,16 +26,12 @@ final class LogHost {
         rows = ResourceTable(context.resourceStorage, quota: .max)
     }
 
+    /// The limits follow the memory of the node. A key takes about 128 bytes.
+    var recentLimit: Int { context.ledger.memory.limits[.backlogs] }
+    var statedKeyLimit: Int { context.ledger.memory.limits[.messages] / 128 }
+    var repetitionKeyLimit: Int { statedKeyLimit / 8 }
+
     func record(_ bus: RetainedBusARN) -> RetainedBusRecord? {
         buses[ResourceKey(bus)].flatMap { $0.arn == bus ? $0 : nil }
     }
-}
-
-/// The memory that the logs of a node may use.
-struct LogLimits {
-    var recentBytes: Int = 32 << 20
-    var recentBytesOfLog: Int = 8 << 20
-    /// A key takes about 100 bytes.
-    var statedKeys: Int = 2_000_000
-    var repetitionKeys: Int = 250_000
 }

@@ -28,7 +28,7 @@ final class LogKeeper {
     init(_ row: LogRow, _ host: LogHost) {
         log = BusLog(row, host)
         writer = LogWriter(log)
-        writer.onWrite = { [weak self] in self?.lookSoon() }
+        writer.onGrowth = { [weak self] in self?.lookSoon() }
     }
 
     var isIdle: Bool { writer.isIdle && !isReviewing }

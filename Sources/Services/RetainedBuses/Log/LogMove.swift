@@ -20,11 +20,16 @@ final class LogExport: MoveState {
     /// The sequence behind what was sent, by the key of the log's row.
     private var sent: [ResourceKey: UInt64] = [:]
 
-    /// The steps that copy what the logs have now, while the account is served.
+    /// The steps that copy the logs while the account is served. The second round takes what has come during the first.
     func ahead(of store: LogStore, _ account: AccountID) -> [ExportStep] {
-        // The other cell could not encrypt under a tenant's key, which comes later.
-        let logs: [BusLog] = logs(in: store, account).filter { store.context.keys.key(of: LogRow.keyed($0.bus)) == nil }
-        return logs.map { log in .deferred { [self] in $0(.success(steps(log, store))) } }
+        let round: [ExportStep] = logs(in: store, account).map { log in
+            .deferred { [self] completion in
+                // The other cell could not encrypt under a tenant's key, which comes later.
+                let hasKey: Bool = store.context.keys.key(of: LogRow.keyed(log.bus)) != nil
+                completion(.success(hasKey || log.first == log.next ? [] : steps(log, store)))
+            }
+        }
+        return round + round
     }
 
     /// The steps that copy the rest, when the account is at rest.
@@ -48,7 +53,7 @@ final class LogExport: MoveState {
     private func row(of log: BusLog, _ store: LogStore) -> ExportStep {
         var row: LogRow = log.row
         row.renew(for: store.context.origin, head: log.next, at: store.context.clock.wall)
-        (row.first, row.floor, row.windowStart) = (log.first, log.next, log.windowStart)
+        (row.first, row.floor, row.windowStart) = (log.first, log.nextUnused, log.windowStart)
         return piece([PieceKind.row.rawValue] + JSONValue.object(row.object).bytes, of: log, store)
     }
 
@@ -66,8 +71,11 @@ final class LogExport: MoveState {
         let key: ResourceKey = LogRow.key(of: log.bus)
         let start: UInt64 = max(sent[key] ?? 0, log.first)
         guard start < end else { return [] }
-        let step: ExportStep = .read {
-            log.archive.read(start..<end, bytes: ExportStep.pieceBytes, for: .account(key.account), completion: $0)
+        let step: ExportStep = .read { completion in
+            log.archive.read(start..<end, bytes: ExportStep.pieceBytes, for: .account(key.account)) { result in
+                // The other cell removes what it has got of a bus that was deleted meanwhile.
+                completion(store.host.record(log.bus) == nil ? .success([]) : result)
+            }
         } then: { [self] (records: [LogRecord]) in
             sent[key] = records.last.map { $0.sequence + 1 } ?? end
             guard !records.isEmpty else { return [] }

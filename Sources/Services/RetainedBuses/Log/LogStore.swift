@@ -130,6 +130,8 @@ final class LogStore: DurableService {
         host.rows.addRequirements(of: account, to: &offer)
     }
 
+    func exportAhead(in move: MoveContext) -> [ExportStep] { move[LogExport.self].ahead(of: self, move.account) }
+
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         stage == .contents ? move[LogExport.self].rest(of: self, move.account) : []
     }

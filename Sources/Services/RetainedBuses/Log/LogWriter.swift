@@ -17,6 +17,7 @@ final class LogWriter {
         var events: [RetainedEvent] = []
         /// What the trailer of the next record begins with.
         var trailer: LogTrailer
+        var composer: RetainedEvent.Composer
         var keys: [DuplicateKey: KeyWindow.First] = [:]
         var statedKeys: Int = 0
         var settling: [DeliveryRef] = []
@@ -37,8 +38,8 @@ final class LogWriter {
     private static let retryDelay: Duration = .seconds(1)
 
     let log: BusLog
-    /// Called when events have become durable.
-    var onWrite: () -> Void = {}
+    /// Called when the log has got events, or keys in memory.
+    var onGrowth: () -> Void = {}
     private let stated: KeyWindow
     private let repetitions: KeyWindow
     private var waiting: Deque<Call> = []
@@ -58,8 +59,8 @@ final class LogWriter {
     /// Whether the store has nothing that the head does not show, and gets nothing.
     var isIdle: Bool { !isBusy && waiting.isEmpty && doubtful == nil }
 
-    /// Whether the log must begin an epoch before it takes an event.
-    private var isRestored: Bool { log.row.origin != context.origin }
+    /// Whether the log must begin an epoch, or pass its unreadable end, before it takes an event.
+    private var needsRenewal: Bool { log.row.origin != context.origin || log.nextUnused > log.next }
 
     private func window(_ kind: DuplicateKey.Kind) -> KeyWindow { kind == .stated ? stated : repetitions }
 
@@ -96,10 +97,11 @@ final class LogWriter {
         assert(isBusy, "one step runs at a time")
         if let doubtful { return settle(doubtful) }
         guard log.host.record(log.bus) != nil else { return stop(.noBus(log.bus)) }
-        if isRestored { return renew() }
+        if needsRenewal { return renew() }
         guard let call = waiting.first else { return isBusy = false }
         guard let window = incompleteWindow(for: call) else { return write() }
         window.recover { [self] result in
+            onGrowth()
             if case .failure(let error) = result { fail(error) } else { goOn() }
         }
     }
@@ -123,7 +125,7 @@ final class LogWriter {
 
     private func fail(_ error: StoreError) {
         if error.code != .conflict { context.notice(.storeFailed(error)) }
-        if retry == nil, error.code != .closed, doubtful != nil || isRestored && error.code != .conflict {
+        if retry == nil, error.code != .closed, doubtful != nil || needsRenewal && error.code != .conflict {
             retry = context.clock.schedule(after: Self.retryDelay, for: owner) { [weak self] in
                 self?.retry = nil
                 self?.wake()
@@ -141,8 +143,9 @@ final class LogWriter {
 
     private func renew() {
         let (origin, head, now): (UInt64, UInt64, Timestamp) = (context.origin, log.next, context.clock.wall)
-        log.changeRow {
-            $0.renew(for: origin, head: head, at: now)
+        log.changeRow { [unused = log.nextUnused] row in
+            row.renew(for: origin, head: head, at: now)
+            row.floor = max(row.floor, unused)
         } completion: { [self] error in
             switch error {
             case nil:
@@ -156,9 +159,10 @@ final class LogWriter {
 
     private func write() {
         let now: SteadyClock.Mark = context.clock.mark
-        var batch = Batch(trailer: log.trailer)
-        batch.trailer.time = max(batch.trailer.time, now.wall, log.windowStart)
-        batch.trailer.steadyTime = max(batch.trailer.steadyTime, now.time)
+        var trailer: LogTrailer = log.trailer
+        trailer.time = max(trailer.time, now.wall, log.windowStart)
+        trailer.steadyTime = max(trailer.steadyTime, now.time)
+        var batch = Batch(trailer: trailer, composer: RetainedEvent.Composer(time: trailer.time))
         for window in [stated, repetitions] where window.isComplete { window.prune(at: now.time) }
         var calls: [(call: Call, result: Result<[PublishReceipt], RetainedBusFault>)] = []
         while let call = waiting.first, incompleteWindow(for: call) == nil, batch.bytes < Self.bytesPerWrite,
@@ -226,7 +230,7 @@ final class LogWriter {
             batch.keys[key] = KeyWindow.First(sequence: sequence, id: trailer.id, time: trailer.steadyTime)
             batch.trailer = trailer.following(sequence)
         }
-        let event = RetainedEvent(entry, id: id, publisher: publisher, sequence: sequence, time: trailer.time)
+        let event: RetainedEvent = batch.composer.event(entry, id: id, publisher: publisher, sequence: sequence)
         batch.events.append(event)
         batch.records.append(LogRecord(sequence: sequence, trailer: trailer, stored: event.stored[...]))
         batch.bytes += Publication.size(of: entry)
@@ -239,7 +243,7 @@ final class LogWriter {
         }
         log.append(batch.events, following: batch.trailer)
         context.ledger[log.bus.account].count(events: batch.events.count, bytes: batch.bytes)
-        onWrite()
+        onGrowth()
     }
 
     /// Finds out whether a write that has failed is in the log. A reader must not get its events before they are durable.
