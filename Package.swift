@@ -333,7 +333,7 @@ let testTargets: [Target] = [
     tests(.drivers, "QueueTests", ["MemoryPorts", "QueuesAPI"]),
     tests(.drivers, "ReplicationTests", ["Simulation", "TestSupport"]),
     tests("RepositoryTests", ["Monitoring", "TestSupport", "Yams"]),
-    tests(.services, "RetainedBusesTests", ["Backups", "MemoryNode", "TestSupport"]),
+    tests(.services, "RetainedBusesTests", ["Backups", "RouterTestSupport", "TestSupport"]),
     tests(.cores, "RetryControlTests", ["RetryControl"]),
     tests(.apis, "RolloutsTests", ["Enrollment", "MemoryNode", "TestSupport"]),
     tests(.drivers, "RouterTests", ["RouterTestSupport"]),

@@ -31,7 +31,8 @@ import Testing
         try TestCluster.run { cluster in
             // These fixtures have keys, which an unencrypted store refuses.
             cluster.isEncrypted =
-                isEncrypted || ["kms-", "data-key", "key-pause", "log-"].contains(where: service.hasPrefix)
+                isEncrypted
+                || ["kms-", "data-key", "key-pause", "log-", "retained-log"].contains(where: service.hasPrefix)
             let (mover, purged, bystander) = (cluster.accounts[0], cluster.accounts[1], cluster.accounts[2])
             var east = try TestNode("east", hosting: Set(cluster.accounts), in: cluster, log: ReplicatedLog())
             var expected: [AccountID: (data: String, inventory: [String: Int])] = [:]

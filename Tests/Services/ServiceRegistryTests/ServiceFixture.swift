@@ -30,6 +30,7 @@ struct ServiceFixture: Sendable {
         "mqtt-destination": brokerDestinations, "mqtt-destination-connections": brokerDestinations,
         "pipe": pipes, "pollers": mappings, "event-source-mapping": mappings,
         "log-group": logs, "log-stream": logs, "log-events": logs, "log-policy": logs, "log-delivery": logs,
+        "retained-bus": retainedBuses, "retained-log": retainedBusesWithKeys,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "mqtt-source": brokerSources, "mqtt-subscriptions": brokerSources,
         "service-event-grants": serviceEventGrants, "calls": calls,

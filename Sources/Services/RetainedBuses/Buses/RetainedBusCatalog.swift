@@ -106,7 +106,7 @@ package final class RetainedBusCatalog {
         let insert: (@escaping Completion) -> Void = { [self, record] finish in
             commit(for: bus.account, completion: finish) { [self] () throws(RetainedBusFault) in
                 if let other = table[ResourceKey(bus)] { throw .exists(other) }
-                let row = LogRow(bus, number: context.store.nextSequence(), origin: context.origin, at: record.created)
+                let row = LogRow(bus, number: context.store.nextSequence(), origin: host.origin, at: record.created)
                 do throws(ResourceError) {
                     let own: PreparedWrite = try table.prepare(record, at: ResourceKey(bus))
                     return (record, [try host.rows.prepare(row, at: LogRow.key(of: bus)), own])

@@ -14,6 +14,8 @@ final class LogHost {
     var onAppend: (RetainedBusARN, ArraySlice<RetainedEvent>) -> Void = { _, _ in }
     var onChange: (RetainedBusARN) -> Void = { _ in }
     var hold: (RetainedBusARN, _ isShortOfSpace: Bool) -> UInt64? = { _, _ in nil }
+    /// What the latest restore has given the store; 0 before the first. The router knows it only in a cell with peers.
+    var origin: UInt64 = 0
     /// The memory of the newest events of all logs.
     var recentBytes: Int = 0
     /// The stated keys that the logs remember, in all and by owner.

@@ -52,7 +52,7 @@ final class LogExport: MoveState {
 
     private func row(of log: BusLog, _ store: LogStore) -> ExportStep {
         var row: LogRow = log.row
-        row.renew(for: store.context.origin, head: log.next, at: store.context.clock.wall)
+        row.renew(for: store.host.origin, head: log.next, at: store.context.clock.wall)
         (row.first, row.floor, row.windowStart) = (log.first, log.nextUnused, log.windowStart)
         return piece([PieceKind.row.rawValue] + JSONValue.object(row.object).bytes, of: log, store)
     }
@@ -111,7 +111,7 @@ struct LogImport {
             store.keepers[LogRow.key(of: row.bus)].map({ $0.log.bus == row.bus }) ?? true
         else { return completion(.failure(.unreadable(entry.key))) }
         row.number = store[row.bus]?.log.archive.number ?? store.context.store.nextSequence()
-        row.origin = store.context.origin
+        row.origin = store.host.origin
         let own = MoveEntry(key: entry.key, value: JSONValue.object(row.object).bytes)
         store.host.rows.adopt(.service(name: store.name, format: store.format, [own]), in: move) {
             [store, bus = row.bus] result in

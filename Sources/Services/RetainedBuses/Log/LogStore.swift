@@ -64,9 +64,13 @@ final class LogStore: DurableService {
     var keyPrefixes: [String] { host.rows.keyPrefixes }
 
     func load(completion: @escaping StoreCompletion<[String]>) {
-        host.rows.load { [self] result in
-            guard case .success = result else { return completion(result) }
-            open(all[...]) { completion($0.flatMap { result }) }
+        context.store.configuration(keys: [StoreOrigins.key]) { [self] result in
+            guard case .success(let entries) = result else { return completion(result.map { _ in [] }) }
+            host.origin = StoreOrigins(entries[0]?.value).current
+            host.rows.load { [self] result in
+                guard case .success = result else { return completion(result) }
+                open(all[...]) { completion($0.flatMap { result }) }
+            }
         }
     }
 

@@ -60,7 +60,7 @@ final class LogWriter {
     var isIdle: Bool { !isBusy && waiting.isEmpty && doubtful == nil }
 
     /// Whether the log must begin an epoch, or pass its unreadable end, before it takes an event.
-    private var needsRenewal: Bool { log.row.origin != context.origin || log.nextUnused > log.next }
+    private var needsRenewal: Bool { log.row.origin != log.host.origin || log.nextUnused > log.next }
 
     private func window(_ kind: DuplicateKey.Kind) -> KeyWindow { kind == .stated ? stated : repetitions }
 
@@ -142,7 +142,7 @@ final class LogWriter {
     }
 
     private func renew() {
-        let (origin, head, now): (UInt64, UInt64, Timestamp) = (context.origin, log.next, context.clock.wall)
+        let (origin, head, now): (UInt64, UInt64, Timestamp) = (log.host.origin, log.next, context.clock.wall)
         log.changeRow { [unused = log.nextUnused] row in
             row.renew(for: origin, head: head, at: now)
             row.floor = max(row.floor, unused)

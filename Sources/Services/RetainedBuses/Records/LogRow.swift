@@ -8,7 +8,7 @@ import StorePorts
 /// What the events of a log do not tell. The row is named by the ID of its bus, and outlives the bus until the events are gone.
 struct LogRow: ResourceRecord, Equatable {
     struct Epoch: Equatable {
-        /// The wall time at which it began, in milliseconds, unless the former one had a higher number.
+        /// About the wall time at which it began, in milliseconds, unless the former one had a higher number.
         let number: UInt64
         /// The sequence of its first event.
         let start: UInt64
@@ -78,7 +78,9 @@ struct LogRow: ResourceRecord, Equatable {
         guard origin != self.origin else { return }
         self.origin = origin
         floor = max(floor, head)
-        epochs.append(Epoch(number: max(epoch + 1, UInt64(max(0, time.milliseconds))), start: head))
+        // The origin is random. Its part keeps two restores of one backup apart if their clocks are wrong.
+        let number: UInt64 = max(epoch + 1, UInt64(max(0, time.milliseconds))) + origin % 1_000
+        epochs.append(Epoch(number: number, start: head))
     }
 
     /// The highest sequence up to which a reader at a position has missed nothing.
