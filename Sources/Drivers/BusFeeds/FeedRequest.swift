@@ -15,6 +15,12 @@ package enum FeedRequest: Equatable, Sendable {
     case detach
 }
 
+extension BusPosition {
+    /// What a subscriber reports, or attaches at, once it has reached its end point. It then holds nothing, also of later events.
+    /// No log has this epoch or reaches this sequence.
+    package static let finished: BusPosition = BusPosition(epoch: 0, next: 1 << 49)
+}
+
 /// Where a subscriber that attaches is.
 package enum FeedStart: Equatable, Sendable {
     /// For a new subscriber.
@@ -46,6 +52,13 @@ package struct FeedFilter: Hashable, Sendable {
     package init(data: String? = nil, metadata: String? = nil, systemMetadata: String? = nil) {
         (self.data, self.metadata, self.systemMetadata) = (data, metadata, systemMetadata)
     }
+
+    /// Compares bytes, as matching does. `String` would equate different spellings of one character.
+    package static func == (left: FeedFilter, right: FeedFilter) -> Bool { left.keys == right.keys }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(keys) }
+
+    private var keys: [TextKey?] { [data, metadata, systemMetadata].map { $0.map { TextKey($0) } } }
 }
 
 /// Where a subscriber is in the log. Times are those of the wall clock.

@@ -67,7 +67,4 @@ package struct PreparedWrite {
         self.change = change
         self.apply = apply
     }
-
-    /// Lets a full disk take the change, because it helps to free space.
-    package mutating func useReserve() { change.usesReserve = true }
 }

@@ -111,7 +111,7 @@ final class SubscriberPumps: DurableService {
         let status: SubscriberStatus = status(of: pump)
         let isStale: Bool =
             (status.wait != nil || status.lagEvents != 0) && host.clock.now - pump.owner.heardAt >= Self.askingInterval
-        if pump.isUnsaved || pump.owner.isAttached && (isStale || pump.owner.reported != pump.safePosition) {
+        if pump.isUnsaved || pump.owner.isAttached && (isStale || pump.owner.reported != pump.heldPosition) {
             pump.report()
         }
     }

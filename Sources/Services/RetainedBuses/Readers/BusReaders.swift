@@ -97,7 +97,7 @@ package final class BusReaders: BusFeed {
 
     private func view(of reader: Reader) -> ReaderView? {
         guard let log = access.buses.log(of: reader.link.bus) else { return nil }
-        let position: BusPosition = log.resolve(reader.progress.position)
+        let position: BusPosition = log.shown(reader.progress.position)
         return ReaderView(
             link: reader.link,
             attachment: reader.record.attachment,

@@ -57,14 +57,13 @@ final class FeedRequests {
             let reader: Reader? = roster[link]
             var progress: ReaderProgress = reader?.progress ?? ReaderProgress(position: position)
             if isEntitled { progress.withdrawn = nil }
-            if isEntitled || position.next > log.resolve(progress.position).next { progress.position = position }
-            if reader?.record.epoch != position.epoch { progress.end = nil }
+            if isEntitled || log.need(at: position) > log.need(at: progress.position) { progress.position = position }
             let former: ReaderRecord? = reader?.record
             let isSame: Bool = reader?.hasSameFilter(as: attachment) == true && former?.attachment == attachment
             return ReaderRecord(
                 link: link,
                 attachment: attachment,
-                epoch: position.epoch,
+                epoch: log.head.epoch,
                 progress: progress,
                 created: former?.created ?? now,
                 modified: isSame ? former?.modified ?? now : now,
@@ -104,7 +103,7 @@ final class FeedRequests {
             var record: ReaderRecord = reader.record
             record.progress = reader.progress
             // The subscriber may not go there after all, so only its report releases events.
-            if position.next < log.resolve(reader.progress.position).next { record.progress.position = position }
+            if position.next < log.need(at: reader.progress.position) { record.progress.position = position }
             return record
         }
     }
@@ -116,9 +115,18 @@ final class FeedRequests {
         _ completion: @escaping FeedCompletion<FeedStatus>
     ) throws(FeedRefusal) {
         let reader: Reader = try roster.attached(link, to: log)
+        guard position != .finished else {
+            _ = access.refusal(of: reader)
+            return move(link, to: .position(position), in: log, completion) { [self] _ throws(FeedRefusal) in
+                let reader: Reader = try roster.attached(link, to: log)
+                var record: ReaderRecord = reader.record
+                record.progress = ReaderProgress(position: position, withdrawn: reader.progress.withdrawn)
+                return record
+            }
+        }
         let place: BusPosition = log.resolve(position)
         let refusal: FeedRefusal? = access.refusal(of: reader)
-        if refusal == nil || place.next > log.resolve(reader.progress.position).next {
+        if refusal == nil || place.next > log.need(at: reader.progress.position) {
             reader.progress.position = place
         }
         roster.saveLater(reader)
@@ -170,7 +178,7 @@ final class FeedRequests {
                 guard progress.withdrawn == nil else {
                     return completion(.success(FeedStatus(position: position, head: position)))
                 }
-                status(of: reader, at: position, in: log, completion)
+                status(of: reader, at: log.shown(position), in: log, completion)
             }
         }
     }
@@ -178,11 +186,18 @@ final class FeedRequests {
     private func writes(for record: ReaderRecord, in log: BusLog) throws(FeedRefusal) -> [PreparedWrite] {
         if let reader = roster[record.link], reader.hasSameFilter(as: record.attachment),
             reader.record.attachment == record.attachment, reader.record.epoch == record.epoch,
-            log.resolve(reader.record.progress.position).next <= log.resolve(record.progress.position).next
+            log.need(at: reader.record.progress.position) <= log.need(at: record.progress.position),
+            // One that has finished does not report again.
+            record.progress.position != .finished || reader.record.progress.position == .finished
         {
             return []
         }
-        do throws(ResourceError) { return [try roster.table.prepare(record, at: record.key)] } catch {
+        do throws(ResourceError) {
+            var write: PreparedWrite = try roster.table.prepare(record, at: record.key)
+            // A full disk must not keep those who are there from catching up, which frees it.
+            write.change.usesReserve = roster[record.link]?.hasSameFilter(as: record.attachment) == true
+            return [write]
+        } catch {
             throw FeedRefusal(error)
         }
     }
@@ -190,7 +205,7 @@ final class FeedRequests {
     private func locate(_ start: FeedStart, in log: BusLog, completion: @escaping FeedCompletion<BusPosition>) {
         let head: BusPosition = log.head
         switch start {
-        case .position(let position): completion(.success(log.resolve(position)))
+        case .position(let position): completion(.success(log.held(position)))
         case .point(.latest): completion(.success(head))
         case .point(.horizon): completion(.success(BusPosition(epoch: head.epoch, next: log.first)))
         case .point(.time(let time)):

@@ -91,10 +91,7 @@ final class FeedScanner {
 
     private func finish(_ scan: Scan, _ result: Result<FeedPage, FeedRefusal>) {
         close(scan)
-        if let reader = scan.reader {
-            if case .success(let page) = result { reader.progress.end = page.isLast ? page.next.next : nil }
-            roster.saveLater(reader)
-        }
+        if let reader = scan.reader { roster.saveLater(reader) }
         scan.completion(result)
     }
 

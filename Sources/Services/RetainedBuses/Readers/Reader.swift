@@ -33,29 +33,37 @@ final class Reader {
     /// subscribers. The shard remembers only those that a bus's policy has admitted.
     var payer: WorkOwner { .account(link.subscriber.account) }
 
-    func hasSameFilter(as other: FeedAttachment) -> Bool {
-        TextKey(record.attachment.filter.patternText) == TextKey(other.filter.patternText)
-    }
+    func hasSameFilter(as other: FeedAttachment) -> Bool { record.attachment.filter == other.filter }
 
     /// Moves its position back to a sequence that it needs.
     func hold(from sequence: UInt64, in log: BusLog) {
-        guard sequence < log.resolve(progress.position).next else { return }
+        guard sequence < log.need(at: progress.position) else { return }
         progress.position = BusPosition(epoch: log.head.epoch, next: sequence)
     }
 
     /// Whether it keeps the log from its position on.
     func isHolding(at now: Timestamp, isShortOfSpace: Bool) -> Bool {
-        if isRevoked { return false }
-        if let end = progress.end, progress.position.next >= end { return false }
+        if isRevoked || progress.position == .finished { return false }
         guard let withdrawn = progress.withdrawn else { return true }
         return !isShortOfSpace && now - withdrawn < Self.withdrawnHold
     }
 }
 
+extension BusLog {
+    /// The lowest sequence that a subscriber at a position needs. Above all for one that has finished.
+    func need(at position: BusPosition) -> UInt64 { position == .finished ? .max : resolve(position).next }
+
+    /// A position that a subscriber names, as it is stored.
+    func held(_ position: BusPosition) -> BusPosition { position == .finished ? position : resolve(position) }
+
+    /// The same as it is shown.
+    func shown(_ position: BusPosition) -> BusPosition { position == .finished ? head : resolve(position) }
+}
+
 /// A valid filter, with what is derived from it once.
 final class ReaderFilter {
     let filter: FeedFilter
-    /// The same for equal filters. `String` would equate different spellings of one character.
+    /// The same for equal filters, and sortable.
     private(set) lazy var key: TextKey = TextKey(filter.patternText)
     private(set) lazy var conditionKeys: Result<ConditionValues, FeedRefusal> = Result {
         [filter] () throws(FeedRefusal) in

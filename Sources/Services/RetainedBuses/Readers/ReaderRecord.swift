@@ -44,7 +44,6 @@ package struct ReaderRecord: ResourceRecord {
         object["data"] = attachment.filter.data.map(JSONValue.string)
         object["metadata"] = attachment.filter.metadata.map(JSONValue.string)
         object["systemMetadata"] = attachment.filter.systemMetadata.map(JSONValue.string)
-        object["end"] = progress.end.map { .integer($0) }
         object["withdrawn"] = progress.withdrawn.map { .integer($0.milliseconds) }
         return object
     }
@@ -83,7 +82,6 @@ extension ReaderRecord {
             epoch: attachedEpoch,
             progress: ReaderProgress(
                 position: BusPosition(epoch: epoch, next: next),
-                end: number("end"),
                 withdrawn: time("withdrawn")
             ),
             created: created,
@@ -95,10 +93,8 @@ extension ReaderRecord {
 
 /// What decides whether a subscriber holds the log. It is stored lazily.
 struct ReaderProgress: Equatable {
-    /// The subscriber needs nothing before it.
+    /// The subscriber needs nothing before it. It may be ``BusPosition/finished``.
     var position: BusPosition
-    /// The sequence at which its reads have reached their end point.
-    var end: UInt64?
     /// Since when the policies refuse it, by the steady clock.
     var withdrawn: Timestamp?
 }

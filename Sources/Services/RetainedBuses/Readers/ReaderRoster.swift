@@ -98,7 +98,7 @@ final class ReaderRoster {
     /// The writes that add a revocation.
     func prepareRevocation(at key: ResourceKey) throws(ResourceError) -> [PreparedWrite] {
         var added: PreparedWrite = try revocations.prepare(Revocation(time: context.clock.wall), at: key)
-        added.useReserve()
+        added.change.usesReserve = true
         guard revocations.names(of: key.account).count >= Self.keptRevocations else { return [added] }
         let known: [Group] = Array((groups[key.account] ?? [:]).values)
         var oldest: (key: ResourceKey, time: Timestamp)?
@@ -149,7 +149,7 @@ final class ReaderRoster {
                 record.progress = reader.progress
                 // A hold that ends frees space.
                 var write: PreparedWrite = try table.prepare(record, at: record.key)
-                write.useReserve()
+                write.change.usesReserve = true
                 return write
             }
         } completion: { [self] result in

@@ -75,6 +75,9 @@ final class SubscriberPump {
     /// The position before which the subscriber will need nothing, also after a crash.
     var safePosition: BusPosition { saved.run == record.run.number ? saved.position : record.run.origin }
 
+    /// What the owner is told. One that has ended needs nothing of the log.
+    var heldPosition: BusPosition { saved.hasEnded && progress.hasEnded ? .finished : safePosition }
+
     private var isRunning: Bool {
         !isClosed && !isHeld && record.isRunning && !record.isRevoked && host.isActive(account)
     }
@@ -406,7 +409,7 @@ extension SubscriberPump {
 extension SubscriberPump {
     private func attach() {
         let sent: SubscriberRecord = record
-        let start: FeedStart = progress.hasEnded ? .point(.latest) : .position(safePosition)
+        let start: FeedStart = .position(heldPosition)
         cancelRead()
         requests += 1
         host.feed.perform(.attach(sent.attachment, start), on: sent.link) { [self] result in
@@ -426,11 +429,9 @@ extension SubscriberPump {
     func report(then: (() -> Void)? = nil) {
         host.save(self, within: .zero) { [self] in
             guard host.isServing, !isHeld, !isClosed, !record.isRevoked else { return then?() ?? () }
-            let position: BusPosition = safePosition
-            // One that has ended needs nothing of the log.
-            let request: FeedRequest = saved.hasEnded && progress.hasEnded ? .seek(.latest) : .report(position)
+            let position: BusPosition = heldPosition
             requests += 1
-            host.feed.perform(request, on: record.link) { [self] result in
+            host.feed.perform(.report(position), on: record.link) { [self] result in
                 switch result {
                 case .failure(let refusal): note(refusal)
                 case .success(let status):

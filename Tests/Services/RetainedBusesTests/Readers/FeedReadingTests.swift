@@ -146,8 +146,11 @@ import Testing
         past.until = times[2] + .seconds(1)
         #expect(scene.drain(past) == [2, 3] && past.page?.isLast == true)
         #expect(scene.hold() == 2)
-        _ = try scene.perform(.report(past.position), by: past).get()
+        _ = try scene.perform(.report(.finished), by: past).get()
+        try scene.restart()
         #expect(scene.hold() == nil, "a subscriber at its end needs nothing")
+        _ = try scene.perform(.seek(.latest), by: past).get()
+        #expect(scene.hold() == 5)
 
         let open = try scene.attach(scene.client(), at: .point(.time(times[0] + .seconds(-86_400))))
         open.until = scene.clock.now + .seconds(30)
