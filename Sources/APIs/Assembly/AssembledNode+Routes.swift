@@ -1,4 +1,5 @@
 import Authorization
+import BusFeeds
 import EventModel
 import EventsAPI
 import Functions
@@ -8,6 +9,7 @@ import Queues
 import Router
 import SansIO
 import ServiceKit
+import Subscribers
 
 /// The routes of stored resources. Each function returns those of one resource, as it is now.
 extension AssembledNode {
@@ -19,6 +21,24 @@ extension AssembledNode {
             let kind: any TargetKind = router.targets.kinds.prepare(revision)
             return router.targets.routes(of: kind, named: bus.ruleARN(name), events: events)
         }
+    }
+
+    func routes(ofSubscriber key: ResourceKey) -> [StoredRoute] {
+        guard let record = subscribers.table[key], !record.isRevoked else { return [] }
+        let (name, context): (String, RouterContext) = (record.arn.description, router.context)
+        let inbound: StoredRoute = StoredRoute(record.bus.description, of: key.account, FeedHop.action, on: name) {
+            FeedHop(record.link, in: context).refusalToEnter(.any, work: context.work(of: key.account))
+        }
+        let revision: TargetRevision = SubscriberTarget.revision(
+            for: record.arn,
+            bus: record.bus,
+            isOrdered: record.isOrdered,
+            configuration: record.configuration,
+            key: 0
+        )
+        let events: [CausedEvents] = [CausedEvents(sources: [], detailTypes: [], isFromRule: true)]
+        return [inbound]
+            + router.targets.routes(of: router.targets.kinds.prepare(revision), named: name, events: events)
     }
 
     func routes(ofPipe key: ResourceKey) -> [StoredRoute] {

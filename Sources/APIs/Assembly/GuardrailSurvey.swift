@@ -6,11 +6,13 @@ import Functions
 import Mappings
 import Partners
 import Pipes
+import RetainedBuses
 import Router
 import SansIO
 import Scheduler
 import ServiceKit
 import StorePorts
+import Subscribers
 
 /// Finds the stored routes of this cell that a guardrail would stop. It asks the policy engine as their deliveries do, in
 /// short turns, and changes nothing.
@@ -89,6 +91,10 @@ package final class GuardrailSurvey {
         }
         for key in node.pipes.table.keys(of: account) { resources.append { [node] in node.routes(ofPipe: key) } }
         for key in node.mappings.table.keys(of: account) { resources.append { [node] in node.routes(ofMapping: key) } }
+        for key in node.subscribers.table.keys(of: account) {
+            resources.append { [node] in node.routes(ofSubscriber: key) }
+        }
+        resources += node.busReaders.routes(of: account)
         for binding in router.context.roleBindings.all(of: account) {
             resources.append { [router] in router.targets.routes(of: binding, in: account) }
         }

@@ -17,6 +17,12 @@ package protocol BusFeed: AnyObject {
     func cancelRead(on link: FeedLink)
 }
 
+/// The feed of the buses of this cell.
+package protocol OwnerFeed: BusFeed {
+    /// Whether a subscriber may still have events that a read has returned in an earlier turn.
+    func mayHandOver(_ events: [RetainedEvent], on link: FeedLink) -> Bool
+}
+
 package typealias FeedCompletion<Value> = (Result<Value, FeedRefusal>) -> Void
 
 /// A subscriber with its bus.

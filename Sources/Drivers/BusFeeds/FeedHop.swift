@@ -95,6 +95,8 @@ package struct Entitlement {
 ///
 /// As in a subscription to a classic bus, Busbar puts the events for the bus's owner. The resource is the subscriber.
 package struct FeedHop {
+    package static let action: String = "events:PutEvents"
+
     private let link: FeedLink
     private let context: RouterContext
 
@@ -128,7 +130,7 @@ package struct FeedHop {
         resource.isInRemoteCell = context.isRemote(subscriber.account)
         return events.request(
             by: subject,
-            action: "events:PutEvents",
+            action: Self.action,
             on: resource,
             from: .service(sourceARN: link.bus.description, account: link.bus.account),
             keys: [("events:eventBusInvocation", ["true"])]

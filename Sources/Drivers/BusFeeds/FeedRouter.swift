@@ -14,7 +14,7 @@ package final class FeedRouter: BusFeed {
     private var sessions: [AccountID: ReadingSession] = [:]
 
     /// `local` answers for the buses of this cell, also to the subscribers of other cells.
-    package init(_ router: EventRouter, local: any BusFeed) {
+    package init(_ router: EventRouter, local: any OwnerFeed) {
         (context, self.local) = (router.context, LocalReads(local))
         server = FeedServer(router, reads: self.local)
         router.accountObservers.append { [weak self] account in

@@ -11,11 +11,11 @@ final class LocalReads {
         let completion: FeedCompletion<FeedPage>
     }
 
-    let feed: any BusFeed
+    let feed: any OwnerFeed
     private var reads: [FeedLink: Held] = [:]
     private var lastNumber: UInt64 = 0
 
-    init(_ feed: any BusFeed) { self.feed = feed }
+    init(_ feed: any OwnerFeed) { self.feed = feed }
 
     func read(_ read: FeedRead, for holder: AnyObject, completion: @escaping FeedCompletion<FeedPage>) {
         lastNumber += 1

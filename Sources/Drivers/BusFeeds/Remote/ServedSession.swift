@@ -8,8 +8,6 @@ final class ServedSession {
     static let longestWait: Duration = .seconds(25)
     /// A reply ends with the result that reaches this size.
     private static let replyBytes: Int = 1 << 20
-    /// Results that wait for longer are read again, so that a policy that has changed meanwhile applies to them.
-    private static let resultLifetime: Duration = .seconds(30)
     /// A page that adds no more than this is kept beyond ``allowance``, so that live events pass the readers of the past.
     private static let smallPageBytes: Int = 16 << 10
 
@@ -17,7 +15,6 @@ final class ServedSession {
         let ticket: UInt64
         let read: FeedRead
         let result: Result<FeedPage, FeedRefusal>
-        let time: Timestamp
     }
 
     let id: UInt64
@@ -106,7 +103,7 @@ final class ServedSession {
         }
         for key in keys { held[key, default: 0] += 1 }
         heldBytes += added
-        finished.append(Finished(ticket: ticket, read: read, result: result, time: clock.now))
+        finished.append(Finished(ticket: ticket, read: read, result: result))
         guard collector != nil, !isReplyScheduled else { return }
         isReplyScheduled = true
         // The other reads that the same events have woken end meanwhile.
@@ -146,7 +143,8 @@ final class ServedSession {
             if held[key] == 0 { (held[key], heldBytes) = (nil, heldBytes - key.bytes) }
         }
         guard tickets[link] == item.ticket else { return 0 }
-        guard events.isEmpty || clock.now - item.time <= Self.resultLifetime else {
+        // A policy may have changed while the result has waited. The read is then made again.
+        guard events.isEmpty || reads.feed.mayHandOver(events, on: link) else {
             deferred.append((item.ticket, item.read))
             return 0
         }

@@ -9,7 +9,7 @@ import StorePorts
 /// The owners' side of the subscribers of retained buses: their records, permissions, filters and holds.
 ///
 /// A request proves only that its sender speaks for the account of the subscriber.
-package final class BusReaders: BusFeed {
+package final class BusReaders: OwnerFeed {
     /// How old the latest review of a bus may be when its hold is asked for. Conditions on time change without notice.
     private static let reviewInterval: Duration = .seconds(600)
 
@@ -57,6 +57,25 @@ package final class BusReaders: BusFeed {
     }
 
     package func cancelRead(on link: FeedLink) { scanner.cancel(link) }
+
+    package func mayHandOver(_ events: [RetainedEvent], on link: FeedLink) -> Bool {
+        do throws(FeedRefusal) {
+            let log: BusLog = try access.log(of: link.bus)
+            var entitlement: Entitlement = try access.entitlement(of: roster.attached(link, to: log))
+            for event in events where try !entitlement.includes(event) { return false }
+            return log.keyFault == nil
+        } catch {
+            // The next read tells the subscriber why.
+            return false
+        }
+    }
+
+    /// The ways of events out of an account's buses, for the dry run of a guardrail. Each function returns those of one subscriber.
+    package func routes(of owner: AccountID) -> [() -> [StoredRoute]] {
+        roster.table.keys(of: owner).map { key in
+            { [self] in roster.reader(at: key).map(access.routes) ?? [] }
+        }
+    }
 
     /// A page of the subscribers of a bus, revoked ones included, in the order of their ARNs' text.
     package func readers(of bus: RetainedBusARN, after last: SubscriberARN? = nil, limit: Int) -> [ReaderView] {

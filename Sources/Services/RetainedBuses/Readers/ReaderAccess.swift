@@ -116,6 +116,29 @@ struct ReaderAccess {
         }
     }
 
+    /// What the guardrails of the owner decide about a subscriber.
+    func routes(of reader: Reader) -> [StoredRoute] {
+        let (link, owner): (FeedLink, AccountID) = (reader.link, reader.link.bus.account)
+        guard link.subscriber.account != owner, !reader.isRevoked, case .success(let keys) = reader.filter.conditionKeys
+        else { return [] }
+        let request: AccessRequest = EventChoice.any.request(
+            by: subject(reader.record.attachment.author),
+            action: Self.action,
+            on: buses.resource(link.bus),
+            from: .node(in: link.bus.region),
+            keys: keys
+        )
+        let (bus, subscriber): (String, String) = (link.bus.description, link.subscriber.description)
+        return [
+            StoredRoute(bus, of: owner, FeedHop.action, on: subscriber) { [context] in
+                FeedHop(link, in: context).refusalToLeave(.any, work: context.work(of: owner))
+            },
+            StoredRoute(bus, of: owner, Self.action, on: subscriber) { [context] in
+                context.decider.guardrailRefusal(of: request, only: .resourceControl, work: context.work(of: owner))
+            },
+        ]
+    }
+
     /// An author as another cell would see it, because either account may move.
     private func subject(_ author: Subscription) -> AccessRequest.Subject {
         let known: RemoteOrganization = organization(of: author.account, recorded: author.organization)

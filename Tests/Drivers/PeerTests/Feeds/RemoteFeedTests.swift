@@ -9,12 +9,13 @@ import Testing
 
 /// The reads of subscribers in another cell, against an owner's side that only has a list of events.
 struct RemoteFeedTests {
-    private final class ListFeed: BusFeed {
+    private final class ListFeed: OwnerFeed {
         private let clock: any ClockPort
         var events: [RetainedEvent] = [] { didSet { for link in order { answer(link) } } }
         private(set) var waiting: [FeedLink: (read: FeedRead, completion: FeedCompletion<FeedPage>)] = [:]
         private(set) var requests: [FeedRequest] = []
         private var order: [FeedLink] = []
+        var isAllowed = true
 
         init(_ clock: any ClockPort) { self.clock = clock }
 
@@ -34,6 +35,8 @@ struct RemoteFeedTests {
         }
 
         func cancelRead(on link: FeedLink) { waiting[link] = nil }
+
+        func mayHandOver(_ events: [RetainedEvent], on link: FeedLink) -> Bool { isAllowed }
 
         private func answer(_ link: FeedLink) {
             guard let (read, completion) = waiting[link], read.from.next <= events.count else { return }
@@ -200,6 +203,32 @@ struct RemoteFeedTests {
         scene.routers[1]?.perform(.seek(.horizon), on: Self.link(0, of: PeerScene.c)) { result = $0 }
         scene.peers.run(.seconds(3))
         #expect(scene.received[0] == nil && scene.refusals.first == .uncovered(PeerScene.c))
+        #expect(throws: FeedRefusal.self) { try result?.get() }
+        #expect(scene.lists[0]?.requests == [])
+    }
+
+    @Test func aPageLeavesOnlyWhileItIsAllowed() {
+        let scene = Scene()
+        scene.follow(0)
+        scene.peers.run(.milliseconds(300))
+        scene.publish(1)
+        scene.lists[0]?.isAllowed = false
+        scene.peers.run(.milliseconds(100))
+        #expect(scene.received[0] == nil)
+        scene.lists[0]?.isAllowed = true
+        scene.peers.run(.seconds(1))
+        #expect(scene.hasEverything(0))
+    }
+
+    @Test func aCellReadsForNoAccountThatTheOwnersCellHosts() {
+        let scene = Scene()
+        scene.peers.renew(1, for: [PeerScene.a, PeerScene.b])
+        scene.publish(1)
+        scene.follow(0, of: PeerScene.a)
+        var result: Result<FeedStatus, FeedRefusal>?
+        scene.routers[1]?.perform(.seek(.horizon), on: Self.link(0, of: PeerScene.a)) { result = $0 }
+        scene.peers.run(.seconds(3))
+        #expect(scene.received[0] == nil && scene.refusals.first?.message.contains("hosts account") == true)
         #expect(throws: FeedRefusal.self) { try result?.get() }
         #expect(scene.lists[0]?.requests == [])
     }

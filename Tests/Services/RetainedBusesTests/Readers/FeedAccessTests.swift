@@ -152,6 +152,9 @@ import Testing
         #expect(scene.drain(other, through: feed) == [1, 2])
         scene.enforce(single, on: account)
         #expect(scene.drain(client, through: feed) == [2])
+        let events = Array(try #require(try scene.log.recent(from: 1)))
+        #expect(scene.readers.mayHandOver(events, on: client.link) == (account == FeedScene.team))
+        #expect(scene.readers.mayHandOver([events[1]], on: client.link))
     }
 
     @Test func aDenyOfUpdatesKeepsTheFilter() throws {
