@@ -110,6 +110,7 @@ extension CallerAccess {
             let target: String? = explainer.health.status(of: name)?.condition.target
             return target.flatMap { BusAddress(arn: $0) }.map { lists($0, through: action) } ?? false
         case .schedule: return allows("scheduler:ListSchedules", on: call.anyResource)
+        case .subscriber: return allows("events:DescribeSubscriber", on: resource(name.rule))
         case .function: return allows("lambda:GetFunction", on: resource(name.rule))
         case .pipe, .mapping: return explainer.pollers[name.rule].map(shows) ?? false
         case .subscription:

@@ -12,7 +12,12 @@ extension HealthMonitor {
 
     /// The notices that a rule waits for. Without such a rule nothing is owed, and the first one hears of what is wrong then.
     func owedNotices(of entry: HealthEntry) -> [NoticeKind] {
-        let owed: [NoticeKind] = entry.record.notices.owed(for: entry.condition, isFilling: isFilling(entry), now: now)
+        let owed: [NoticeKind] = entry.record.notices.owed(
+            for: entry.condition,
+            isFilling: isFilling(entry),
+            isLagging: standing(of: entry)?.expiry != nil,
+            now: now
+        )
         return owed.isEmpty || listeners(on: entry.name.noticeBus).isEmpty ? [] : owed
     }
 
@@ -64,10 +69,14 @@ extension HealthMonitor {
         let entry: HealthEntry = notice.entry
         let condition: TargetCondition = entry.condition
         let bus: BusAddress = entry.name.noticeBus
+        var detail: JSONObject = Self.detail(of: notice.kind, about: entry.name, condition)
+        if notice.kind == .lagging {
+            detail["expires"] = standing(of: entry)?.expiry.map { .string(CivilTime($0).iso8601) }
+        }
         var event: AnnouncedEvent = AnnouncedEvent(
             source: NoticeSource.name,
             detailType: notice.kind.rawValue,
-            detail: Self.detail(of: notice.kind, about: entry.name, condition),
+            detail: detail,
             time: now
         )
         event.resources = [entry.name.rule]

@@ -40,6 +40,7 @@ extension HealthMonitor: DeliveryObserver {
                 let concernsEvents: Bool = entry.condition.outage?.concernsEvents == true || noteEvent(event, of: entry)
                 entry.failedRevision = revision.target.key
                 isChange = entry.fail(failure, concernsEvents: concernsEvents, at: now) || isChange
+                if entry.name.kind == .subscriber { entry.condition.outage?.hasFailedBatch = true }
                 guard entry.name.kind == .schedule else { continue }
                 entry.condition.schedule = Self.schedule(of: event)
                 entry.condition.outage?.role = revision.role
@@ -128,6 +129,18 @@ extension HealthMonitor: DeliveryObserver {
     package func noteRenaming(ofLettersIn queue: QueueKey) {
         accounts[queue.account]?.censuses[queue]?.isStale = true
         review(queue.account, within: HealthPace.soon)
+    }
+
+    package func noteTrouble(ofSubscriber revision: TargetRevision, lost: UInt64) {
+        let name: TargetName = TargetName(revision)
+        // The review of the record asks for the rest.
+        guard let entry = entry(name, target: revision.target.arn), lost > 0 else { return }
+        entry.condition.discard(lost, at: now)
+        review(name.account, within: HealthPace.soon)
+    }
+
+    func standing(of entry: HealthEntry) -> SubscriberStanding? {
+        entry.name.kind == .subscriber ? context.subscribers.standing(entry.name.rule) : nil
     }
 
     package func lastFailure(of revision: TargetRevision) -> DeliveryFailure? {

@@ -54,6 +54,7 @@ extension HealthMonitor {
         if let obstacle = pollers[entry.name.rule]?.obstacle, isInUse(entry) {
             entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
         }
+        if let standing = standing(of: entry), standing.isRunning { follow(standing, with: entry) }
         if entry.condition.discardedAt?.isOlder(than: HealthPace.memory, at: now) == true {
             entry.condition.discarded = 0
             entry.condition.discardedAt = nil
@@ -70,6 +71,14 @@ extension HealthMonitor {
         } else if !isWaiting, entry.condition.letters.isEmpty, outage.failedAt.isOlder(than: HealthPace.memory, at: now)
         {
             entry.endOutage(hasRecovered: false)
+        }
+    }
+
+    private func follow(_ standing: SubscriberStanding, with entry: HealthEntry) {
+        if let obstacle = standing.obstacle {
+            entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
+        } else if entry.condition.outage?.hasFailedBatch == false {
+            _ = entry.succeed()
         }
     }
 
@@ -95,7 +104,8 @@ extension HealthMonitor {
     }
 
     private func isPaused(_ entry: HealthEntry) -> Bool {
-        !state.pausedRules.isEmpty
+        if let standing = standing(of: entry) { return !standing.isRunning }
+        return !state.pausedRules.isEmpty
             && entry.name.definition(in: state).map { router.targets.isRulePaused($0.key) } == true
     }
 
@@ -104,6 +114,7 @@ extension HealthMonitor {
         switch entry.name.kind {
         case .rule: entry.name.definition(in: state) != nil
         case .pipe, .mapping: pollers[entry.name.rule]?.definition.isEnabled == true
+        case .subscriber: standing(of: entry) != nil
         case .schedule, .function, .source, .subscription: true
         }
     }

@@ -54,6 +54,7 @@ extension HealthMonitor {
         condition.target = entry.name.definition(in: state)?.arn ?? poller?.target ?? condition.target
         condition.waiting = waitingRevisions(of: entry).reduce(0) { $0 + backlog(of: $1) }
         if let queue = poller?.queue, queue.account == entry.name.account { condition.waiting = size(of: queue) }
+        condition.waiting += standing(of: entry)?.lag ?? 0
         for var tally in condition.letters {
             guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) else { continue }
             tally.count = min(tally.count, bound(of: queue, isCurrent: isCurrent))

@@ -8,6 +8,7 @@ package enum NoticeKind: String, CaseIterable, Sendable {
     case kept = "Letters Kept"
     case filling = "Storage Filling"
     case expiring = "Letters Expiring"
+    case lagging = "Events Expiring"
     case recovered = "Target Recovered"
 
     /// The least time between two such notices about one target. Each recovery follows a notice of a failure.
@@ -15,7 +16,7 @@ package enum NoticeKind: String, CaseIterable, Sendable {
         switch self {
         case .failing: .seconds(300)
         case .discarded, .kept: .seconds(3_600)
-        case .filling, .expiring: .seconds(86_400)
+        case .filling, .expiring, .lagging: .seconds(86_400)
         case .recovered: .zero
         }
     }
@@ -36,8 +37,9 @@ struct NoticeLog: Equatable, Sendable {
 
     init() {}
 
-    /// With `isFilling`, the target's letters or backlog are in a storage that will refuse events one day.
-    func owed(for condition: TargetCondition, isFilling: Bool, now: Timestamp) -> [NoticeKind] {
+    /// With `isFilling`, the target's letters or backlog are in a storage that will refuse events one day. With `isLagging`,
+    /// the retention of a bus will soon delete events that its subscriber has not read.
+    func owed(for condition: TargetCondition, isFilling: Bool, isLagging: Bool, now: Timestamp) -> [NoticeKind] {
         NoticeKind.allCases.filter { kind in
             switch kind {
             case .failing:
@@ -48,6 +50,7 @@ struct NoticeLog: Equatable, Sendable {
                 guard let latest = condition.keptAt, latest != keptAt else { return false }
                 return !condition.letters.isEmpty || condition.uncountedQueue != nil
             case .filling: return isFilling && allows(kind, now: now)
+            case .lagging: return isLagging && allows(kind, now: now)
             case .expiring: return allows(kind, now: now) && Self.areExpiring(condition, now: now)
             }
         }
@@ -80,7 +83,7 @@ struct NoticeLog: Equatable, Sendable {
         case .recovered: isFailing = false
         case .discarded: discardedAt = condition.discardedAt
         case .kept: keptAt = condition.keptAt
-        case .filling, .expiring: break
+        case .filling, .expiring, .lagging: break
         }
     }
 }

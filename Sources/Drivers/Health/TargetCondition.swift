@@ -17,7 +17,7 @@ package struct Outage: Equatable, Sendable {
     var isLasting: Bool = false
     /// False while only notices have failed, which must cause no further ones.
     var concernsEvents: Bool = false
-    /// For a pipe or a mapping, whether only a successful batch ends the failure, and not the end of an obstacle.
+    /// For a pipe, a mapping or a subscriber, whether only a successful batch ends the failure, and not the end of an obstacle.
     var hasFailedBatch: Bool = false
     /// For schedules, the role of the latest failure. Only a success with that role, or of the same schedule, ends the failure.
     var role: String?

@@ -15,12 +15,14 @@ package struct TargetName: Equatable, Sendable {
         case source
         /// A rule on another account's bus, as its cell has reported it to the subscriber.
         case subscription
+        /// A subscriber of a retained bus.
+        case subscriber
     }
 
     package let kind: Kind
-    /// The ARN of the rule, schedule group, function, pipe, mapping or source.
+    /// The ARN of the rule, schedule group, function, pipe, mapping, source or subscriber.
     package let rule: String
-    /// The target's ID. Schedules have its ARN instead, and pipes, mappings and sources have none.
+    /// The target's ID. Schedules have its ARN instead, and pipes, mappings, sources and subscribers have none.
     package let id: String
     /// Whose record it is.
     package let account: AccountID
@@ -33,6 +35,10 @@ extension TargetName {
     package init(_ revision: TargetRevision) {
         account = revision.bus.account
         region = revision.bus.region
+        guard revision.subscriberPath == nil else {
+            (kind, rule, id) = (.subscriber, revision.ruleARN, "")
+            return
+        }
         kind = revision.isInvocation ? .function : revision.scheduleGroup == nil ? .rule : .schedule
         rule = kind == .function ? revision.target.arn : revision.ruleARN
         id = kind == .schedule ? revision.target.arn : revision.target.id
@@ -44,6 +50,9 @@ extension TargetName {
         self.account = account
         region = arn.region
         switch letter.kind {
+        case .rule where SubscriberARN(arn) != nil:
+            kind = .subscriber
+            id = ""
         case .rule:
             guard let place = BusAddress.rule(arn: letter.rule) else { return nil }
             // The letters of early versions have no ID.

@@ -1,6 +1,7 @@
 import BusFeeds
 import Delivery
 import EventModel
+import Metrics
 import PeerProtocol
 import RetainedModel
 import Router
@@ -13,6 +14,8 @@ final class SubscriberPumps: DurableService {
     private static let reviewInterval: Duration = .seconds(15)
     /// How often a subscriber that does not read asks for its lag.
     private static let askingInterval: Duration = .seconds(120)
+    /// How long a wait lasts before it is a failure.
+    private static let grace: Duration = .seconds(10)
 
     let name: String = "subscriber-pumps"
     let host: PumpHost
@@ -27,6 +30,16 @@ final class SubscriberPumps: DurableService {
         (self.table, self.host, positions) = (table, host, PositionRows(host.store))
         table.onChange = { [weak self] in self?.follow($0) }
         positions.current = { [weak self] in self?.pumps(of: $0).map { ($0.record.arn, $0.progress) } ?? [] }
+        host.onGap = { [weak host] pump, gap in
+            let lost: UInt64 = UInt64(gap.sequences.count)
+            host?.router.context.observer?.noteTrouble(ofSubscriber: pump.record.revision(key: 0), lost: lost)
+            let fields: [String: String] = ["subscriber": pump.record.arn.description, "events": "\(lost)"]
+            host?.router.warn("a retained bus has deleted events that a subscriber had not read", fields)
+        }
+        host.router.context.subscribers.standing = { [weak self] arn in
+            guard let self, let pump = SubscriberARN(arn).flatMap({ self[$0] }) else { return nil }
+            return standing(of: pump, status(of: pump))
+        }
         host.router.context.subscribers.position = { [weak host] attempts in
             attempts.first.flatMap { host?.readers[$0.ref.target]?.pump?.row(after: attempts.map { $0.ref.event }) }
         }
@@ -87,6 +100,46 @@ final class SubscriberPumps: DurableService {
         return pump.isFull ? .accountFull : pump.outage?.failure.map(SubscriberStatus.Wait.target)
     }
 
+    private func standing(of pump: SubscriberPump, _ status: SubscriberStatus) -> SubscriberStanding {
+        var standing: SubscriberStanding = SubscriberStanding(
+            isRunning: pump.record.isRunning,
+            lag: status.lagEvents ?? 0
+        )
+        standing.obstacle = obstacle(of: pump, status.wait)
+        if status.wait != .revoked, standing.lag > 0, let expiry = status.feed?.expiry,
+            let oldest = status.feed?.oldestTime,
+            expiry - host.clock.wall <= min(.seconds(2 * 86_400), (expiry - oldest) / 4)
+        {
+            standing.expiry = expiry
+        }
+        return standing
+    }
+
+    private func obstacle(of pump: SubscriberPump, _ wait: SubscriberStatus.Wait?) -> DeliveryFailure? {
+        func failure(_ code: String, _ text: String) -> DeliveryFailure {
+            DeliveryFailure(code: code, message: text, isRetryable: true, isOwn: true)
+        }
+        switch wait {
+        case .stopped, .ended, .accountPaused: return nil
+        case .revoked: return failure("NO_PERMISSIONS", "The owner of the bus has revoked the subscriber.")
+        case .accountFull: return failure("RESOURCE_LIMIT_EXCEEDED", "The storage of the account is full.")
+        case .owner(let refusal):
+            switch refusal.code {
+            case .denied, .revoked: return failure("NO_PERMISSIONS", refusal.message)
+            case .noBus: return failure("NO_RESOURCE", refusal.message)
+            case .key: return failure("KMS_INVALID_STATE", refusal.message)
+            case .limit: return failure("RESOURCE_LIMIT_EXCEEDED", refusal.message)
+            case .invalid, .unattached, .unavailable:
+                let isLasting: Bool = pump.owner.refusedSince.map { host.clock.now - $0 >= Self.grace } ?? false
+                return isLasting ? failure("CONNECTION_FAILURE", refusal.message) : nil
+            }
+        case .target, nil:
+            guard let outage = pump.outage, outage.failure?.isOwn != false, host.clock.now - outage.since >= Self.grace
+            else { return nil }
+            return pump.revisions.current.flatMap { host.router.targets.obstacle(to: $0, reported: outage.failure) }
+        }
+    }
+
     private func scheduleReview() {
         guard !isReviewScheduled, !pumps.isEmpty || !ending.isEmpty else { return }
         isReviewScheduled = true
@@ -107,8 +160,17 @@ final class SubscriberPumps: DurableService {
 
     /// Stores and reports a position that has moved, also over unmatched events.
     private func review(_ pump: SubscriberPump) {
-        guard host.isActive(pump.account), !pump.record.isRevoked else { return }
+        guard host.isActive(pump.account) else { return }
         let status: SubscriberStatus = status(of: pump)
+        let standing: SubscriberStanding = standing(of: pump, status)
+        if standing.isRunning && standing.obstacle != nil || standing.expiry != nil {
+            host.router.context.observer?.noteTrouble(ofSubscriber: pump.record.revision(key: 0), lost: 0)
+        }
+        guard !pump.record.isRevoked else { return }
+        // Metrics are stored, and a stopped subscriber causes no writes.
+        if standing.isRunning, let lag = status.lag, lag > .zero {
+            host.tally(of: pump.record).add(.subscriberBacklogAge, Int(lag.milliseconds))
+        }
         let isStale: Bool =
             (status.wait != nil || status.lagEvents != 0) && host.clock.now - pump.owner.heardAt >= Self.askingInterval
         if pump.isUnsaved || pump.owner.isAttached && (isStale || pump.owner.reported != pump.heldPosition) {

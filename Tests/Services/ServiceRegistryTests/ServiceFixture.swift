@@ -39,6 +39,8 @@ struct ServiceFixture: Sendable {
         "deleted-bus-policy": deletedBusPolicies,
         "edge-retentions": edgeRetentions, "former-targets": formerTargets,
 
+        "subscriber": logSubscribers, "subscriber-position": logSubscribers, "subscriber-pumps": logSubscribers,
+        "subscriber-detachment": logSubscribers,
         "role-binding": roleBindings, "suspension": suspensions,
         "missing-periods": missingPeriods,
         "bus-reader": busReaders, "bus-revocation": busReaders,

@@ -17,6 +17,8 @@ package protocol DeliveryObserver: AnyObject {
     func noteExpiry(of count: UInt64, in queue: QueueKey, areKept: Bool)
     /// The subscriptions of a bus have changed, so letters in its kept queue may belong to other rules now.
     func noteRenaming(ofLettersIn queue: QueueKey)
+    /// A subscriber has an obstacle, lags close to the retention, or has lost so many events.
+    func noteTrouble(ofSubscriber revision: TargetRevision, lost: UInt64)
     /// Nil unless the target fails, or has not caught up since.
     func lastFailure(of revision: TargetRevision) -> DeliveryFailure?
 }

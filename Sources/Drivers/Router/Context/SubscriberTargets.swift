@@ -1,4 +1,5 @@
 import Delivery
+import SansIO
 import StorePorts
 
 /// What the service that runs the subscribers of retained buses tells the dispatcher and the targets.
@@ -9,4 +10,19 @@ package final class SubscriberTargets {
     package var stopped: Set<UInt64> = []
     /// The row with a subscriber's position after some of its attempts have succeeded.
     package var position: ([DeliveryAttempt]) -> QueueSend.Row? = { _ in nil }
+    /// How the subscriber with an ARN does; nil if there is none.
+    package var standing: (String) -> SubscriberStanding? = { _ in nil }
+}
+
+/// What the health record of a subscriber needs to know of its position.
+package struct SubscriberStanding {
+    package var isRunning: Bool
+    /// The events from the position to the head of the bus, matching or not.
+    package var lag: UInt64
+    /// Why the position waits without a failed attempt.
+    package var obstacle: DeliveryFailure?
+    /// When the retention deletes the event at the position, by the wall clock; nil unless that is soon.
+    package var expiry: Timestamp?
+
+    package init(isRunning: Bool, lag: UInt64) { (self.isRunning, self.lag) = (isRunning, lag) }
 }

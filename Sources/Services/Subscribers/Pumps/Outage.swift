@@ -19,6 +19,7 @@ struct Outage {
     private static let longestWait: Duration = .seconds(30)
     private static let mostKeys: Int = 1_024
 
+    let since: Timestamp
     /// The latest failure; nil while nothing was attempted.
     private(set) var failure: DeliveryFailure?
     /// When the oldest event is tried again.
@@ -29,6 +30,8 @@ struct Outage {
     private var formerSearch: Search?
     private var scoutAt: Timestamp = .zero
     private var scouts: Int = 0
+
+    init(since: Timestamp) { self.since = since }
 
     /// When the next scout is looked for, and from where; nil if none is needed.
     var nextScout: (time: Timestamp, from: UInt64)? {

@@ -510,7 +510,7 @@ extension SubscriberPump: LogReader {
     func takeBack(_ refs: [DeliveryRef], because stall: LogStall) {
         _ = window.remove(refs.map { $0.event })
         cancelRead()
-        var state: Outage = outage ?? Outage()
+        var state: Outage = outage ?? Outage(since: host.clock.now)
         state.note(stall, position: window.progress.position.next, now: host.clock.now, jitter: jitter)
         (outage, hasHoles, blamesBefore, pageTakenAt) = (state, true, 0, nil)
         pageEvents = max(16, pageEvents / 2)
