@@ -280,7 +280,7 @@ let modules: [Target] = [
     library(
         .client,
         "StackResources",
-        ["Advice", "EventPattern", "Schedules", "StackCalls", "StackFormat", "StackTemplates"]
+        ["Advice", "EventPattern", "Expressions", "Schedules", "StackCalls", "StackFormat", "StackTemplates"]
     ),
     library(.client, "StackTemplates", ["SigV4", "TemplateTree"]),
     library(.client, "Stacks", ["StackResources"]),

@@ -11,7 +11,9 @@ struct BusbarCommand: AsyncParsableCommand {
         groupedSubcommands: [
             CommandGroup(
                 name: "Local development",
-                subcommands: [DevCommand.self, EnvCommand.self, PatternCommand.self, ScheduleCommand.self]
+                subcommands: [
+                    DevCommand.self, EnvCommand.self, PatternCommand.self, ExpressionCommand.self, ScheduleCommand.self,
+                ]
             ),
             CommandGroup(
                 name: "Installation",

@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import EventTransform
+import Expressions
 import Router
 
 /// The business rules of PutTargets for one target (spec: patterns §4.7, control §4.3).
@@ -21,8 +22,16 @@ enum TargetRules {
             case .unsupported(let text): throw AWSError(.unsupported, text)
             }
         }
+        if router.isStrict { try refuseExpression(definition, id: id) }
         try checkInput(definition, id: id)
         if router.isStrict { try refuseQuotedNames(definition, id: id) }
+    }
+
+    private static func refuseExpression(_ definition: JSONObject, id: String) throws(AWSError) {
+        guard Expression.isExpression(definition["InputTransformer"]?.object?["InputTemplate"]?.string ?? "") else {
+            return
+        }
+        throw .validation("InputTemplate for target \(id) is an expression, which strictCompatibility does not allow.")
     }
 
     /// EventBridge takes other parameters that are no path for constants.

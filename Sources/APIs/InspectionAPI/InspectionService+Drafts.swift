@@ -2,6 +2,7 @@ import AWSWire
 import AccessPolicy
 import Advice
 import Authorization
+import Delivery
 import EventModel
 import EventPattern
 import EventTransform
@@ -12,6 +13,7 @@ import SansIO
 extension InspectionService {
     /// A policy is parsed to check it, and again for the advice.
     private static let policyPasses: Int = 2
+    private static let mostWaitingPreviews: Int = 4
 
     var draftOperations: [DeclaredOperation] {
         [
@@ -98,7 +100,19 @@ extension InspectionService {
         let context = TransformContext(ruleARN: bus.ruleARN(name), ruleName: name, ingestionTime: call.now)
         var output = JSONObject()
         do throws(TargetInputError) {
-            switch try TargetInput(target).render(event: event, context: context, work: call.work) {
+            let form: TargetInput = try TargetInput(target)
+            if case .expression(let expression) = form {
+                let id: String = target["Id"]?.string ?? ""
+                let job: ExpressionJob = ExpressionJob(
+                    expression,
+                    on: event,
+                    acceptedAt: call.now,
+                    rule: context.ruleARN,
+                    target: id
+                )
+                return preview(job, of: request.address, respond: respond)
+            }
+            switch form.render(event: event, context: context, work: call.work) {
             case .payload(let bytes): output.put("payload", String(decoding: bytes, as: UTF8.self))
             case .invalid(let bytes):
                 output.put("payload", String(decoding: bytes, as: UTF8.self))
@@ -110,5 +124,21 @@ extension InspectionService {
             output.put("problem", error.message(targetID: target["Id"]?.string ?? ""))
         }
         respond(.success(output))
+    }
+
+    private func preview(_ job: ExpressionJob, of account: AccountID, respond: @escaping Respond) {
+        let runner: ExpressionRunner = router.context.expressions
+        guard !router.isStrict else {
+            return respond(.success(["problem": "strictCompatibility does not allow an expression as InputTemplate."]))
+        }
+        guard runner.waitingBatches(of: account) < Self.mostWaitingPreviews else {
+            return respond(.success(["problem": "Other expressions of the account are being evaluated. Try again."]))
+        }
+        runner.evaluate([job], of: account, target: nil) { outcomes in
+            switch ExpressionJob.payload(of: outcomes[0]) {
+            case .success(let bytes): respond(.success(["payload": .string(String(decoding: bytes, as: UTF8.self))]))
+            case .failure(let failure): respond(.success(["problem": .string(failure.message.exposed(for: .sender))]))
+            }
+        }
     }
 }

@@ -9,10 +9,10 @@ public struct PayloadBound: Sendable, Equatable {
 }
 
 extension TargetInput {
-    /// How large payloads can become.
+    /// How large payloads can become. For an expression, it is only an estimate.
     public var bound: PayloadBound {
         switch self {
-        case .event, .path: PayloadBound(copies: 1)
+        case .event, .path, .expression: PayloadBound(copies: 1)
         case .constant(let text): PayloadBound(constant: text.count)
         case .transformer(let transformer): transformer.bound
         }

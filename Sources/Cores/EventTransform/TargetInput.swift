@@ -1,4 +1,5 @@
 import EventModel
+import Expressions
 import SansIO
 
 /// How an event becomes the payload of a target (spec: patterns §4.1).
@@ -11,6 +12,8 @@ public enum TargetInput: Sendable, Equatable {
     case path(InputPath)
     /// `InputTransformer`: the template filled with variables.
     case transformer(InputTransformer)
+    /// `InputTransformer` whose template is `{% … %}`: the result of the expression.
+    case expression(EventExpression)
 
     /// Characters that `Input` may have.
     public static let maximumInputLength = 8_192
@@ -36,6 +39,9 @@ public enum TargetInput: Sendable, Equatable {
             self = .constant(try Self.checked(input))
         } else if let inputPath {
             self = .path(try Self.parsed(inputPath))
+        } else if let transformer, Expression.isExpression(transformer.template) {
+            guard transformer.variables.isEmpty else { throw TargetInputError(.pathsBesideExpression) }
+            self = .expression(try EventExpression(template: transformer.template))
         } else if let transformer {
             let compiled = try InputTransformer(variables: transformer.variables, template: transformer.template)
             self = .transformer(compiled)
@@ -71,7 +77,8 @@ public enum TargetInput: Sendable, Equatable {
 
     /// The payload for an event.
     ///
-    /// Time and memory are linear in the event, the template and the output.
+    /// Time and memory are linear in the event, the template and the output. An expression has no such bound, so it gives
+    /// ``TransformOutcome/tooCostly``: the caller evaluates ``EventExpression/expression`` within limits of its choice.
     ///
     /// - Parameters:
     ///   - event: the envelope as JSON text; one that is not JSON gives ``TransformOutcome/invalid(text:)``.
@@ -116,6 +123,8 @@ public enum TargetInput: Sendable, Equatable {
                 )
             else { return work.isExhausted ? .tooCostly : .invalid(text: event.bytes) }
             return renderer.render(work: work)
+        case .expression:
+            return .tooCostly
         }
     }
 }

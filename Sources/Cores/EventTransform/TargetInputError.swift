@@ -28,6 +28,10 @@ public struct TargetInputError: Error, Hashable, Sendable {
         case tooLong(member: String, maximum: Int)
         /// `InputTemplate` is empty. The API's model layer normally finds this first.
         case emptyTemplate
+        /// `InputTemplate` is `{% … %}`, and this is wrong with it.
+        case invalidExpression(String)
+        /// `InputPathsMap` has entries, which an expression cannot use.
+        case pathsBesideExpression
     }
 
     /// What is wrong.
@@ -74,6 +78,11 @@ public struct TargetInputError: Error, Hashable, Sendable {
             return "\(member) for target \(targetID) must have length less than or equal to \(maximum)"
         case .emptyTemplate:
             return "InputTemplate for target \(targetID) must have length greater than or equal to 1"
+        case .invalidExpression(let reason):
+            return "InputTemplate for target \(targetID) is not a valid expression: \(reason)."
+        case .pathsBesideExpression:
+            return
+                "InputPathsMap for target \(targetID) must be empty, because an expression reads the event as $events.Data."
         }
     }
 }

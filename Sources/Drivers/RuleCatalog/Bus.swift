@@ -1,4 +1,5 @@
 import EventModel
+import Expressions
 import SansIO
 
 /// An event bus as its owner described it. Members that echo requests are kept as JSON.
@@ -148,6 +149,14 @@ extension TargetRevision {
 
     /// Whether the target is a retained bus, which version 0.5.0 would take for a missing resource.
     package var leadsToRetainedBus: Bool { ARN(target.arn)?.resource.utf8.starts(with: "event-busv2/".utf8) ?? false }
+
+    /// Whether the `InputTemplate` is `{% … %}`, in place of which version 0.5.0 would send the whole event.
+    package var hasExpression: Bool {
+        target.definition["InputTransformer"]?.object?["InputTemplate"]?.string.map(Expression.isExpression) ?? false
+    }
+
+    /// Whether version 0.5.0 would misread the revision.
+    package var needsFormat7: Bool { leadsToRetainedBus || hasExpression }
 
     private static let pipePrefix: String = "pipes:"
 

@@ -18,7 +18,7 @@ struct CatalogWrite {
             if case .rule(let bus, _, let rule?) = delta, rule.isPaused(on: bus) {
                 change.minimumFormat = StoreMark.formatWithKeeping
             }
-            if case .revision(_, let revision?) = delta, revision.leadsToRetainedBus {
+            if case .revision(_, let revision?) = delta, revision.needsFormat7 {
                 change.minimumFormat = StoreMark.formatWithKeeping
             }
             if case .record(let record) = delta { change.minimumFormat = record.minimumLogFormat }

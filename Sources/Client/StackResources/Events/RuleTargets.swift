@@ -1,4 +1,5 @@
 import EventModel
+import Expressions
 import SansIO
 import StackCalls
 import StackTemplates
@@ -95,12 +96,27 @@ struct RuleTargets {
             if let id = target["Id"]?.text, !ids.insert(TextKey(id)).inserted {
                 errors.append(target.error("two targets have the same Id"))
             }
+            if let transformer = target["InputTransformer"] { errors += Self.errors(inExpressionOf: transformer) }
             let inputs: [StackValue] = ["Input", "InputPath", "InputTransformer"].compactMap { target[$0] }
             if inputs.count(where: { $0.content != .unknown && $0.text != "" }) > 1 {
                 errors.append(target.error("a target can have only one of Input, InputPath and InputTransformer"))
             }
         }
         return errors
+    }
+
+    private static func errors(inExpressionOf transformer: StackValue) -> [TemplateError] {
+        guard let template = transformer["InputTemplate"], let text = template.publicText, Expression.isExpression(text)
+        else { return [] }
+        if let paths = transformer["InputPathsMap"], paths.members?.isEmpty == false {
+            return [paths.error("an expression takes no InputPathsMap: it reads the event as $events.Data")]
+        }
+        do {
+            _ = try Expression(template: text)
+            return []
+        } catch {
+            return [template.error("the expression is not valid: \(error)")]
+        }
     }
 
     private static func isID(_ text: String) -> Bool {

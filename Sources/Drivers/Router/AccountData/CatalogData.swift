@@ -59,10 +59,10 @@ final class CatalogData: DurableService {
 
     func minimumFormat(of account: AccountID) -> UInt8 {
         let state: CatalogState = context.catalog.state
-        let forwards: Bool = state.index.revisions(of: account).contains {
-            state.revision($0)?.leadsToRetainedBus == true
+        let isNewer: Bool = state.index.revisions(of: account).contains {
+            state.revision($0)?.needsFormat7 == true
         }
-        return forwards || state.pausedRules.accounts.contains(account) ? StoreMark.formatWithKeeping : 0
+        return isNewer || state.pausedRules.accounts.contains(account) ? StoreMark.formatWithKeeping : 0
     }
 
     private enum Entity {

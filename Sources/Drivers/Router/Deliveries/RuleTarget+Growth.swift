@@ -7,6 +7,9 @@ extension RuleTarget {
         // `<aws.scheduler.schedule-arn>` becomes up to seven times as long.
         if isScheduled { return PayloadGrowth(copies: 7, constant: 0) }
         let bound = input.bound
-        return PayloadGrowth(copies: bound.copies, constant: bound.constant + bound.contextValues * rule.utf8.count)
+        return PayloadGrowth(
+            copies: bound.copies,
+            constant: usualResultBytes + bound.constant + bound.contextValues * rule.utf8.count
+        )
     }
 }

@@ -18,6 +18,12 @@ package final class RuleTarget {
         chargeCompiling("InputTransformer")
         return (try? TargetInput(revision.target.definition)) ?? .event
     }()
+    /// Whether attempts may wait for ``ExpressionRunner``.
+    let mayWaitForExpressions: Bool
+    /// What the expression has made of the events in flight, by their sequences.
+    var transformed: [UInt64: Result<[UInt8], DeliveryFailure>] = [:]
+    /// The size of the expression's largest result of late.
+    var usualResultBytes: Int = 0
     /// What all targets of the account share of their events.
     package let events: ParsedEvents
     package let retryPolicy: RetryPolicy
@@ -89,6 +95,8 @@ package final class RuleTarget {
         hasInputForm =
             definition["Input"]?.string != nil || definition["InputPath"]?.string != nil
             || definition["InputTransformer"]?.object != nil
+        mayWaitForExpressions =
+            revision.hasExpression || !SubscriberTarget.expressions(in: .object(revision.subscriberSettings)).isEmpty
         subscriber = SubscriberForm(revision)
         order =
             subscriber == nil
@@ -158,7 +166,7 @@ package final class RuleTarget {
         let context = TransformContext(ruleARN: rule, ruleName: revision.rule, ingestionTime: acceptedAt)
         let document: EventDocument =
             switch input {
-            case .constant: EventDocument([])
+            case .constant, .expression: EventDocument([])
             case .event: EventDocument(Array(CloudEventField.removed(from: stored[start...])))
             case .path, .transformer: events.document(of: stored, from: start)
             }

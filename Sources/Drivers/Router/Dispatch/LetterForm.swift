@@ -79,7 +79,7 @@ struct LetterForm {
         )
     }
 
-    /// The payload that the target would have got (spec: patterns §5.5).
+    /// The payload that the target would have got (spec: patterns §5.5). In place of an expression's result, it is the event.
     private func body(_ attempt: DeliveryAttempt, _ kept: KeptDelivery?) -> [UInt8] {
         guard let kept else { return attempt.event }
         switch target.render(

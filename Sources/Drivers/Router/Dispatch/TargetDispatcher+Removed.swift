@@ -10,7 +10,7 @@ extension TargetDispatcher {
         }
         guard retired.contains(kind.target.revision.target.key), attempts.contains(where: { $0.attempts > 0 }),
             endsRetries(of: kind.target)
-        else { return kind.attempt(attempts, report: report) }
+        else { return transform(attempts, for: kind, report: report) }
         let first: [Int] = attempts.indices.filter { attempts[$0].attempts == 0 }
         let failure: DeliveryFailure = .permanent(
             "NO_RESOURCE",
@@ -18,7 +18,7 @@ extension TargetDispatcher {
         )
         report(attempts.indices.filter { attempts[$0].attempts > 0 }.map { DeliveryResult($0, .failed(failure)) })
         guard !first.isEmpty else { return }
-        kind.attempt(first.map { attempts[$0] }) { results in
+        transform(first.map { attempts[$0] }, for: kind) { results in
             report(results.map { DeliveryResult(first[$0.index], $0.outcome) })
         }
     }

@@ -89,6 +89,7 @@ package final class TargetDispatcher {
     func close() {
         resetTargets()
         kinds.removeAll()
+        context.expressions.close()
     }
 
     /// Drops the prepared targets in accounts that came to this cell or left it. The next delivery prepares them anew.
@@ -160,7 +161,10 @@ extension TargetDispatcher: DeliveryDispatcher {
         return state.paused.contains(revision.bus.account)
     }
 
-    package func isLocal(_ key: UInt64) -> Bool { target(key).map { type(of: $0).isLocal } ?? true }
+    /// Local attempts share one allowance, so those that may wait for an expression count as any slow target's.
+    package func isLocal(_ key: UInt64) -> Bool {
+        target(key).map { type(of: $0).isLocal && !$0.target.mayWaitForExpressions } ?? true
+    }
 
     package func storesPositions(_ key: UInt64) -> Bool { target(key) is QueueTarget }
 

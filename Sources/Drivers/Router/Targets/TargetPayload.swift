@@ -94,6 +94,11 @@ extension RuleTarget {
             guard let record = subscriber.record(of: attempt) else { return .failure(.unreadable) }
             if !head.traceHeader.isEmpty { head.traceHeader = host.traceHeader(head, for: attempt) }
             return .success(TargetPayload(attempt: attempt, head: head, body: record.body, subscribed: record))
+        } else if mayWaitForExpressions, case .expression(let form) = input {
+            switch self.body(form, of: attempt, host: host) {
+            case .success(let bytes): body = bytes[...]
+            case .failure(let failure): return .failure(failure)
+            }
         } else if hasInputForm {
             let time = KeptDelivery.firstAcceptance(head.hops) ?? host.clock.wallTime(of: attempt.acceptedAt)
             switch render(attempt.event, from: head.end, acceptedAt: time, work: host.work(of: account)) {
@@ -117,6 +122,7 @@ extension RuleTarget {
         withoutText consequence: String = "nothing is sent",
         step: ([UInt8]) -> TargetForecast
     ) -> TargetForecast {
+        if case .expression(let form) = input { return foresee(form, event.envelope, at: time, step: step) }
         switch render(event.envelope, from: 0, acceptedAt: time, work: events.newWork()) {
         case .payload(let bytes): return step(bytes)
         case .invalid(let text): return .failed(.invalidInput(text))

@@ -23,15 +23,20 @@ const inputKinds = {
   InputPath: "Part of the event",
   Input: "Constant",
   InputTransformer: "Transformer",
+  Expression: "Expression",
 };
 const ownFields = ["Id", "Arn", "RoleArn", "DeadLetterConfig", ...Object.keys(inputKinds)];
 const exampleEvent = '{"id":"example","source":"shop","detail-type":"Example","detail":{}}';
 
 /** @param {Fields} target */
-const inputKind = (target) => Object.keys(inputKinds).find((kind) => kind in target) ?? "Event";
+function inputKind(target) {
+  if (/^\{%.*%\}$/s.test(target.InputTransformer?.InputTemplate ?? "")) return "Expression";
+  return Object.keys(inputKinds).find((kind) => kind in target) ?? "Event";
+}
 
 /** @param {Record<string, string>} values */
-function toInput({ kind, path, constant, paths, template }) {
+function toInput({ kind, path, constant, paths, template, expression }) {
+  if (kind === "Expression") return { InputTransformer: { InputTemplate: expression.trim() } };
   if (kind === "InputPath") return { InputPath: path };
   if (kind === "Input") return { Input: constant };
   if (kind === "Event") return {};
@@ -41,7 +46,9 @@ function toInput({ kind, path, constant, paths, template }) {
 /** @param {Fields} target */
 function inputFields(target) {
   const example = { InputPathsMap: { source: "$.source" }, InputTemplate: '{"from": <source>}' };
-  const { InputPathsMap = {}, InputTemplate } = target.InputTransformer ?? example;
+  const isExpression = inputKind(target) === "Expression";
+  const { InputPathsMap = {}, InputTemplate } = (!isExpression && target.InputTransformer) || example;
+  const expression = isExpression ? target.InputTransformer.InputTemplate : '{% {"from": $events.Data.source} %}';
   const kind = select("kind", inputKinds, inputKind(target));
   const parts = variants(kind, {
     InputPath: field("Path", input("path", target.InputPath ?? "$.detail")),
@@ -53,6 +60,11 @@ function inputFields(target) {
         "Names for paths in the event.",
       ),
       field("Template", editor("template", InputTemplate).element, "Each <name> is replaced by its value."),
+    ),
+    Expression: field(
+      "JSONata",
+      h("textarea", { name: "expression", class: "code", rows: 6, spellcheck: "false" }, expression),
+      "Between {% and %}. The event is $events.Data.",
     ),
   });
   return [field("Input", kind), parts];
