@@ -14,6 +14,9 @@ package enum EventChoice: Hashable {
     /// An event of PutRawEvents has neither field.
     case kind(source: TextKey?, detailType: TextKey?)
 
+    /// The condition keys that tell events apart.
+    package static let keys: [String] = ["events:source", "events:detail-type"]
+
     /// The kind of an event.
     package init(_ event: RetainedEvent) {
         guard let document = event.document else {

@@ -53,12 +53,10 @@ struct ReaderAccess {
         let keys: ConditionValues = try attachment.filter.conditionKeys()
         let author: Subscription = attachment.author
         let bus: PolicyResource = buses.resource(link.bus)
-        // The API has asked the policies of the owner's principals, which need no grant of the bus.
-        let isOwn: Bool = link.subscriber.account == link.bus.account
-        let origin: RequestOrigin =
-            isOwn
-            ? .service(sourceARN: link.subscriber.description, account: author.account) : .node(in: link.bus.region)
-        if !isOwn { _ = try entitlement(of: author, keys: keys, on: link) }
+        // The API has asked all policies about the owner's own principals, with their whole request.
+        guard link.subscriber.account != link.bus.account else { return }
+        _ = try entitlement(of: author, keys: keys, on: link)
+        let origin: RequestOrigin = .node(in: link.bus.region)
         _ = try Entitlement(work: context.work(about: author.account)) { events, work in
             let action: String = isUpdate ? "events:UpdateSubscriber" : Self.action
             var request: AccessRequest = events.request(
@@ -99,19 +97,25 @@ struct ReaderAccess {
         -> Entitlement
     {
         let work: WorkBudget = context.work(about: author.account)
-        // Within the owner's account, a route outlives its author.
-        guard link.subscriber.account != link.bus.account else { return try Entitlement(work: work) { _, _ in nil } }
+        let isOwn: Bool = link.subscriber.account == link.bus.account
         let (bus, caller): (PolicyResource, AccessRequest.Subject) = (buses.resource(link.bus), subject(author))
-        let origin: RequestOrigin = .node(in: link.bus.region)
+        let origin: RequestOrigin =
+            isOwn
+            ? .service(sourceARN: link.subscriber.description, account: author.account) : .node(in: link.bus.region)
+        let request: (EventChoice) -> AccessRequest = {
+            var request: AccessRequest = $0.request(by: caller, action: Self.action, on: bus, from: origin, keys: keys)
+            request.needsAllow = !isOwn
+            return request
+        }
+        // Within the owner's account, a route outlives its author. Only a Deny of single events could not be asked at its creation.
+        if isOwn,
+            bus.policy == nil && !context.decider.isGuarded(author.account)
+                || !context.decider.dependsOn(EventChoice.keys, for: request(.any), work: work.successor())
+        {
+            return try Entitlement(work: work) { _, _ in nil }
+        }
         return try Entitlement(work: work) { [context] events, work in
-            let request: AccessRequest = events.request(
-                by: caller,
-                action: Self.action,
-                on: bus,
-                from: origin,
-                keys: keys
-            )
-            if case .denied(let text) = context.decider.decide(request, work: work) { return text }
+            if case .denied(let text) = context.decider.decide(request(events), work: work) { return text }
             return FeedHop(link, in: context).refusalToLeave(events, work: work)
         }
     }

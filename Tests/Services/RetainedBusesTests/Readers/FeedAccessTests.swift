@@ -157,6 +157,18 @@ import Testing
         #expect(scene.readers.mayHandOver([events[1]], on: client.link))
     }
 
+    @Test func aDenyOfSingleEventsHoldsInTheOwnersAccountToo() throws {
+        let scene = try FeedScene()
+        let own = try scene.attach(scene.client(of: FeedScene.owner))
+        let deny = "'Effect':'Deny','Principal':'*','Action':'events:CreateSubscriber','Resource':'*'"
+        try scene.setPolicy("{\(deny),'Condition':{'StringEquals':{'events:source':'hr'}}}")
+        try scene.publish(sources: "hr", "shop")
+        #expect(scene.drain(own) == [2])
+        try scene.setPolicy("{\(deny)}")
+        try scene.publish(sources: "hr")
+        #expect(own.page?.events.map(\.sequence) == [3], "it outlives its author")
+    }
+
     @Test func aDenyOfUpdatesKeepsTheFilter() throws {
         let scene = try FeedScene()
         try scene.setPolicy(
