@@ -219,13 +219,15 @@ let modules: [Target] = [
         .apis,
         "Assembly",
         [
-            "AccountMigration", "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI",
-            "KMSAPI", "LogsAPI", "Metering", "PipesAPI", "QueuesAPI", "RetainedBuses", "SchedulerAPI", "SourcesAPI",
-            "StacksAPI", "Subscribers",
+            "AccountMigration", "CloudWatchAPI", "EventsAPI", "EventsV2API", "FunctionsAPI", "IAMAPI", "IdentityAPI",
+            "InspectionAPI",
+            "KMSAPI", "LogsAPI", "Metering", "PipesAPI", "QueuesAPI", "SchedulerAPI", "SourcesAPI",
+            "StacksAPI",
         ]
     ),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
     library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets", "Partners"]),
+    library(.apis, "EventsV2API", ["RetainedBuses", "ServiceHosting", "Subscribers"]),
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions", "Logs", "Mappings", "Sessions"]),
     library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),

@@ -4,7 +4,8 @@
 enum StringKeyTable {
     static let names: [String: Set<String>] = [
         "AWSWire": [
-            "AWSErrorKind", "Kind", "Warning", "bodyParsers", "branches", "bySigningName", "byTargetPrefix",
+            "AWSErrorKind", "Kind", "Warning", "bodyParsers", "branches", "byPathName", "bySigningName",
+            "byTargetPrefix",
             "certificates", "keys", "operations", "parsers", "rootOnlyActions",
         ],
         "AccessPolicy": [

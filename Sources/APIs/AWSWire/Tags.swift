@@ -12,6 +12,8 @@ package struct TagDialect: Sendable {
         case reserved(key: String)
     }
 
+    /// The most tags of one resource.
+    package var maximumTags: Int = TagList.maximumTags
     /// The field of the tags.
     package var field: String = "Tags"
     /// The field of the keys to remove.
@@ -42,10 +44,10 @@ package struct TagDialect: Sendable {
         let elements: [JSONValue] =
             entry != nil
             ? input.list(field, required: required) ?? []
-            : (input.object(field, required: required)?.members ?? []).prefix(TagList.maximumTags + 1).map {
+            : (input.object(field, required: required)?.members ?? []).prefix(maximumTags + 1).map {
                 .object([key: .string($0.key), value: $0.value])
             }
-        guard elements.count <= TagList.maximumTags else { return TagList(fault: refusal(.tooMany)) }
+        guard elements.count <= maximumTags else { return TagList(fault: refusal(.tooMany)) }
         var tags: [Tag] = []
         input.objects(elements[...], of: field) { input in
             let name = input.string(key, required: true, length: 1...128) ?? ""
@@ -56,7 +58,7 @@ package struct TagDialect: Sendable {
 
     /// The list of tags that were read in another way.
     package func list(of tags: [Tag]) -> TagList {
-        guard tags.count <= TagList.maximumTags else { return TagList(fault: refusal(.tooMany)) }
+        guard tags.count <= maximumTags else { return TagList(fault: refusal(.tooMany)) }
         var seen: Set<TextKey> = []
         let faults = tags.compactMap { tag -> AWSError? in
             let folded: TextKey = TextKey(tag.key.lowercased())
@@ -80,14 +82,14 @@ package struct TagDialect: Sendable {
         let length = maximumKeys.map { 0...$0 } ?? ConstraintChecker.defaultListLength
         let keys = input.strings(keysField, required: true, length: length, element: removedKeyLength) ?? []
         try input.finish()
-        if maximumKeys == nil, keys.count > TagList.maximumTags, let error = refusal(.tooMany) { throw error }
+        if maximumKeys == nil, keys.count > maximumTags, let error = refusal(.tooMany) { throw error }
         return TagEdit(removed: keys)
     }
 }
 
 /// The tags of a request.
 package struct TagList: Sendable {
-    /// The most tags of one resource.
+    /// The most tags of one resource in most services.
     package static let maximumTags: Int = 50
     package static let conditionKeys: [String] = ["aws:RequestTag/", "aws:TagKeys"]
 

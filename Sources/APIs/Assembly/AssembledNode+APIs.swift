@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import CloudWatchAPI
 import EventsAPI
+import EventsV2API
 import FunctionsAPI
 import HTTPTargets
 import IAM
@@ -26,7 +27,7 @@ extension AssembledNode {
 
     static var apis: [API] {
         [
-            (EventService.outline, events), (QueueService.outline, queues),
+            (EventService.outline, events), (RetainedService.outline, retained), (QueueService.outline, queues),
             (IAMService.outline, { node, _ in IAMService(node.iam) }),
             (KeyService.outline, { node, _ in KeyService(node.router) }), (FunctionService.outline, functions),
             (ScheduleService.outline, { ScheduleService(router: $0.router, zones: $1.zones) }),
@@ -47,6 +48,16 @@ extension AssembledNode {
             replays: node.replays,
             endpoints: node.outbound.endpoints,
             partners: node.partners
+        )
+    }
+
+    private static func retained(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
+        RetainedService(
+            node.router,
+            buses: node.retainedBuses,
+            readers: node.busReaders,
+            subscribers: node.subscribers,
+            digest: environment.digest
         )
     }
 

@@ -22,6 +22,8 @@ package struct PublishedEntry: Sendable, Equatable {
     package var comparedContent: [UInt8]?
     /// Names a delivery or a call that may be repeated, if the publisher has asked for no deduplication. No subscriber sees it.
     package var repetitionKey: [UInt8]?
+    /// Whether the entry repeats nothing, whatever ``repetitionKey`` it has. Some clients use one ID for several calls.
+    package var isFirstAttempt: Bool = false
     /// The ARNs of the buses that passed the event on, oldest first.
     package var hops: [String] = []
     package var traceHeader: String = ""

@@ -42,8 +42,10 @@ def reference_types(action):
     return {re.sub("^rule-on-.*", "rule", kind) for kind in entry.get("Resources", [])}
 
 
+check("createsubscriber" not in REFERENCE["events"]["Actions"], "the reference has eventbridgev2 now, so compare its section too")
+manual = re.sub(r"(?s)\n## eventbridgev2\n.*?(?=\n## )", "", (ROOT / "docs/reference/operations.md").read_text())
 declared = {}
-for line in (ROOT / "docs/reference/operations.md").read_text().splitlines():
+for line in manual.splitlines():
     cells = [re.findall("`([^`]+)`", cell) for cell in line.split("|")[1:-1]]
     if len(cells) != 6 or not cells[1]:
         continue

@@ -10,6 +10,7 @@ import urllib.parse
 from pathlib import Path
 
 import botocore.session
+import cbor_json
 
 KINDS = {"structure": "object", "long": "integer", "double": "number", "float": "number", "timestamp": "time"}
 # What the API's limit for a request's head leaves for a path or a header.
@@ -54,13 +55,16 @@ class Operation:
     def __init__(self, declared, model):
         self.service, self.name, self.effect = declared["service"], declared["name"], declared["effect"]
         self.signing_name, self.target, self.rest = declared["signingName"], declared.get("target"), declared.get("rest")
+        self.path = declared.get("path")
         self.id = f"{self.service}:{self.name}"
         self.shape = merged({"kind": "object", "fields": declared["fields"]}, model or {"kind": "object"})
         # The operation that removes what this one makes, by AWS's naming conventions.
         self.opposite = None
 
     def request(self, fields, is_ascii=True):
-        """Returns method, path, body and headers."""
+        """Returns method, path, body and headers. A body for CBOR is still JSON: the clients translate it."""
+        if self.path:
+            return "POST", self.path, compact(fields, is_ascii), dict(cbor_json.HEADERS)
         if self.target:
             return "POST", "/", compact(fields, is_ascii), {"content-type": "application/x-amz-json-1.1", "x-amz-target": self.target}
         if not self.rest:

@@ -29,6 +29,8 @@ HINTS = {
     r"[pP]attern$": ['{"source":["s"]}'],
     r"\.[eE]vents?$": [languages.event("{}")],
     r"\.(Detail|MessageBody|Payload|Input)$": ['{"v":1}'],
+    r"SystemMetadata\.ContentType$": ["application/octet-stream"],
+    r"RevokeResource\.Arn$": ["@subscriberarn"],
     r"Template$": ["{}"],
     r"InputPath$|InputPathsMap$": ["$.detail.v"],
     r"ScheduleExpression$": ["rate(1 day)"],
@@ -64,8 +66,10 @@ HINTS = {
     r"Wait\w*Seconds$|PutStack\.ExpectedVersion$": [0],
 }
 # The fields that name where events go. They never name a queue or a bus that feeds something, so that no event loops.
-TARGETS = re.compile(r"(Targets?\.Arn|\.Target|Enrichment|DeadLetterConfig\.Arn|\.DestinationArn)$")
+TARGETS = re.compile(r"(Targets?\.Arn|\.Target|Enrichment|DeadLetterConfig\.Arn|InvokeConfiguration\.TargetArn|\.DestinationArn)$")
 TARGET_KINDS = "queue|event-bus|api-destination|function|log-group"
+# Their ARNs name the service `events`, whose own operations do not take them.
+RETAINED_KINDS = {"events:event-busv2": "eventbridgev2:bus", "events:subscriber": "eventbridgev2:subscriber"}
 REFERENCES = re.compile(r"(A(rn|RN)s?|\.Source|\.Role|\.Resource|Boundary)$")
 
 
@@ -105,7 +109,8 @@ class Generator:
         for name, value in leaves:
             self.known[name.lower()] = value
             if found := re.fullmatch(r"arn:aws:(\w+):[\w-]*:\d+:(?:([\w-]+)[:/])?[^*]*", str(value)[:300]):
-                (self.sinks if value.endswith("sink") else self.arns).setdefault(f"{found[1]}:{found[2] or 'queue' * (found[1] == 'sqs')}", value)
+                kind = f"{found[1]}:{found[2] or 'queue' * (found[1] == 'sqs')}"
+                (self.sinks if value.endswith("sink") else self.arns).setdefault(RETAINED_KINDS.get(kind, kind), value)
 
     def target(self, chance):
         """The ARN of any resource that takes events. The slow destination is the most likely."""

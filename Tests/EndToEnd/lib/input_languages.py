@@ -54,6 +54,8 @@ def pattern(random, size, place):
 def policy(random, size, place):
     """Allows everything, after a statement that is costly to evaluate. With a size of 0, it is only that permission."""
     principal = {"Principal": {"AWS": "*", "Service": [f"{name}.amazonaws.com" for name in ("events", "pipes", "scheduler", "lambda")]}}
+    if place.startswith("eventbridgev2"):
+        principal["Principal"]["AWS"] = "111122223333"
     if "AssumeRolePolicy" in place:
         scope = {"Action": "sts:*", **principal}
     else:

@@ -11,7 +11,7 @@ from botocore.credentials import Credentials
 from harness import A
 from measured_node import Failure, root_key
 
-REMOVES = re.compile("Delete|Remove|Detach|Disable|Deactivate|Deauthorize|Cancel|Purge|Schedule|Stop|Leave")
+REMOVES = re.compile("Delete|Remove|Detach|Disable|Deactivate|Deauthorize|Cancel|Purge|Schedule|Stop|Leave|Revoke")
 
 
 def leaves(value, name=""):

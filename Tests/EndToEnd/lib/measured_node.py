@@ -12,7 +12,9 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+import cbor_json
 import harness
+import wire_client
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
@@ -137,7 +139,7 @@ class MeasuredNode(CappedNode):
 
     def send(self, method, path, body, headers, key=None, service=None):
         """Returns status and response. The status is 0 if the node closed the connection, as it may for a request that is too large."""
-        request = AWSRequest(method, f"http://127.0.0.1:{self.ports['api']}{path}", headers, body.encode())
+        request = AWSRequest(method, f"http://127.0.0.1:{self.ports['api']}{path}", headers, wire_client.encoded(cbor_json.request_body(body, headers)))
         if key:
             SigV4Auth(key, service, harness.REGION).add_auth(request)
         try:
@@ -145,7 +147,7 @@ class MeasuredNode(CappedNode):
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.ports["api"], timeout=600)) as connection:
                 connection.request(method, path, request.data, dict(request.headers))
                 response = connection.getresponse()
-                return response.status, response.read().decode(errors="replace")
+                return response.status, cbor_json.response_text(response.read(), "smithy-protocol" in response.headers)
         except TimeoutError as error:
             raise Failure("the node does not respond") from error
         except (OSError, http.client.HTTPException) as error:

@@ -10,6 +10,7 @@ from input_generator import language, places
 # `fields` replace those of the operation's plain call. The kinds of one `family` take turns in its episodes.
 Kind = collections.namedtuple("Kind", "name family operation fields")
 CREATES = re.compile("Create|Publish|StartReplay|AddClientID")
+REFUSED = ["eventbridgev2:CreateEventSource"]
 # The fields whose values select a kind, and what some of these values need.
 SELECTORS = ["Kind", "AuthorizationType"]
 # Settings that hide in tags, attributes and free text, by the end of the field's path.
@@ -43,7 +44,7 @@ def needs(known):
 def kinds(operations, known):
     """One kind for each operation that creates something, and one more for each value of a selector."""
     for operation in operations.values():
-        if operation.opposite or CREATES.match(operation.name):
+        if (operation.opposite or CREATES.match(operation.name)) and operation.id not in REFUSED:
             yield Kind(operation.id, operation.id, operation, {})
             for selector in SELECTORS:
                 for value in operation.shape["fields"].get(selector, {}).get("values", []):

@@ -10,6 +10,7 @@ import socket
 import time
 from urllib.parse import quote
 
+import cbor_json
 import harness
 
 ERRORS = (OSError, http.client.HTTPException)
@@ -23,7 +24,7 @@ def encoded(text):
 def message(port, request, key=None, service=None, region=harness.REGION):
     """The bytes of a request, which is unsigned without a key."""
     method, target, body, headers = request
-    body, now = encoded(body), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    body, now = encoded(cbor_json.request_body(body, headers)), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     signed = {"host": f"127.0.0.1:{port}", "x-amz-date": now} | {name: value for name, value in headers.items() if name.startswith("x-amz")}
     if key:
         path, _, query = target.partition("?")
@@ -64,7 +65,7 @@ class Connection:
             status, body = int(head[9:12] or 0), stream.read(int(length[1]) if length else 0)
         if not 200 <= status < 300 or b"connection: close" in head.lower():
             self.close()
-        return status, body.decode(errors="replace")
+        return status, cbor_json.response_text(body, b"smithy-protocol" in head.lower())
 
 
 def send_together(port, messages, goes_on):

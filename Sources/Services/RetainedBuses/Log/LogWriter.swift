@@ -208,7 +208,7 @@ final class LogWriter {
         receipts.reserveCapacity(publication.entries.count)
         for (index, entry) in publication.entries.enumerated() {
             let key: DuplicateKey? = publication.keys.isEmpty ? nil : publication.keys[index]
-            if let key, let first = batch.keys[key] ?? window(key.kind)[key] {
+            if let key, !entry.isFirstAttempt, let first = batch.keys[key] ?? window(key.kind)[key] {
                 let id: String = EventID.text(high: first.id.high, low: first.id.low)
                 receipts.append(PublishReceipt(id: id, sequence: first.sequence, isDuplicate: true))
             } else {

@@ -48,7 +48,7 @@ struct DenyTable {
         add("DescribeOrganization ListAccounts", none)
         rows =
             Self.keyRows(scene) + Self.logRows(scene) + Self.pipeRows(scene) + Self.mappingRows(scene) + rows
-            + Self.iamRows(scene) + Self.brokerSourceRows(scene) + Self.stackRows(scene)
+            + Self.iamRows(scene) + Self.brokerSourceRows(scene) + Self.stackRows(scene) + Self.retainedRows(scene)
     }
 
     private mutating func add(

@@ -40,6 +40,7 @@ final class PlacementScene {
     let caller: AccountID
     /// The key of the owner and that of the caller, each with a ciphertext.
     private(set) var keys: [(id: String, blob: String)] = []
+    private(set) var retainedBus = ""
     private(set) var machines: [Machine] = []
     private let directory = StaticDirectory()
     private var hosted: [Set<AccountID>] = []
@@ -224,6 +225,7 @@ final class PlacementScene {
 
     private func createResources() throws {
         try root("events:CreateEventBus", "'Name':'b'")
+        retainedBus = try root("eventbridgev2:CreateEventBus", "'Name':'log'")["EventBusArn"]?.string ?? ""
         for account in [owner, caller] {
             let id = try root("kms:CreateKey", "", of: account)["KeyMetadata"]?.object?["KeyId"]?.string ?? ""
             let sealed = try root("kms:Encrypt", "'KeyId':'\(id)','Plaintext':'AAAA'", of: account)
@@ -264,6 +266,8 @@ final class PlacementScene {
         restore()
         let allow = "'Effect':'Allow','Principal':{'AWS':['\(caller)','\(owner)']}"
         for bus in ["b", "default"] { try setPolicy(ofBus: bus, [allow]) }
+        let sharing = Self.quoted("{\(allow),'Action':'events:*','Resource':'*'}")
+        try root("eventbridgev2:PutResourcePolicy", "'ResourceArn':'\(retainedBus)','PolicyDocument':\(sharing)")
         for queue in ["K", "keyed"] {
             let policy = Self.quoted("{\(allow),'Action':'sqs:*','Resource':'*'}")
             try root("sqs:SetQueueAttributes", "'QueueUrl':'\(queue)','Attributes':{'Policy':\(policy)}")

@@ -10,6 +10,7 @@ import Testing
 /// Where two accounts are changes no result. The calls are the rows of ``DenyTable``, which has every operation.
 @Suite struct PlacementTests {
     /// A call of alice that names something of the owner. `KEY0` and `BLOB0` are the owner's, `KEY1` and `BLOB1` her own.
+    /// `BUS0` is the owner's retained bus.
     private struct Call: Hashable {
         var operation: String
         var fields: String
@@ -31,11 +32,13 @@ import Testing
         let scene = DenyScene()
         let table = DenyTable(scene).rows
         let key = String(table.first { $0.operation == "kms:Encrypt" }?.resource.arn.suffix(36) ?? "")
+        let bus = table.first { $0.operation == "eventbridgev2:PutEvents" }?.resource.arn.suffix(25) ?? ""
         var seen: Set<Call> = []
         return (table + furtherRows(scene)).flatMap { row in
             let spellings = row.resource.spellings + (row.fields.contains("'@'") ? [row.resource.arn] : [])
             return spellings.filter { !$0.contains("arn:aws-") }.map { spelling in
                 let fields = row.fields.replacing("@", with: spelling).replacing(key, with: "KEY0")
+                    .replacing(bus, with: "BUS0")
                     .replacing(/'CiphertextBlob':'[^']{6,}'/, with: "'CiphertextBlob':'BLOB0'")
                     .replacing(
                         "'FunctionName':'deployed'",
@@ -43,7 +46,7 @@ import Testing
                     )
                     .replacing("'QueueUrl':'keyed'", with: "'QueueUrl':'/\(DenyScene.account)/keyed'")
                 let deny = "'Action':'\(row.action)','Resource':'\(row.resource.arn.replacing(key, with: "KEY0"))'"
-                return Call(operation: row.operation, fields: fields, deny: deny)
+                return Call(operation: row.operation, fields: fields, deny: deny.replacing(bus, with: "BUS0"))
             }
         }
         .filter { $0.fields.contains(DenyScene.account) || $0.fields.contains("BLOB0") }
@@ -84,7 +87,7 @@ import Testing
 
     private func outcome(of call: Call, in scene: PlacementScene, isDenied: Bool = false) -> Outcome {
         let fill = { (text: String) in
-            scene.keys.enumerated().reduce(text) {
+            scene.keys.enumerated().reduce(text.replacing("BUS0", with: scene.retainedBus.suffix(25))) {
                 $0.replacing("KEY\($1.offset)", with: $1.element.id).replacing(
                     "BLOB\($1.offset)",
                     with: $1.element.blob
@@ -99,7 +102,9 @@ import Testing
             } else if let elements = value.array, !elements.isEmpty {
                 for (index, element) in elements.enumerated() { add(element, at: "\(path).\(index)") }
             } else {
-                leaves[path] = scene.keys.reduce(value.text) { $0.replacing($1.id, with: "KEY") }
+                leaves[path] = scene.keys.reduce(value.text.replacing(scene.retainedBus.suffix(25), with: "BUS")) {
+                    $0.replacing($1.id, with: "KEY")
+                }
             }
         }
         switch scene.call(call.operation, fill(call.fields)) {
@@ -199,7 +204,8 @@ import Testing
         let expected = """
             events:PutRule events:PutTargets events:DeleteRule events:TagResource events:DescribeEventBus events:TailEvents \
             events:PutEvents sqs:SendMessage sqs:ReceiveMessage sqs:StartMessageMoveTask lambda:Invoke lambda:UpdateFunctionCode \
-            lambda:CreateAlias lambda:TagResource kms:Encrypt kms:Decrypt kms:ReEncrypt kms:DescribeKey sts:AssumeRole
+            lambda:CreateAlias lambda:TagResource kms:Encrypt kms:Decrypt kms:ReEncrypt kms:DescribeKey sts:AssumeRole \
+            eventbridgev2:PutEvents eventbridgev2:PutRawEvents eventbridgev2:DescribeEventBus
             """
         #expect(Set(expected.split(separator: " ").map(String.init)).subtracting(working.map(\.operation)) == [])
 

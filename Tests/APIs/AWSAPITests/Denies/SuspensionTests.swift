@@ -54,7 +54,7 @@ extension APIScene {
         case .cbor:
             request.headers.append(HTTPField("content-type", "application/cbor"))
             request.headers.append(HTTPField("smithy-protocol", "rpc-v2-cbor"))
-            request.target = "/service/GraniteServiceVersion20100801/operation/\(name)"
+            request.target = "/service/\(model.pathName ?? "GraniteServiceVersion20100801")/operation/\(name)"
             request.body = [0xA0]
         case .foreign: return nil
         }

@@ -69,6 +69,7 @@ final class DeclaredShapes {
             "fields": Self.describe(fields(of: name, in: model.name), under: ""),
         ]
         for case .json(_, let prefix, _) in model.protocols { output["target"] = .string("\(prefix).\(name)") }
+        output["path"] = model.pathName.map { .string("/service/\($0)/operation/\(name)") }
         if let rest = operation.rest {
             let names = { (members: [WireMember]) in
                 JSONValue.object(JSONObject(members.map { .init(key: $0.name, value: .string($0.wireName)) }))

@@ -1,0 +1,89 @@
+import AWSWire
+import Authorization
+import BusFeeds
+import EventModel
+import KeyManagement
+import RetainedBuses
+import Router
+import SansIO
+
+/// What the caller's own cell checks of a subscriber, beside the action on the subscriber itself.
+///
+/// The cell of the bus asks the bus's policy when the subscriber attaches, and for as long as it reads.
+struct SubscriberAuthority {
+    /// A policy of the bus can also name sources and detail types, to keep single events from subscribers.
+    static let filterKeys: [String] = [
+        "events:ContentFilterPresent", "events:Metadata/", "events:source", "events:detail-type",
+    ]
+
+    private let scope: RetainedScope
+    private let access: CallAuthorizer
+    /// The subscriber.
+    private let resource: PolicyResource
+    private var router: EventRouter { scope.router }
+
+    init<Address, Fields>(_ request: Request<Address, Fields>, in scope: RetainedScope) {
+        (self.scope, access, resource) = (scope, request.access, request.resource)
+    }
+
+    /// The keys of a filter. One that is not valid has none, and is refused after the policies were asked.
+    static func conditions(of filter: FeedFilter?) -> ConditionValues {
+        guard let filter else { return [] }
+        do throws(FeedRefusal) { return try filter.conditionKeys() } catch { return [] }
+    }
+
+    static func roleUser<Address>(in router: EventRouter, arn: @escaping (Address) -> String) -> RoleUser<Address> {
+        RoleUser(ServicePrincipal.events, resolve: router.resources.role) {
+            (arn($0), arn($0))
+        } refusal: { role, reason in
+            .validation(
+                reason ?? "Provided role '\(role)' cannot be assumed by principal '\(ServicePrincipal.events)'."
+            )
+        }
+    }
+
+    /// Checks a caller who chooses which events of a bus are read.
+    func checkReading(_ bus: RetainedBusARN, with filter: FeedFilter, as action: String) throws(AWSError) {
+        do throws(FeedRefusal) { try filter.validate(work: access.work) } catch { throw AWSError(refusal: error) }
+        let conditions: ConditionValues = Self.conditions(of: filter)
+        var seen: PolicyResource = scope.buses.resource(bus)
+        if bus.account != resource.account { seen = seen.inRemoteCell }
+        try access.require(action, on: seen, conditions: conditions)
+        // Only the owner's policy is asked for each event, so a Deny of the caller must cover none.
+        seen.policy = nil
+        try access.requireNoDenial(of: action, forAnyEventOf: seen, conditions: conditions)
+    }
+
+    /// Checks what the role will do for the caller. With `isPassed`, the caller has been allowed to pass it.
+    func checkDeliveries(of configuration: JSONObject, isPassed: Bool, hasNewEnds: Bool) throws(AWSError) {
+        let invocation: JSONObject = configuration["InvokeConfiguration"]?.object ?? [:]
+        let role: String = invocation["RoleArn"]?.string ?? ""
+        let ends: [String?] = [
+            invocation["TargetArn"]?.string, configuration["OnFailureConfiguration"]?.object?["Arn"]?.string,
+        ]
+        let isNewForPlaceholder: Bool = hasNewEnds && router.decider.isPlaceholder(role, in: resource.account)
+        func checkEnds() throws(AWSError) {
+            for case let arn? in ends {
+                guard let delivery = delivery(to: arn) else { continue }
+                try access.requireCausing(delivery, isNewForPlaceholder: isNewForPlaceholder)
+            }
+        }
+        if isNewForPlaceholder { try checkEnds() }
+        guard !isPassed else { return }
+        let stored: PolicyResource? = router.resources.role(role, in: resource.region)?.resource
+        try access.requireUse(of: stored, by: ServicePrincipal.events, for: resource.arn, effects: checkEnds)
+    }
+
+    private func delivery(to arn: String) -> CausedAction? {
+        guard let action = router.targets.kinds.deliveryAction(to: arn) else { return nil }
+        var target: PolicyResource = router.resources.resource(
+            named: arn,
+            caller: resource.account,
+            region: resource.region
+        )
+        if router.isInAnotherCell(arn) { target = target.inRemoteCell }
+        var caused: CausedAction = CausedAction(action, on: target, for: resource.arn)
+        if action == Initiator.action { caused.events = [CausedEvents(isFromRule: true)] }
+        return caused.usingKey(to: .send, in: router.keys)
+    }
+}

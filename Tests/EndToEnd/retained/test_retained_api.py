@@ -1,0 +1,9 @@
+"""Retained buses with unmodified boto3."""
+
+
+def test_boto3_publishes_subscribes_and_shares(workspace):
+    workspace.script("retained_api.py")
+
+
+def test_calls_and_subscribers_reach_a_bus_of_another_cell(workspace):
+    workspace.script("retained_two_cells.py")
