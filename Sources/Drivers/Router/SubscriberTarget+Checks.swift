@@ -27,6 +27,7 @@ extension SubscriberTarget {
         let revision: TargetRevision =
             revision(for: subscriber, bus: bus, isOrdered: false, configuration: configuration, key: 0)
         guard let qualified = ARN.ofResource(revision.target.arn) else { throw .malformed(revision.target.arn) }
+        _ = try SubscriberExpressions(of: revision)
         var definition: JSONObject = [:]
         definition["RoleArn"] = invocation["RoleArn"]
         var request: TargetRequest =
@@ -93,6 +94,5 @@ extension SubscriberTarget {
         guard (type == "JSONATA") == (expression != nil) else {
             throw .invalid("Transformer.JsonataConfiguration is required for the type JSONATA, and only for that")
         }
-        guard expression == nil else { throw .unsupported("Busbar does not evaluate expressions yet.") }
     }
 }

@@ -174,7 +174,10 @@ package final class AdminEndpoints: HTTPRequestHandler {
         let pollers = PollerMap(node, filter: filter)
         json["pollers"] = .array(pollers.json)
         json["otherPollers"] = .integer(pollers.others)
-        return MapView(map: .object(json), lines: map.lines + sessions.lines + pollers.lines)
+        let retained: RetainedMap = RetainedMap(node, filter: filter)
+        json["retainedBuses"] = retained.json
+        let buses: [String] = (map.places.isEmpty && !retained.lines.isEmpty ? [] : map.lines) + retained.lines
+        return MapView(map: .object(json), lines: buses + sessions.lines + pollers.lines)
     }
 
     package func count(service: String, operation: String, status: Int, error: String?) {

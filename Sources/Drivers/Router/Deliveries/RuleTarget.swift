@@ -97,7 +97,7 @@ package final class RuleTarget {
             || definition["InputTransformer"]?.object != nil
         mayWaitForExpressions =
             revision.hasExpression || !SubscriberTarget.expressions(in: .object(revision.subscriberSettings)).isEmpty
-        subscriber = SubscriberForm(revision)
+        subscriber = SubscriberForm(revision, events: events)
         order =
             subscriber == nil
             ? revision.target.orderBy.flatMap { OrderField($0) } : revision.target.orderBy.map { _ in .group }

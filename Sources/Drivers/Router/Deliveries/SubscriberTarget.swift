@@ -1,4 +1,5 @@
 import EventModel
+import Expressions
 import SansIO
 
 /// The target of a subscriber of a retained bus.
@@ -77,9 +78,7 @@ package enum SubscriberTarget {
         }
     }
 
-    package static func isExpression(_ text: String) -> Bool {
-        text.utf8.count > 4 && text.utf8.starts(with: "{%".utf8) && text.utf8.suffix(2).elementsEqual("%}".utf8)
-    }
+    package static func isExpression(_ text: String) -> Bool { Expression.isExpression(text) }
 
     /// The expressions among the names and the texts of parameters.
     package static func expressions(in value: JSONValue) -> [String] {

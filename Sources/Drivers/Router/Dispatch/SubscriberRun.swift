@@ -38,20 +38,40 @@ final class SubscriberRun {
     }
 
     func start(_ attempts: [DeliveryAttempt]) {
-        send(
-            attempts,
-            attempts.map {
-                RetainedDocument(stored: $0.event).map { .success(form.record(of: $0)) } ?? .failure(.unreadable)
-            }
-        )
+        let documents: [RetainedDocument?] = attempts.map { RetainedDocument(stored: $0.event) }
+        guard case .success(let expressions) = form.expressions, expressions.jobCount > 0 else {
+            return send(attempts, documents, outcomes: [], each: 0)
+        }
+        let jobs: [ExpressionJob] = documents.flatMap { $0.map(expressions.jobs(for:)) ?? [] }
+        let key: UInt64 = kind.target.revision.target.key
+        dispatcher.context.expressions.evaluate(jobs, of: kind.target.account, target: key) { [self] outcomes in
+            guard mayGoOn else { return report(.all(attempts.count, .failed(ExpressionRunner.postponed))) }
+            send(attempts, documents, outcomes: outcomes[...], each: expressions.jobCount)
+        }
     }
 
-    private func send(_ attempts: [DeliveryAttempt], _ records: [Result<SubscribedRecord, DeliveryFailure>]) {
+    /// Whether nothing has stopped the target during a wait.
+    private var mayGoOn: Bool {
+        let key: UInt64 = kind.target.revision.target.key
+        return dispatcher.context.isServing && dispatcher.standstill(of: key) == nil && !dispatcher.waitsForRule(key)
+    }
+
+    /// `outcomes` has so many elements for `each` document.
+    private func send(
+        _ attempts: [DeliveryAttempt],
+        _ documents: [RetainedDocument?],
+        outcomes: ArraySlice<ExpressionJob.Outcome>,
+        each: Int
+    ) {
+        var rest: ArraySlice<ExpressionJob.Outcome> = outcomes
         var items: [Item] = []
         var failed: [DeliveryResult] = []
         for (index, attempt) in attempts.enumerated() {
             do throws(DeliveryFailure) {
-                let record: SubscribedRecord = try records[index].get()
+                guard let document = documents[index] else { throw .unreadable }
+                let own: ArraySlice<ExpressionJob.Outcome> = rest.prefix(each)
+                rest = rest.dropFirst(each)
+                let record: SubscribedRecord = try form.record(of: document, own)
                 let sent: DeliveryAttempt = form.forwardsEnvelopes ? try forwarding(attempt, record) : attempt
                 items.append(Item(index: index, attempt: sent, record: record, isAlone: attempt.attempts > 0))
             } catch {
@@ -142,8 +162,7 @@ final class SubscriberRun {
     private func continueLater() {
         guard !waiting.isEmpty else { return }
         _ = dispatcher.context.clock.schedule(after: .zero, for: .account(kind.target.account)) { [self] in
-            let mustStop: Bool =
-                dispatcher.context.isDraining || dispatcher.standstill(of: kind.target.revision.target.key) != nil
+            let mustStop: Bool = dispatcher.context.isDraining || !mayGoOn
             var ended: [DeliveryResult] = []
             waiting = waiting.sorted { $0.index < $1.index }.filter { item in
                 guard mustStop || item.attempt.predecessor.map(held.contains) == true else { return true }
