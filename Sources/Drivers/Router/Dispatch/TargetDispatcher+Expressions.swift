@@ -14,6 +14,9 @@ extension TargetDispatcher {
         report: @escaping ([DeliveryResult]) -> Void
     ) {
         let target: RuleTarget = kind.target
+        if let form = target.subscriber {
+            return SubscriberDispatch(at: kind, form: form, dispatcher: self, report: report).start(attempts)
+        }
         guard target.mayWaitForExpressions, case .expression(let form) = target.input,
             case let jobs = attempts.compactMap({ target.job(form, for: $0, clock: context.clock) }), !jobs.isEmpty
         else { return kind.attempt(attempts, report: report) }

@@ -5,16 +5,15 @@ import EventModel
 extension TargetDispatcher {
     /// Gives attempts to their target, except for the retries of a removed one.
     func attempt(_ attempts: [DeliveryAttempt], at kind: any TargetKind, report: @escaping ([DeliveryResult]) -> Void) {
-        if let form = kind.target.subscriber {
-            return SubscriberRun(at: kind, form: form, dispatcher: self, report: report).start(attempts)
-        }
         guard retired.contains(kind.target.revision.target.key), attempts.contains(where: { $0.attempts > 0 }),
             endsRetries(of: kind.target)
         else { return transform(attempts, for: kind, report: report) }
         let first: [Int] = attempts.indices.filter { attempts[$0].attempts == 0 }
         let failure: DeliveryFailure = .permanent(
             "NO_RESOURCE",
-            "The target was removed from its rule before this retry."
+            kind.target.subscriber == nil
+                ? "The target was removed from its rule before this retry."
+                : "The subscriber was deleted before this retry."
         )
         report(attempts.indices.filter { attempts[$0].attempts > 0 }.map { DeliveryResult($0, .failed(failure)) })
         guard !first.isEmpty else { return }

@@ -7,7 +7,7 @@ import StorePorts
 ///
 /// An event that has failed before is alone in its array, so that it holds up no other. The events of an array that is refused for
 /// good are sent again, each alone. In a chain, an array waits for the one with its predecessors.
-final class SubscriberRun {
+final class SubscriberDispatch {
     private struct Item {
         let index: Int
         var attempt: DeliveryAttempt
@@ -45,15 +45,11 @@ final class SubscriberRun {
         let jobs: [ExpressionJob] = documents.flatMap { $0.map(expressions.jobs(for:)) ?? [] }
         let key: UInt64 = kind.target.revision.target.key
         dispatcher.context.expressions.evaluate(jobs, of: kind.target.account, target: key) { [self] outcomes in
-            guard mayGoOn else { return report(.all(attempts.count, .failed(ExpressionRunner.postponed))) }
+            guard dispatcher.mayStillAttempt(at: kind) else {
+                return report(.all(attempts.count, .failed(ExpressionRunner.postponed)))
+            }
             send(attempts, documents, outcomes: outcomes[...], each: expressions.jobCount)
         }
-    }
-
-    /// Whether nothing has stopped the target during a wait.
-    private var mayGoOn: Bool {
-        let key: UInt64 = kind.target.revision.target.key
-        return dispatcher.context.isServing && dispatcher.standstill(of: key) == nil && !dispatcher.waitsForRule(key)
     }
 
     /// `outcomes` has so many elements for `each` document.
@@ -72,6 +68,8 @@ final class SubscriberRun {
                 let own: ArraySlice<ExpressionJob.Outcome> = rest.prefix(each)
                 rest = rest.dropFirst(each)
                 let record: SubscribedRecord = try form.record(of: document, own)
+                let usual: Int = kind.target.usualResultBytes
+                if each > 0 { kind.target.usualResultBytes = max(record.body.count, usual - usual / 64) }
                 let sent: DeliveryAttempt = form.forwardsEnvelopes ? try forwarding(attempt, record) : attempt
                 items.append(Item(index: index, attempt: sent, record: record, isAlone: attempt.attempts > 0))
             } catch {
@@ -162,7 +160,7 @@ final class SubscriberRun {
     private func continueLater() {
         guard !waiting.isEmpty else { return }
         _ = dispatcher.context.clock.schedule(after: .zero, for: .account(kind.target.account)) { [self] in
-            let mustStop: Bool = dispatcher.context.isDraining || !mayGoOn
+            let mustStop: Bool = dispatcher.context.isDraining || !dispatcher.mayStillAttempt(at: kind)
             var ended: [DeliveryResult] = []
             waiting = waiting.sorted { $0.index < $1.index }.filter { item in
                 guard mustStop || item.attempt.predecessor.map(held.contains) == true else { return true }
