@@ -4,38 +4,57 @@ import StorePorts
 /// First attempts of events that a log holds. A bad event goes the way of all others. While the whole target is down, the events
 /// are handed back instead, so that nothing is written and nothing stays in memory.
 extension DeliveryDriver {
-    /// Takes events of a log, and attempts them on a later turn. Their age counts from now.
-    ///
-    /// - Parameters:
-    ///   - events: the events, with rising sequences of the store.
-    ///   - target: the key of the target revision.
-    ///   - reader: hears what becomes of them.
-    ///   - blamed: how many of the first ones precede an event that the target has just taken, so that a failure is their own.
-    ///   - parksWhileDown: whether they use up their retries also while the whole target is down.
-    package func accept(
-        _ events: [(sequence: UInt64, bytes: [UInt8])],
-        target: UInt64,
-        from reader: any LogReader,
-        blamed: Int,
-        parksWhileDown: Bool
-    ) {
+    /// Takes events of a log, and attempts them on a later turn.
+    package func accept(_ offer: LogOffer, target: UInt64, from reader: any LogReader) {
         let queue: TargetQueue = queue(target)
         let log: LogHead = queue.log ?? LogHead()
         queue.log = log
-        (log.reader, log.parksWhileDown, log.isStalled) = (reader, parksWhileDown, false)
-        if blamed > 0 { log.blamesBefore = events[blamed - 1].sequence + 1 }
+        (log.reader, log.parksWhileDown, log.batch, log.isStalled) = (reader, offer.parksWhileDown, offer.batch, false)
         let now: Timestamp = clock.now
-        queue.logged += BacklogSize(
-            count: UInt64(events.count),
-            bytes: events.reduce(0) { $0 + UInt64($1.bytes.count) }
-        )
-        for (sequence, bytes) in events {
-            let ref: DeliveryRef = DeliveryRef(event: sequence, target: target)
+        let bytes: UInt64 = offer.events.reduce(0) { $0 + UInt64($1.bytes.count) }
+        queue.logged += BacklogSize(count: UInt64(offer.events.count), bytes: bytes)
+        for event in offer.events {
+            if event.isBlamed { log.blamesBefore = max(log.blamesBefore, event.sequence + 1) }
             queue.fresh.append(
-                DeliveryAttempt(ref: ref, source: .log, acceptedAt: now, event: bytes, attempts: 0, mayRepeat: false)
+                DeliveryAttempt(
+                    ref: DeliveryRef(event: event.sequence, target: target),
+                    source: .log,
+                    acceptedAt: now,
+                    event: event.bytes,
+                    attempts: 0,
+                    mayRepeat: event.mayRepeat
+                )
             )
         }
         markDirty(queue)
+    }
+
+    /// How many of the events that wait may be attempted together now.
+    func batchLimit(of queue: TargetQueue, _ log: LogHead) -> Int {
+        // The write of a batch stores a position, which can include only what is known to have succeeded.
+        if queue.fresh.attempted.count > 0, dispatcher.storesPositions(queue.target) { return 0 }
+        let (size, window): (Int, Duration) = log.batch
+        let most: Int = max(size, settings.batch / size * size)
+        let now: Timestamp = clock.now
+        guard let end = queue.fresh.next.map({ $0.acceptedAt + window }), window > .zero, now < end,
+            queue.fresh.waitingSize.bytes < LogOffer.gatheredBytes
+        else { return most }
+        if log.windowEnd.map({ end < $0 }) ?? true {
+            log.windowEnd = end
+            _ = clock.schedule(after: end - now, for: queue.line.owner) { [weak self] in
+                if log.windowEnd == end { log.windowEnd = nil }
+                if queue.fresh.count > 0 { self?.markDirty(queue) }
+            }
+        }
+        return min(most, queue.fresh.count / size * size)
+    }
+
+    /// Begins first attempts. The age of an event of a log counts from here.
+    func starting(_ attempts: [DeliveryAttempt], of log: LogHead, now: Timestamp) -> [DeliveryAttempt] {
+        log.reader?.noteRoom()
+        var started: [DeliveryAttempt] = attempts
+        for index in started.indices where started[index].source == .log { started[index].acceptedAt = now }
+        return started
     }
 
     /// What waits in memory for a target, and is not attempted yet.

@@ -256,8 +256,8 @@ public final class DeliveryDriver {
     /// Dispatches one batch of new deliveries; returns whether another could follow.
     func pumpOnce(_ queue: TargetQueue) -> Bool {
         guard queue.fresh.count > 0 else { return false }
-        // The write of a batch stores a position, which can include only what is known to have succeeded.
-        if queue.log != nil, queue.fresh.attempted.count > 0, dispatcher.storesPositions(queue.target) { return false }
+        let most: Int = queue.log.map { batchLimit(of: queue, $0) } ?? settings.batch
+        guard most > 0 else { return false }
         guard shedFresh(queue) else { return true }
         if let suspicion = queue.suspicion, !queue.health.isClosed, !admitsArrival(to: queue, suspicion, now: clock.now)
         {
@@ -292,7 +292,7 @@ public final class DeliveryDriver {
             return false
         case .admitted(let pass):
             let allowance = allowance(of: queue)
-            let limit = growth.count(upTo: pass.isProbe ? probes(of: queue) : settings.batch, within: allowance)
+            let limit = growth.count(upTo: pass.isProbe ? probes(of: queue) : most, within: allowance)
             let allowed = max(growth.eventBytes(within: allowance), next.size.bytes)
             let (slots, bytes) = (min(room.slots, limit), min(room.bytes, allowed))
             let (batch, hasMore) =
@@ -305,8 +305,8 @@ public final class DeliveryDriver {
             }
             queue.spend(max(growth.cost(of: batch), batch.count << 10))
             queue.health.beginFresh(batch.count, now: now)
-            queue.log?.reader?.noteRoom()
-            dispatch(batch, pass: pass, growth: growth, on: queue, probe: .arrival)
+            let started: [DeliveryAttempt] = queue.log.map { starting(batch, of: $0, now: now) } ?? batch
+            dispatch(started, pass: pass, growth: growth, on: queue, probe: .arrival)
             return queue.fresh.count > 0
         }
     }

@@ -18,6 +18,34 @@ package protocol LogReader: AnyObject {
     func noteReturn()
 }
 
+/// Events of a log for one target.
+package struct LogOffer {
+    package struct Event {
+        /// A sequence of the store. Those of one key rise.
+        package let sequence: UInt64
+        package let bytes: [UInt8]
+        /// Whether it was handed back under the same sequence, so that the target may have it.
+        package let mayRepeat: Bool
+        /// Whether the target has just taken a later event, so that a failure is this one's own.
+        package let isBlamed: Bool
+
+        package init(sequence: UInt64, bytes: [UInt8], mayRepeat: Bool, isBlamed: Bool) {
+            (self.sequence, self.bytes, self.mayRepeat, self.isBlamed) = (sequence, bytes, mayRepeat, isBlamed)
+        }
+    }
+
+    /// Events of so many bytes do not wait for their batch to fill.
+    package static let gatheredBytes: Int = 512 << 10
+
+    package let events: [Event]
+    /// Whether they use up their retries also while the whole target is down.
+    package var parksWhileDown: Bool = false
+    /// The events of one call to the target, and how long the first waits for the others.
+    package var batch: (size: Int, window: Duration) = (1, .zero)
+
+    package init(_ events: [Event]) { self.events = events }
+}
+
 /// How the driver is done with an event of a log.
 package enum LogEnding {
     /// The write that gave it to the target has also stored the reader's position.
@@ -48,6 +76,9 @@ final class LogHead {
     /// Failed attempts whose cause is not known yet. They keep their keys.
     var undecided: [(attempt: DeliveryAttempt, failure: DeliveryFailure)] = []
     var timer: TimerToken?
+    var batch: (size: Int, window: Duration) = (1, .zero)
+    /// When the target gets a turn for a batch that has not filled.
+    var windowEnd: Timestamp?
     /// Whether events were handed back since the reader offered the last ones. Later ones must not overtake them by being parked.
     var isStalled: Bool = false
 }

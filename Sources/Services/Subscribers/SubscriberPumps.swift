@@ -200,6 +200,12 @@ final class SubscriberPumps: DurableService {
         scheduleReview()
     }
 
+    func drain(_ isDraining: Bool) {
+        host.isDraining = isDraining
+        host.saveNow()
+        for account in Set(pumps.keys.map { $0.account }).sorted() { for pump in pumps(of: account) { pump.poke() } }
+    }
+
     func stop() {
         host.saveNow()
         host.isServing = false

@@ -45,6 +45,18 @@ import Testing
         #expect(try scene.numbers() == Array(1...20) && scene.notices() == ["Target Failing", "Target Recovered"])
     }
 
+    @Test func anotherCellCanRecognizeWhatIsSentAgain() throws {
+        let scene = try SubscriberScene()
+        scene.script.isPipelined = true
+        try scene.subscribe()
+        scene.script.failure = { _ in Script.unreachable }
+        try scene.publish(5)
+        scene.wait(20)
+        scene.script.failure = { _ in nil }
+        scene.wait(400)
+        #expect(scene.script.delivered == Array(1...5) && Set(scene.script.calls.joined().map(\.ref)).count == 5)
+    }
+
     @Test func aFullDiskHoldsThePosition() throws {
         let scene = try SubscriberScene()
         let arn = try scene.subscribe(to: scene.queue()) { $0.isRunning = false }

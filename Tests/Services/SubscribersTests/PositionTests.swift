@@ -125,6 +125,36 @@ import Testing
         #expect(scene.subscribers.knownStatus(of: arn)?.position.next == 51 && scene.script.attempts == 0)
     }
 
+    @Test func eventsWaitForTheirBatchUntilTheWindowEnds() throws {
+        let scene = try SubscriberScene()
+        try scene.subscribe {
+            $0.configuration["BatchConfiguration"] = .object(["MaxBatchSize": 300, "MaxBatchWindowInSeconds": 60])
+        }
+        try scene.publish(320)
+        scene.wait(50)
+        #expect(scene.script.calls.map(\.count) == [300])
+        scene.wait(20)
+        #expect(scene.script.calls.map(\.count) == [300, 20])
+        #expect(
+            scene.script.calls.last?.allSatisfy { scene.node.router.clock.now - $0.acceptedAt < .seconds(20) } == true
+        )
+    }
+
+    @Test func aNodeThatDrainsBeforeItStopsRepeatsNothing() throws {
+        let scene = try SubscriberScene()
+        scene.script.concurrency = 4
+        scene.script.latency = { .milliseconds(100) }
+        try scene.subscribe()
+        try scene.publish(100)
+        scene.wait(0.55)
+        scene.node.router.isDraining = true
+        scene.wait(0.2)
+        #expect(scene.node.router.activeDeliveries == 0 && scene.script.delivered.count < 100)
+        scene.node.restart()
+        scene.wait(10)
+        #expect(scene.script.delivered == Array(1...100))
+    }
+
     @Test func anEndPointEndsTheDelivery() throws {
         let scene = try SubscriberScene()
         try scene.publish(40)

@@ -36,6 +36,8 @@ final class Script {
     var takesChains = false
     var delivered: [Int] = []
     var attempts = 0
+    var isPipelined = false
+    var calls: [[DeliveryAttempt]] = []
 }
 
 final class ScriptedTarget: TargetKind {
@@ -47,6 +49,7 @@ final class ScriptedTarget: TargetKind {
     private let host: any TargetHost
     private let script: Script
     var concurrency: Int? { script.concurrency }
+    var isPipelined: Bool { script.isPipelined }
     var takesChains: Bool { script.takesChains }
 
     init(_ target: RuleTarget, host: any TargetHost, backend: Script) {
@@ -58,6 +61,7 @@ final class ScriptedTarget: TargetKind {
     func foresee(_ event: ForeseenEvent) -> TargetForecast { .delivered([]) }
 
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
+        script.calls.append(attempts)
         _ = host.clock.schedule(after: script.latency(), for: .node) { [script] in
             var failed: Set<UInt64> = []
             for (index, attempt) in attempts.enumerated() {

@@ -22,6 +22,8 @@ final class PumpHost {
     var generator: SeededGenerator
     /// False before the start and after the stop, when ``router`` may be gone.
     var isServing: Bool = false
+    /// While the node drains, nothing is read, so that the attempts under way are the last ones.
+    var isDraining: Bool = false
     var onRevoked: (SubscriberARN) -> Void = { _ in }
     var onGap: (SubscriberPump, FeedGap) -> Void = { _, _ in }
     /// The pumps by the key of the target revision that they use.

@@ -13,11 +13,21 @@ struct ReadWindow {
         let time: Timestamp
     }
 
+    /// An event for the driver.
+    struct Taken {
+        /// The store sequence of its delivery.
+        let ref: UInt64
+        let event: RetainedEvent
+        let mayRepeat: Bool
+    }
+
     var progress: Progress
     private(set) var cursor: UInt64
     private(set) var bytes: Int = 0
     /// By the store sequence of the delivery.
     private var entries: [UInt64: Entry] = [:]
+    /// The store sequences of events that were handed back, by their sequences in the log.
+    private var formerRefs: [UInt64: UInt64] = [:]
     private var newest: UInt64 = 0
     /// No event from here on was taken.
     private var highest: UInt64 = 0
@@ -37,11 +47,11 @@ struct ReadWindow {
     mutating func enter(_ position: BusPosition) {
         assert(isEmpty, "the sequences of two epochs do not mix")
         progress.enter(position)
-        (cursor, highest) = (position.next, 0)
+        (cursor, highest, formerRefs) = (position.next, 0, [:])
     }
 
     /// Takes a page that was read from the cursor. Returns the events to deliver, each with a sequence from `number`.
-    mutating func take(_ page: FeedPage, number: () -> UInt64) -> [(ref: UInt64, event: RetainedEvent)] {
+    mutating func take(_ page: FeedPage, number: () -> UInt64) -> [Taken] {
         let end: UInt64 = max(cursor, page.next.next)
         let first: UInt64 = max(cursor, page.events.first?.sequence ?? end)
         if let last = entries[newest], last.sequences.upperBound == cursor {
@@ -50,7 +60,7 @@ struct ReadWindow {
             progress.finish(cursor..<first)
         }
         let underWay: Set<UInt64> = first < highest ? Set(entries.values.map { $0.sequences.lowerBound }) : []
-        var taken: [(ref: UInt64, event: RetainedEvent)] = []
+        var taken: [Taken] = []
         taken.reserveCapacity(page.events.count)
         for (index, event) in page.events.enumerated() {
             let next: UInt64 = index + 1 < page.events.count ? page.events[index + 1].sequence : end
@@ -58,20 +68,33 @@ struct ReadWindow {
             if progress.contains(event.sequence) || underWay.contains(event.sequence) {
                 progress.finish(event.sequence + 1..<next)
             } else {
-                taken.append((open(event, through: next, as: number()), event))
+                taken.append(open(event, through: next, number: number))
             }
         }
         cursor = max(end, progress.position.next)
         return taken
     }
 
-    /// Notes an event that the driver gets under a sequence of the store, and returns that.
-    mutating func open(_ event: RetainedEvent, through end: UInt64, as ref: UInt64) -> UInt64 {
+    /// Notes an event that the driver gets.
+    mutating func open(_ event: RetainedEvent, through end: UInt64, number: () -> UInt64) -> Taken {
+        let former: UInt64? = formerRefs.isEmpty ? nil : formerRefs.removeValue(forKey: event.sequence)
+        let ref: UInt64 = former ?? number()
         entries[ref] = Entry(sequences: event.sequence..<end, bytes: event.stored.count, time: event.time)
         bytes += event.stored.count
         (newest, highest) = (ref, max(highest, end))
-        return ref
+        return Taken(ref: ref, event: event, mayRepeat: former != nil)
     }
+
+    /// Removes deliveries that have not ended. With `keepsRefs`, their events get the same store sequences again.
+    mutating func handBack(_ refs: [UInt64], keepsRefs: Bool) {
+        if keepsRefs {
+            formerRefs = formerRefs.filter { !progress.contains($0.key) }
+            for ref in refs { if let entry = entries[ref] { formerRefs[entry.sequences.lowerBound] = ref } }
+        }
+        _ = remove(refs)
+    }
+
+    mutating func forgetRefs() { formerRefs = [:] }
 
     /// Removes deliveries, and returns their sequences of the log in few ranges.
     mutating func remove(_ refs: [UInt64]) -> [Range<UInt64>] {

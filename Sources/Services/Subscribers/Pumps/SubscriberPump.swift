@@ -79,7 +79,7 @@ final class SubscriberPump {
     var heldPosition: BusPosition { saved.hasEnded && progress.hasEnded ? .finished : safePosition }
 
     private var isRunning: Bool {
-        !isClosed && !isHeld && record.isRunning && !record.isRevoked && host.isActive(account)
+        !isClosed && !isHeld && record.isRunning && !record.isRevoked && host.isActive(account) && !host.isDraining
     }
 
     private var jitter: Double { Double.random(in: 0.5...1, using: &host.generator) }
@@ -96,6 +96,8 @@ final class SubscriberPump {
             isTargetChecked = false
             outage = nil
             halt()
+            // The events of a new filter must get rising sequences.
+            if new.filter != old.filter { window.forgetRefs() }
         }
         if !new.isRunning { host.save(self, within: .zero) }
         poke()
@@ -155,9 +157,15 @@ final class SubscriberPump {
     private func halt() {
         cancelRead()
         guard host.isServing, !window.isEmpty, let key = revisions.current else { return }
-        _ = window.remove(host.driver.recall(key).map { $0.event })
-        hasHoles = true
+        handBack(host.driver.recall(key))
         countMemory(asked: 0)
+    }
+
+    /// Another cell recognizes a delivery by its sequence, when only its response was lost.
+    private func handBack(_ refs: [DeliveryRef]) {
+        let isRemote: Bool = host.isServing && refs.first.map { host.router.targets.isPipelined($0.target) } == true
+        window.handBack(refs.map { $0.event }, keepsRefs: isRemote)
+        hasHoles = true
     }
 
     private func cancelRead() {
@@ -196,7 +204,7 @@ final class SubscriberPump {
         }
         guard now >= max(owner.retryAt, restsUntil) else { return wake(at: max(owner.retryAt, restsUntil)) }
         guard owner.isAttached else { return attach() }
-        guard record.isRunning, !window.progress.hasEnded else { return }
+        guard isRunning, !window.progress.hasEnded else { return }
         isTargetChecked = isTargetChecked || revisions.fits(record)
         guard isTargetChecked else { return window.isEmpty ? renewTarget() : () }
         if window.isEmpty { mustDrain = false }
@@ -220,7 +228,10 @@ final class SubscriberPump {
         let former: UInt64? = revisions.current
         requests += 1
         revisions.renew(for: record) { [self] isStored in
-            if isStored, let former { host.readers[former] = nil }
+            if isStored, let former {
+                host.readers[former] = nil
+                window.forgetRefs()
+            }
             if !isStored { restsUntil = host.clock.now + .seconds(1) }
             revisions.setStopped(!record.isRunning)
             endRequest()
@@ -251,8 +262,10 @@ extension SubscriberPump {
     private func flow(now: Timestamp) {
         guard read == nil, window.count < Self.mostOpen, window.bytes < Self.mostOpenBytes else { return }
         let waiting: BacklogSize = unattempted
-        let wanted: Int = max(pageEvents, record.isOrdered ? Self.smallestOrderedPage : 1)
-        guard Int(waiting.count) <= wanted / 2, Int(waiting.bytes) <= host.budget.grant(to: account) else { return }
+        let (size, gathers): (Int, Bool) = (revisions.terms.batch.size, revisions.terms.batch.window > .zero)
+        let wanted: Int = max(pageEvents, record.isOrdered ? Self.smallestOrderedPage : 1, gathers ? 2 * size : size)
+        let bytes: Int = max(host.budget.grant(to: account), gathers ? LogOffer.gatheredBytes : 0)
+        guard Int(waiting.count) <= wanted / 2, Int(waiting.bytes) <= bytes else { return }
         // A page lasts about a second, so a slow target holds little memory.
         if let taken = pageTakenAt {
             pageEvents = now - taken < .seconds(1) ? min(Self.largestPage, pageEvents * 4) : max(1, pageEvents / 2)
@@ -370,24 +383,31 @@ extension SubscriberPump {
         guard let event = outage?.chooseScout(of: page, window.progress, key: group, using: &host.generator) else {
             return
         }
-        offer([(window.open(event, through: event.sequence + 1, as: host.store.nextSequence()), event)], to: key)
+        offer([window.open(event, through: event.sequence + 1, number: host.store.nextSequence)], to: key)
     }
 
-    private func offer(_ events: [(ref: UInt64, event: RetainedEvent)], to key: UInt64) {
+    private func offer(_ events: [ReadWindow.Taken], to key: UInt64) {
         // These sequences could be given out again after a crash.
         guard host.store.unreserved == nil else {
             _ = window.remove(events.map { $0.ref })
+            window.forgetRefs()
             hasHoles = true
             return
         }
         if host.readers[key] == nil { host.readers[key] = PumpHost.Weak(pump: self) }
-        host.driver.accept(
-            events.map { ($0.ref, $0.event.stored) },
-            target: key,
-            from: self,
-            blamed: events.prefix { $0.event.sequence < blamesBefore }.count,
-            parksWhileDown: record.hasRetryPolicy
+        var offer: LogOffer = LogOffer(
+            events.map {
+                LogOffer.Event(
+                    sequence: $0.ref,
+                    bytes: $0.event.stored,
+                    mayRepeat: $0.mayRepeat,
+                    isBlamed: $0.event.sequence < blamesBefore
+                )
+            }
         )
+        offer.parksWhileDown = revisions.terms.hasRetryPolicy
+        if outage == nil { offer.batch = revisions.terms.batch }
+        host.driver.accept(offer, target: key, from: self)
     }
 
     private func add(_ metric: Metric, since times: [Timestamp]) {
@@ -495,7 +515,7 @@ extension SubscriberPump: LogReader {
             doubtfulVersion = nil
             // Other targets of this cell settle their deliveries without the position.
             if !host.isServing || !host.router.targets.storesPositions(refs[0].target) { fallthrough }
-        case .delivered: host.save(self, within: PumpHost.saveDelay)
+        case .delivered: host.save(self, within: isRunning ? PumpHost.saveDelay : .zero)
         case .diverted: host.save(self, within: .zero)
         }
         if let ended = outage {
@@ -508,11 +528,11 @@ extension SubscriberPump: LogReader {
     }
 
     func takeBack(_ refs: [DeliveryRef], because stall: LogStall) {
-        _ = window.remove(refs.map { $0.event })
+        handBack(refs)
         cancelRead()
         var state: Outage = outage ?? Outage(since: host.clock.now)
         state.note(stall, position: window.progress.position.next, now: host.clock.now, jitter: jitter)
-        (outage, hasHoles, blamesBefore, pageTakenAt) = (state, true, 0, nil)
+        (outage, blamesBefore, pageTakenAt) = (state, 0, nil)
         pageEvents = max(16, pageEvents / 2)
         poke()
     }

@@ -4,7 +4,14 @@ import SansIO
 /// The target revisions of one subscriber. The newest is pinned; the others last until their retry queues are empty.
 final class SubscriberRevisions {
     /// The key of the revision that fits the record; nil until it is stored.
-    private(set) var current: UInt64?
+    private(set) var current: UInt64? {
+        didSet {
+            guard let revision = current.flatMap({ router.catalog.state.revision($0) }) else { return }
+            terms = ((max(1, revision.maximumBatch), revision.batchWindow), revision.hasRetryPolicy)
+        }
+    }
+    /// What that revision says.
+    private(set) var terms: (batch: (size: Int, window: Duration), hasRetryPolicy: Bool) = ((1, .zero), false)
     private(set) var all: [UInt64] = []
     private unowned let router: EventRouter
 

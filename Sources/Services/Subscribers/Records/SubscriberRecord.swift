@@ -59,11 +59,6 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
 
     private var invocation: JSONObject? { configuration["InvokeConfiguration"]?.object }
 
-    /// Whether the subscriber has limited its retries.
-    var hasRetryPolicy: Bool {
-        configuration["RetryPolicy"]?.object?.members.contains { $0.value.integer != nil } ?? false
-    }
-
     var attachment: FeedAttachment {
         FeedAttachment(author: author, filter: filter, targetARN: targetARN, isOrdered: isOrdered, isRunning: isRunning)
     }
