@@ -155,6 +155,22 @@ enrichment = events("DescribeApiDestination")["ApiDestinationArn"]
 pipe = pipes("CreatePipe", Source=queue_arn(A, "q.fifo"), Target=letters["Arn"], Enrichment=enrichment)["Arn"]
 pipes("UpdatePipe StartPipe StopPipe DescribePipe ListPipes ListTagsForResource DeletePipe", resourceArn=pipe)
 
+part("eventbridgev2")
+retained = Service("eventbridgev2", Name="n", Description="d", Tags={"k": "v"}, EncryptionConfiguration={"KmsKeyIdentifier": key})
+retained.fields |= dict.fromkeys(["EventBusArn", "ResourceArn"], retained("CreateEventBus")["EventBusArn"])
+retained("UpdateEventBus DescribeEventBus ListEventBuses ListTagsForResource ListEventSources")
+sharing = tools.policy({"Principal": {"AWS": A}, "Action": "events:*", "Resource": "*"})
+retained("PutResourcePolicy GetResourcePolicy ListResourcePolicies DeleteResourcePolicy", PolicyDocument=sharing)
+retained("PutEvents", Entries=[{"Source": source, "DetailType": "t"} for source in ("shop", "aws.shop")])
+retained("PutRawEvents", Entries=[{"Data": data, "SystemMetadata": {"ContentType": "application/json"}} for data in (b"1", b"{")])
+subscriber = retained(
+    "CreateSubscriber", InvokeConfiguration={"TargetArn": queue_arn(A, "q"), "RoleArn": role}, State="STOPPED",
+    FilterConfiguration={"Filters": [{"Scope": "DATA", "Pattern": pattern}]}, RetryPolicy={"MaxRetryAttempts": 1},
+    OnFailureConfiguration=letters, LogConfiguration={"IncludePayload": "FULL"}, StartingPosition="POINT_IN_TIME",
+    PointInTimeConfiguration={"PointType": "TIMESTAMP", "StartingPoint": NOW - 600, "EndPoint": NOW + 600},
+)["SubscriberArn"]
+retained("UpdateSubscriber RevokeResource DescribeSubscriber ListSubscribers", SubscriberArn=subscriber, Arn=subscriber)
+
 part("logs")
 logs = Service("logs", logGroupName="g", logStreamName="s", tags={"k": "v"}, retentionInDays=1, name="n", deliveryDestinationName="n")
 log_group = logs("CreateLogGroup PutRetentionPolicy CreateLogStream ListLogGroups DescribeLogGroups", kmsKeyId=key)["logGroups"][0]["logGroupArn"]
