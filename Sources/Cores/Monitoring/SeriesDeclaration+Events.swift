@@ -8,6 +8,15 @@ extension SeriesDeclaration {
         .init("busbar_archives", .gauge, "Archives."),
         .init("busbar_archived_events", .gauge, "Events in archives."),
         .init("busbar_archived_bytes", .gauge, unit: .bytes, "Compressed size of all archives."),
+        .init("busbar_retained_buses", .gauge, "Retained buses."),
+        .init("busbar_retained_bytes", .gauge, unit: .bytes, "Stored size of the logs of retained buses."),
+        .init("busbar_subscribers", .gauge, labels: ["state"], "Subscribers of retained buses."),
+        .init(
+            "busbar_subscriber_waiting_bytes",
+            .gauge,
+            unit: .bytes,
+            "Events that subscribers have read and not yet attempted."
+        ),
         .init("busbar_replays_active", .gauge, "Replays in progress."),
         .init("busbar_replayed_events_total", .counter, "Replayed events."),
         .init("busbar_replay_refused_events_total", .counter, "Replayed events that were denied or unreadable."),
