@@ -34,6 +34,10 @@ extension InspectionService {
         try access.requireWholeEvents(on: call.anyResource)
         let reader = StoryReader(account: account, principal: call.caller.arn, viewer: access.viewer) { place in
             let resource = access.resource(place)
+            if SubscriberARN(place) != nil {
+                return access.allows("events:DescribeSubscriber", on: resource)
+                    && access.policies.refusal(of: "busbar:ExplainEvent", on: resource, needsAllow: false) == nil
+            }
             guard let bus = BusAddress(arn: place) else { return access.allows("sqs:GetQueueAttributes", on: resource) }
             let actions =
                 resource.account == account ? ["busbar:ExplainEvent", "events:ListRules"] : ["events:DescribeRule"]

@@ -170,6 +170,26 @@ extension EventHistory {
         }
     }
 
+    /// Notes that a subscriber has read an event of a retained bus. It stands in the place of the bus, so that only its own account
+    /// sees the story. Nothing of the event is recorded.
+    package func note(read attempt: DeliveryAttempt, by subscriber: String, from bus: String) {
+        guard let start = StoredEvent.Head(of: attempt.event)?.end else { return }
+        room(in: events, for: .events)
+        let (place, sender): (Int, Int) = (events.number(of: subscriber), events.number(of: bus))
+        events.begin(.event)
+        events.put(fixed: HistoryKey.fingerprint(of: attempt.event, from: start))
+        events.put(0)
+        events.put(attempt.acceptedAt)
+        events.put(UInt64(place))
+        events.put(UInt64(sender))
+        events.put(1)
+        events.put(attempt.ref.target)
+        events.put(signed: Int64(bitPattern: attempt.ref.event &- events.lastSequence))
+        events.lastSequence = attempt.ref.event
+        events.put(rest: UnsafeRawBufferPointer(start: nil, count: 0))
+        events.end()
+    }
+
     /// Notes which id an event from another region has here. `former` is the number of the id that it had there.
     package func note(newID id: String, of former: UInt64, by path: IntakePath, at time: Timestamp) {
         room(in: events, for: .events)

@@ -1,6 +1,7 @@
 import Arrivals
 import EventModel
 import PeerProtocol
+import RetainedModel
 
 /// The keys by which blocks of the history are found.
 public enum HistoryKey {
@@ -49,6 +50,7 @@ public enum HistoryKey {
         {
             return event.withUnsafeBytes { fingerprint(UnsafeRawBufferPointer(rebasing: $0[id..<end])) }
         }
+        if let document = RetainedDocument(event[start...]) { return fingerprint(document[.eventID] ?? "") }
         var text = ""
         EnvelopeMember.visitTexts(of: event, from: start) { member, value in
             guard member == .id else { return true }

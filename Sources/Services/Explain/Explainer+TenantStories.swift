@@ -30,7 +30,8 @@ extension Explainer {
         var scope = StoryScope(place: "", sender: "") { reader.sees($0.arn) }
         scope.alsoBegins = { bus, sender in
             if reader.owns(bus) { return reader.sees(bus) }
-            return reader.owns(sender) && BusAddress.rule(arn: sender) == nil && reader.sees(bus)
+            return reader.owns(sender) && BusAddress.rule(arn: sender) == nil && SubscriberARN(bus) == nil
+                && reader.sees(bus)
         }
         scope.followsSender = reader.owns
         let root = "arn:\(ARN(reader.principal)?.partition ?? "aws"):iam::\(reader.account):root"

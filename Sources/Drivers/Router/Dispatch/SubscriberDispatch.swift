@@ -38,6 +38,9 @@ final class SubscriberDispatch {
     }
 
     func start(_ attempts: [DeliveryAttempt]) {
+        for attempt in attempts where attempt.source == .log {
+            dispatcher.context.history?.note(read: attempt, by: form.subscriber, from: form.bus)
+        }
         let documents: [RetainedDocument?] = attempts.map { RetainedDocument(stored: $0.event) }
         guard case .success(let expressions) = form.expressions, expressions.jobCount > 0 else {
             return send(attempts, documents, outcomes: [], each: 0)

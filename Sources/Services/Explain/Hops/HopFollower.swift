@@ -88,10 +88,12 @@ struct HopFollower {
             }
             exits.append(Exit(report: \.arrivals[index].report, place: arrival.bus, question: question))
         }
-        for (rule, part) in arrival.rules.enumerated() {
+        // An event has another ID before and behind a retained bus.
+        for (rule, part) in arrival.rules.enumerated() where arrival.subscriber == nil {
             let ruleARN = BusAddress(arn: arrival.bus)?.ruleARN(part.name) ?? ""
             for (number, target) in part.targets.enumerated() {
                 guard let place = target.destination, let owner = ARN(place).flatMap({ AccountID($0.account) }),
+                    RetainedBusARN(place) == nil,
                     // The owner may have been in this cell then.
                     !story.arrivals.contains(where: { $0.bus == place && $0.sender == ruleARN })
                 else { continue }

@@ -240,6 +240,10 @@ extension EventStory.Arrival {
         if rules.first?.name == "", let message = rules[0].targets.first {
             return ["queue \(bus)", "    from \(sender)\(time)"] + message.lines(isBrief: isBrief).dropFirst()
         }
+        if subscriber != nil {
+            let targets: [String] = rules.flatMap(\.targets).flatMap { $0.lines(isBrief: isBrief) }
+            return ["subscriber \(bus)", "    from \(sender)\(time)"] + targets.map { "    " + $0 }
+        }
         var lines = ["bus \(bus)", "    from \(sender)\(time)"]
         if !event.members.isEmpty { lines.append("    event \(JSONValue.object(event).text)") }
         if !refusal.isEmpty { lines.append("    \(refusal)") }

@@ -63,6 +63,13 @@ extension Prose {
     }
 
     mutating func appendInterpolation(rule: EventStory.RulePart, of arrival: EventStory.Arrival) {
+        // The sentences are written for rules.
+        if arrival.subscriber != nil, let last = parts.last, last.kind == .plain,
+            last.text.lowercased().hasSuffix("rule ")
+        {
+            parts[parts.count - 1].text =
+                last.text.dropLast(5) + (last.text.hasSuffix("Rule ") ? "Subscriber " : "subscriber ")
+        }
         add(.name, rule.name, arn: arrival.arn(of: rule))
     }
 

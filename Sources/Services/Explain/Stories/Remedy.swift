@@ -108,6 +108,9 @@ extension EventStory.Arrival {
     /// Nil for a message from another cell, and if the history lacks the bus.
     var busARN: String? { BusAddress(arn: bus) == nil ? nil : bus }
 
+    /// The subscriber that has read the event from the retained bus in ``sender``; nil for an arrival on a classic bus.
+    package var subscriber: SubscriberARN? { SubscriberARN(bus) }
+
     func arn(of rule: EventStory.RulePart) -> String? {
         rule.name == EventStory.RulePart.deleted ? nil : BusAddress(arn: bus)?.ruleARN(rule.name)
     }

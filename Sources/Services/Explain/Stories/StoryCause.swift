@@ -337,6 +337,9 @@ extension StoryCause {
     ) -> Cause {
         if let cause = guardrailCause(of: target, rule, arrival) { return cause }
         if let cause = subscriptionFailure(of: target, rule, arrival) { return cause }
+        if arrival.subscriber != nil, ["NO_PERMISSIONS", "NO_RESOURCE", "INVALID_JSON"].contains(target.code) {
+            return ofSubscriber(target, rule, arrival)
+        }
         if target.code == "NO_PERMISSIONS", let cause = refusal(of: target, rule, arrival) { return cause }
         switch target.code {
         case "FAILED_TO_ASSUME_ROLE":

@@ -55,8 +55,9 @@ struct StoryFacts {
         }
         // The history keeps failures longer than their events.
         for delivery in Set(attempts.keys).union(ends.keys) {
-            guard let bus = BusAddress.rule(arn: places[delivery.target]?.rule ?? "")?.bus else { continue }
-            if scope.alsoBegins(bus.arn, "") { known.insert(delivery.sequence) }
+            let rule: String = places[delivery.target]?.rule ?? ""
+            guard let place = BusAddress.rule(arn: rule)?.bus.arn ?? SubscriberARN(rule)?.description else { continue }
+            if scope.alsoBegins(place, "") { known.insert(delivery.sequence) }
         }
         var count = 0
         while count < ways.count {

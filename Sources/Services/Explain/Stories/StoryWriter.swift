@@ -140,7 +140,7 @@ final class StoryWriter {
     /// Adds a delivery to an arrival whose event is not known.
     private func addForgotten(_ part: EventStory.TargetPart, at time: Timestamp?) {
         let rule = facts.places[part.key]?.rule ?? ""
-        let bus = BusAddress.rule(arn: rule)?.bus.arn ?? "(unknown)"
+        let bus = BusAddress.rule(arn: rule)?.bus.arn ?? SubscriberARN(rule)?.description ?? "(unknown)"
         let place = forgotten.sorted().first { place in
             let arrival = story.arrivals[place]
             return arrival.bus == bus && !arrival.rules.contains { $0.targets.contains { $0.key == part.key } }
@@ -156,7 +156,8 @@ final class StoryWriter {
     /// Adds a delivery to the rule that it belongs to.
     private func add(_ part: EventStory.TargetPart, to arrival: inout EventStory.Arrival) {
         let arn = facts.places[part.key]?.rule ?? state.revision(part.key)?.ruleARN ?? ""
-        let name = arn.split(separator: "/").last.map(String.init) ?? EventStory.RulePart.deleted
+        let name =
+            arrival.subscriber?.name ?? arn.split(separator: "/").last.map(String.init) ?? EventStory.RulePart.deleted
         if let index = arrival.rules.firstIndex(where: { $0.name == name }) {
             arrival.rules[index].outcome = .matched
             arrival.rules[index].reasons = []
