@@ -196,7 +196,7 @@ import Testing
         var input = attempt
         input["QueueUrl"] = .string(url)
         let error = try bench.fail("ReceiveMessage", input)
-        #expect(error.kind.code == "InvalidParameterValue" && error.message.contains("ReceiveRequestAttemptId"))
+        #expect(error.kind.legacyCode == "InvalidParameterValue" && error.message.contains("ReceiveRequestAttemptId"))
     }
 
     @Test func aReceiveThatIsRepeatedAfterItsTimeoutIsANewOne() throws {
