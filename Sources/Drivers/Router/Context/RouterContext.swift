@@ -196,8 +196,7 @@ package final class RouterContext {
         duplicates.onFailure = { [weak self] in self?.notice(.storeFailed($0)) }
         duplicates.onCallNote = { [callMemory] in callMemory.take(note: $0, recovered: $1) }
         callMemory.onFailure = duplicates.onFailure
-        schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
-        schedules.onMissingZone = { [weak self] in self?.notice(.missingZone($0)) }
+        watchSchedules()
         if let history {
             catalog.onChange = { deltas, state in history.note(deltas, before: state) }
             queues.onConsumption = { history.note($0) }
@@ -217,6 +216,13 @@ package final class RouterContext {
             self?.notice(.clockSet(by: $0))
             self?.marks.noteStep()
             self?.onClockStep()
+        }
+    }
+
+    private func watchSchedules() {
+        schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
+        schedules.onMissingZone = { [weak self] zone in
+            self?.warn("schedules do not run, because this machine's tzdata lacks their time zone", ["zone": zone])
         }
     }
 

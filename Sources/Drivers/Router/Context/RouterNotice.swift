@@ -98,11 +98,3 @@ public struct ServiceNotice: Sendable {
         self.fields = fields
     }
 }
-
-extension RouterNotice {
-    static func missingZone(_ zone: String) -> RouterNotice {
-        let message: String =
-            "schedules do not run, because this machine lacks their time zone; install or update tzdata"
-        return .service(ServiceNotice(kind: "missingZone", .warning, message, fields: ["zone": zone]))
-    }
-}
