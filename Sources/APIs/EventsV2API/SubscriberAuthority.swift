@@ -52,6 +52,13 @@ struct SubscriberAuthority {
         // Only the owner's policy is asked for each event, so a Deny of the caller must cover none.
         seen.policy = nil
         try access.requireNoDenial(of: action, forAnyEventOf: seen, conditions: conditions)
+        try checkDecrypting(bus)
+    }
+
+    /// Checks a caller who has the events of a bus decrypted and sent elsewhere. Only the cell of the bus knows its key.
+    func checkDecrypting(_ bus: RetainedBusARN) throws(AWSError) {
+        let key: String? = scope.buses.keyARN(of: bus)
+        try access.requireCausing(keyUse: .init(to: .receive, key: key, for: .bus(bus.description), in: router.keys))
     }
 
     /// Checks what the role will do for the caller. With `isPassed`, the caller has been allowed to pass it.

@@ -123,6 +123,7 @@ struct SubscriberChanges {
         let isChanged: Bool = configuration != former.configuration
         // Whoever may update a subscriber can stop or describe it.
         guard hasNewFilter || isChanged || request.isRunning == true && !former.isRunning else { return }
+        if !hasNewFilter { try authority.checkDecrypting(former.bus) }
         try authority.checkDeliveries(of: configuration, isPassed: request.role != nil, hasNewEnds: isChanged)
     }
 

@@ -12,4 +12,12 @@ import Testing
             try AccessRun(seed: UInt64(seed)).run()
         }
     }
+
+    @Test(arguments: 0..<batches)
+    func aRetainedBusHandsOutWhatTheContractAllows(batch: Int) throws {
+        let count = TestScale.count(64, long: 2_000, variable: "BUSBAR_ACCESS_SEEDS")
+        for seed in stride(from: batch + 1, through: count, by: Self.batches) {
+            try RetainedAccessRun(seed: UInt64(seed)).run()
+        }
+    }
 }

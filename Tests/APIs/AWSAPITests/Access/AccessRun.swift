@@ -44,7 +44,7 @@ struct AccessRun {
             try scene.withdraw(on: stop.name, of: stop.party)
         }
         let poll = try beginPollWithDeletedKey()
-        scene.enforce(try chain.barriers.enumerated().map { try guardrail($1, named: "g\($0)") })
+        scene.enforce(try chain.barriers.enumerated().map { try Self.guardrail($1, named: "g\($0)", in: scene) })
         try publish()
         let polled = String(decoding: poll?.response?.body ?? [], as: UTF8.self)
         #expect(!polled.contains(Self.mark), "a deleted key; \(comment)")
@@ -213,7 +213,8 @@ struct AccessRun {
         return reply
     }
 
-    private func guardrail(_ barrier: AccessChain.Barrier, named name: String) throws -> Guardrail {
+    static func guardrail(_ barrier: AccessChain.Barrier, named name: String, in scene: AccessScene) throws -> Guardrail
+    {
         let all = "'Action':'*','Resource':'*'"
         switch barrier {
         case .noRootUser:
