@@ -315,6 +315,7 @@ let testTargets: [Target] = [
     tests(.drivers, "GatewayTests", ["Simulation", "TestSupport"]),
     tests(.drivers, "HealthTests", ["RouterTestSupport"]),
     tests(.services, "HTTPTargetsTests", ["HTTPTargets", "RouterTestSupport"]),
+    tests(.cores, "ExpressionsTests", ["Expressions", "TestSupport"]),
     tests(.cores, "JSONRecordsTests", ["JSONRecords"]),
     tests(.cores, "MQTTTests", ["MQTT", "TestSupport"]),
     tests(.cores, "MembershipTests", ["Membership", "TestSupport"]),

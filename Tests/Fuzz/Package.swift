@@ -62,6 +62,7 @@ let package = Package(
         module("Transport", ["HTTP2", "RetryControl", "TLS"] + nio),
         module("TypedInput", ["EventModel"]),
         module("Webhooks", ["EventTransform", "SigV4"]),
+        module("ExpressionFuzzing", ["Expressions"]),
         module("MembershipFuzzing", ["Membership"]),
         module("ParserFuzzing", ["AWSWire", "Advice", "Compression", "EventPattern", "MQTT", "Webhooks"]),
         module("ScheduleFuzzing", ["Schedules"]),
@@ -70,7 +71,8 @@ let package = Package(
         .executableTarget(
             name: "Fuzzer",
             dependencies: [
-                "MembershipFuzzing", "ParserFuzzing", "ScheduleFuzzing", "TemplateFuzzing", "TransportFuzzing",
+                "ExpressionFuzzing", "MembershipFuzzing", "ParserFuzzing", "ScheduleFuzzing", "TemplateFuzzing",
+                "TransportFuzzing",
             ],
             swiftSettings: fuzzing,
             // Gold fails on the debug information of this many modules.

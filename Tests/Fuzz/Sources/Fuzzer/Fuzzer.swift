@@ -1,3 +1,4 @@
+import ExpressionFuzzing
 import Foundation
 import MembershipFuzzing
 import ParserFuzzing
@@ -25,6 +26,7 @@ nonisolated(unsafe) private var selectedCheck: (([UInt8]) throws -> Void)?
 
 private func check(named name: String) -> (([UInt8]) throws -> Void)? {
     switch name {
+    case "ExpressionFuzzer": ExpressionFuzzCheck.check
     case "ForwardedFuzzer": ProxyFuzzCheck.headers
     case "HTTP1Fuzzer": HTTP1FuzzCheck.check
     case "HTTP2ClientFuzzer": HTTP2FuzzCheck.client
