@@ -69,9 +69,9 @@ public struct Expression: Sendable, Hashable {
 
     private static func result(of value: Value, limits: ExpressionLimits, in heap: Heap) throws -> ExpressionResult {
         switch value {
-        case .nothing: throw ExpressionError("U1007", "The expression gave no value")
-        case .null: throw ExpressionError("U1007", "The expression gave null")
-        case .function: throw ExpressionError("U1007", "The expression gave a function")
+        case .nothing: throw ExpressionError("U1007", "The result has no value")
+        case .null: throw ExpressionError("U1007", "The result is null")
+        case .function: throw ExpressionError("U1007", "The result is a function")
         default: break
         }
         let text: Text = try value.text ?? ValueWriter.json(of: value, style: .exact, in: heap)

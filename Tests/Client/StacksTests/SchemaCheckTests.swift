@@ -151,6 +151,8 @@ import Testing
         Events::Archive | {} | needs the property SourceArn
         Events::Connection | {"AuthorizationType":"BASIC","AuthParameters":{}} | needs BasicAuthParameters
         Events::Rule | {"State":"!hush"} | must be one of
+        \#(rule),"Arn":"?","InputTransformer":{"InputTemplate":"{% $total(1) %}"}}]} | no function $total at position 4
+        \#(rule),"Arn":"?","InputTransformer":{"InputTemplate":"{% 1 %}","InputPathsMap":{"a":"$.a"}}}]} | takes no InputPathsMap
         Events::Rule | {} | needs EventPattern or ScheduleExpression
         Events::Rule | {"EventPattern":{"source":"a"}} | Event pattern is not valid
         Events::Rule | {"ScheduleExpression":"rate(1 days)"} | ScheduleExpression is not valid

@@ -29,7 +29,7 @@ import Testing
         "($f := function($n) { {'a': [1]^($).$f(1)[0]} }; $f(1))",
         "($f := function($m) { $replace('a', /a/, $f) }; $f(1))", "($t := |$|{'a': $t($)}|; $t({}))",
         "$reduce([1..2000], function($a, $b) { {'a': $a} }, 1)",
-        "$reduce([1..2000], function($f, $b) { $f ~> $string }, $string)(1)",
+        "$reduce([$string, 1..2000], function($f, $b) { $f ~> $string })(1)",
         "{} ~> |$|{'self': $}|", "($f := function() { Data.boxes#$i.items[$f()]{'k': 1} }; $f())",
     ])
     func theDepthEndsIt(text: String) throws {

@@ -161,7 +161,11 @@ import Testing
         let revision = scene.router.catalog.state.revisions.first { $0.value.hasExpression }
         let attempts = (1...14).map { number in
             let event = StoredEvent(envelope: Array(#"{"detail":{"n":\#(number)}}"#.utf8)).encoded
-            return DeliveryAttempt(unstored: event, ref: DeliveryRef(event: UInt64(1_000 + number), target: revision?.key ?? 0), at: scene.shard.now)
+            return DeliveryAttempt(
+                unstored: event,
+                ref: DeliveryRef(event: UInt64(1_000 + number), target: revision?.key ?? 0),
+                at: scene.shard.now
+            )
         }
         var postponed: [Int] = []
         scene.router.targets.dispatch(attempts, target: revision?.key ?? 0) { results in

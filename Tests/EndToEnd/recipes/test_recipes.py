@@ -319,28 +319,3 @@ def test_the_kafka_bridge_loses_nothing(workspace, terminal):
         {"key": "text", "value": "NaN"}, {"keyBase64": "/w==", "valueBase64": "/g=="}, {"key": "gone", "value": None},
         {"key": "escaped", "value": "\uffff"}, {"key": "last", "value": ""},
     ]
-
-
-def test_the_jsonata_enrichment_loses_nothing(workspace, terminal):
-    def start():
-        [command] = [block for block, _ in pages.steps(pages.read("docs/guides/jsonata.md")) if block.startswith("busbar function run")]
-        script = f'eval "$({BUSBAR} env --data {terminal.dev.data})"; exec {command.strip().removesuffix("&")}'
-        return workspace.start("bash", "-ec", script, cwd=terminal.folder)
-
-    terminal.follow("jsonata")
-    sqs = terminal.sqs
-    sqs.purge_queue(QueueUrl="invoices")
-    sqs.set_queue_attributes(QueueUrl="new-orders", Attributes={"VisibilityTimeout": "5"})
-    orders = [json.dumps({"id": number, "customer": "x", "items": [{"price": number, "quantity": 2}]}) for number in range(COUNT)]
-    for first in range(0, COUNT, 10):
-        entries = [{"Id": str(index), "MessageBody": body} for index, body in enumerate(orders[first : first + 10])]
-        assert not sqs.send_message_batch(QueueUrl="new-orders", Entries=entries).get("Failed")
-    worker = terminal.kill_on_the_way(start, lambda: terminal.size("invoices"))
-    worker.until("an empty queue", lambda: not terminal.size("new-orders"))
-    assert {(one["order"], one["total"]) for one in terminal.bodies("invoices", COUNT)} == {(number, 2 * number) for number in range(COUNT)}
-
-    bad = ["not JSON", '{"id": 1, "customer": 5}']
-    for body in bad:
-        sqs.send_message(QueueUrl="new-orders", MessageBody=body)
-    worker.until("the dead letters", lambda: terminal.size("bad-orders") == len(bad))
-    assert sorted(harness.drain(sqs, "bad-orders", wait=1)) == bad

@@ -23,7 +23,7 @@ enum EncodingFunctions {
     /// Accepts the alphabet for URLs, white space and missing padding.
     private static func base64Decode(_ call: Invocation) throws -> Value {
         guard let text = try call.text(0) else { return .nothing }
-        try call.heap.charge(characters: text.count)
+        try call.heap.charge(characters: text.count * 3)
         var digits: [UInt8] = text.buffer.filter { $0 > 0x20 }.map {
             $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
         }

@@ -30,6 +30,12 @@ struct Invocation {
         return Array(text.string.unicodeScalars)
     }
 
+    /// The result of a picture, which takes long for each character.
+    func formatted(_ text: String) throws -> Value {
+        try heap.charge(text.utf8.count * 4)
+        return try heap.string(text)
+    }
+
     /// Calls a function with as many of these arguments as it declares, but at least with `least`.
     func apply(_ function: Value, _ offered: Value..., least: Int = 1) throws -> Value {
         let calls: Calls = Calls(evaluator)

@@ -26,7 +26,7 @@ enum NumberFunctions {
             Builtin("formatNumber", "n-so?", formatNumber),
             Builtin("formatInteger", "n-s") { call in
                 guard let number = try finite(call), let picture = try call.picture(1) else { return .nothing }
-                return try call.heap.string(try IntegerPicture(picture).format(number.rounded(.down)))
+                return try call.formatted(try IntegerPicture(picture).format(number.rounded(.down)))
             },
             Builtin("parseInteger", "s-s") { call in
                 guard let text = try call.picture(0), let picture = try call.picture(1) else { return .nothing }
@@ -126,6 +126,6 @@ enum NumberFunctions {
             }
             return Array(text.string.unicodeScalars)
         }
-        return try call.heap.string(try NumberPicture(picture, symbols: symbols).format(number))
+        return try call.formatted(try NumberPicture(picture, symbols: symbols).format(number))
     }
 }

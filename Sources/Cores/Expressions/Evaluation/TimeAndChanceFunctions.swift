@@ -54,8 +54,7 @@ enum TimeAndChanceFunctions {
             offset = minutes
         }
         let time: LocalTime = LocalTime(milliseconds: Int(milliseconds), offsetMinutes: offset)
-        try call.heap.charge(20)
-        return try call.heap.string(try call.picture(index).map { try DatePicture($0).format(time) } ?? time.iso8601)
+        return try call.formatted(try call.picture(index).map { try DatePicture($0).format(time) } ?? time.iso8601)
     }
 
     private static func toMillis(_ call: Invocation) throws -> Value {
