@@ -52,7 +52,11 @@ extension AssembledNode {
     }
 
     private static func retained(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
-        RetainedService(
+        RetainedService(retainedScope(node, environment))
+    }
+
+    private static func retainedScope(_ node: AssembledNode, _ environment: any NodeEnvironment) -> RetainedScope {
+        RetainedScope(
             node.router,
             buses: node.retainedBuses,
             readers: node.busReaders,
@@ -104,6 +108,7 @@ extension AssembledNode {
             explainer: node.explainer,
             archives: node.archives,
             functions: node.functions,
+            retained: retainedScope(node, environment),
             zones: environment.zones,
             front: node.front
         )

@@ -66,7 +66,7 @@ extension AWSError {
         self.init(kind, refusal.message)
     }
 
-    init(_ error: SubscriberError, of name: String) {
+    package init(_ error: SubscriberError, of name: String) {
         switch error {
         case .notFound: self.init(.resourceNotFound, "Subscriber \(name) does not exist.")
         case .alreadyExists: self.init(.resourceAlreadyExists, "Subscriber \(name) already exists.")

@@ -8,9 +8,9 @@ import SigV4
 import Subscribers
 
 /// What the operations act on, and how requests name it.
-struct RetainedScope {
-    static let busType: String = RetainedBusKind.type
-    static let subscriberType: String = SubscriberKind.type
+package struct RetainedScope {
+    package static let busType: String = RetainedBusKind.type
+    package static let subscriberType: String = SubscriberKind.type
     static let arnLength: ClosedRange<Int> = 1...1_011
 
     static let pages: PageDialect = PageDialect {
@@ -30,12 +30,23 @@ struct RetainedScope {
     static let times: [WireMember] = [WireMember("CreationTime", .time), WireMember("LastModifiedTime", .time)]
 
     let router: EventRouter
-    let buses: RetainedBusCatalog
-    let readers: BusReaders
-    let subscribers: SubscriberCatalog
+    package let buses: RetainedBusCatalog
+    package let readers: BusReaders
+    package let subscribers: SubscriberCatalog
     let digest: any SigV4Digest
 
-    static func parse<Kind>(_ text: String) throws(AWSError) -> RetainedARN<Kind> {
+    package init(
+        _ router: EventRouter,
+        buses: RetainedBusCatalog,
+        readers: BusReaders,
+        subscribers: SubscriberCatalog,
+        digest: any SigV4Digest
+    ) {
+        (self.router, self.buses, self.readers) = (router, buses, readers)
+        (self.subscribers, self.digest) = (subscribers, digest)
+    }
+
+    package static func parse<Kind>(_ text: String) throws(AWSError) -> RetainedARN<Kind> {
         guard let arn = RetainedARN<Kind>(text) else {
             if ARN(text)?.resource.hasBytePrefix("event-sourcev2/") == true { throw .noEventSources }
             throw .validation("\(text) is not an ARN of the form arn:aws:events:REGION:ACCOUNT:\(Kind.type)/NAME/ID.")
@@ -44,7 +55,7 @@ struct RetainedScope {
     }
 
     /// For what no policy can grant to another account.
-    static func parseOwn<Kind>(_ text: String, _ call: APICall) throws(AWSError) -> RetainedARN<Kind> {
+    package static func parseOwn<Kind>(_ text: String, _ call: APICall) throws(AWSError) -> RetainedARN<Kind> {
         let arn: RetainedARN<Kind> = try parse(text)
         guard arn.account == call.caller.account else {
             throw AWSError(.accessDenied, "Only principals of account \(arn.account) can do this to \(arn).")
@@ -95,16 +106,16 @@ struct RetainedScope {
     }
 
     /// A subscriber that is stopped learns of its revocation only later, but the owner may be in this cell.
-    func isRevoked(_ record: SubscriberRecord) -> Bool {
+    package func isRevoked(_ record: SubscriberRecord) -> Bool {
         record.isRevoked || readers.reader(record.arn, owner: record.bus.account)?.isRevoked == true
     }
 
-    func existing(_ bus: RetainedBusARN) throws(AWSError) -> RetainedBusRecord {
+    package func existing(_ bus: RetainedBusARN) throws(AWSError) -> RetainedBusRecord {
         guard let record = buses.record(bus) else { throw .missing(bus) }
         return record
     }
 
-    func existing(_ subscriber: SubscriberARN) throws(AWSError) -> SubscriberRecord {
+    package func existing(_ subscriber: SubscriberARN) throws(AWSError) -> SubscriberRecord {
         guard let record = subscribers.record(subscriber) else { throw .missing(subscriber) }
         return record
     }

@@ -1,10 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
-import RetainedBuses
 import Router
-import SigV4
-import Subscribers
 
 /// The service `eventbridgev2`: retained buses and their subscribers (spec: retained-buses).
 package final class RetainedService: APIService {
@@ -13,20 +10,14 @@ package final class RetainedService: APIService {
         cbor.pathName = "AWSEventsV2"
         cbor.messageField = "Message"
         cbor.errors = AWSErrorKind.retainedForms
-        return ServiceModel(name: "eventbridgev2", signingName: "events", protocols: [.cbor(cbor)])
+        // AWS takes only CBOR. The commands and the console send JSON.
+        let json: WireProtocol = .json(version: "1.1", targetPrefix: "AWSEventsV2")
+        return ServiceModel(name: "eventbridgev2", signingName: "events", protocols: [.cbor(cbor), json])
     }
 
     private let scope: RetainedScope
 
-    package init(
-        _ router: EventRouter,
-        buses: RetainedBusCatalog,
-        readers: BusReaders,
-        subscribers: SubscriberCatalog,
-        digest: any SigV4Digest
-    ) {
-        scope = RetainedScope(router: router, buses: buses, readers: readers, subscribers: subscribers, digest: digest)
-    }
+    package init(_ scope: RetainedScope) { self.scope = scope }
 
     package var model: ServiceModel {
         let groups: [[DeclaredOperation]] = [

@@ -6,6 +6,7 @@ import KeyManagement
 import RetainedBuses
 import Router
 import SansIO
+import Subscribers
 
 /// What the caller's own cell checks of a subscriber, beside the action on the subscriber itself.
 ///
@@ -92,5 +93,23 @@ struct SubscriberAuthority {
         var caused: CausedAction = CausedAction(action, on: target, for: resource.arn)
         if action == Initiator.action { caused.events = [CausedEvents(isFromRule: true)] }
         return caused.usingKey(to: .send, in: router.keys)
+    }
+}
+
+extension AWSOperation where Address == SubscriberARN {
+    /// Requires what UpdateSubscriber needs to choose the events of a subscriber and have them delivered.
+    package func authorizedAsUpdate(in scope: RetainedScope) -> Self {
+        let action: String = "events:UpdateSubscriber"
+        let types: [String] = [RetainedScope.subscriberType, RetainedScope.busType]
+        let declared: DeclaredAction = DeclaredAction(action, on: types, keys: SubscriberAuthority.filterKeys)
+        return checking(declared, .passRole, CausedAction.ofTargets) { request throws(AWSError) in
+            let filter: FeedFilter? = scope.subscribers.record(request.address)?.filter
+            let conditions: ConditionValues = SubscriberAuthority.conditions(of: filter)
+            try request.access.require(action, on: request.resource, conditions: conditions)
+            let record: SubscriberRecord = try scope.existing(request.address)
+            let authority: SubscriberAuthority = SubscriberAuthority(request, in: scope)
+            try authority.checkReading(record.bus, with: record.filter, as: action)
+            try authority.checkDeliveries(of: record.configuration, isPassed: false, hasNewEnds: false)
+        }
     }
 }

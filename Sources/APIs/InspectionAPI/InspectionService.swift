@@ -2,6 +2,7 @@ import AWSWire
 import Archiving
 import Authorization
 import EventModel
+import EventsV2API
 import Explain
 import Functions
 import Queues
@@ -25,6 +26,7 @@ package final class InspectionService: APIService {
     let explainer: Explainer
     let archives: ArchiveCatalog
     let functions: FunctionCatalog
+    let retained: RetainedScope
     let zones: any TimeZones
     /// Serves this service, and those to which it sends letters.
     unowned let front: APIFront
@@ -34,11 +36,13 @@ package final class InspectionService: APIService {
         explainer: Explainer,
         archives: ArchiveCatalog,
         functions: FunctionCatalog,
+        retained: RetainedScope,
         zones: any TimeZones,
         front: APIFront
     ) {
         self.front = front
         self.functions = functions
+        self.retained = retained
         (self.router, self.explainer, self.archives, self.zones) = (router, explainer, archives, zones)
     }
 
@@ -48,6 +52,8 @@ package final class InspectionService: APIService {
             draftOperations,
             eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
             subscriptionOperations, subscriptionLetterOperations, [pastEventsOperation],
+            RetainedBusViews(service: self).all, SubscriberViews(service: self).all,
+            [RetainedTail(service: self).operation],
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }

@@ -1,8 +1,10 @@
 import EventModel
 
-/// The services that stacks call. The raw value is the name in signatures.
+/// The services that stacks call. The raw value is the service's name.
 package enum StackService: String, CaseIterable, Sendable {
     case events
+    /// Retained buses and their subscribers.
+    case eventsV2 = "eventbridgev2"
     case iam
     /// Busbar's own views of an account.
     case inspect
@@ -17,6 +19,9 @@ package enum StackService: String, CaseIterable, Sendable {
     /// The records of stacks, which AWS does not have.
     case stacks
     case sts
+
+    /// The name in signatures.
+    package var signingName: String { self == .eventsV2 ? Self.events.rawValue : rawValue }
 }
 
 /// Why a call has not succeeded.

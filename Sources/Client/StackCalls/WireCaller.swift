@@ -129,6 +129,7 @@ extension StackService {
     fileprivate var wireProtocol: ServiceProtocol {
         switch self {
         case .events: .json(version: "1.1", targetPrefix: "AWSEvents")
+        case .eventsV2: .json(version: "1.1", targetPrefix: "AWSEventsV2")
         case .iam: .query(version: "2010-05-08")
         case .inspect: .json(version: "1.1", targetPrefix: "BusbarInspect")
         case .kms: .json(version: "1.1", targetPrefix: "TrentService")

@@ -194,7 +194,7 @@ final class StackScene {
             accessKeyID: key,
             secret: Self.secret,
             region: Self.region,
-            service: call.service.rawValue
+            service: call.service.signingName
         )
         signer.sign(&request, at: shard.now, digest: WeakDigest())
         node.front.handle(request, Reply(completion))

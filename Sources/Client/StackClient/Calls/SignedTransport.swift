@@ -21,6 +21,9 @@ final class SignedTransport: CallTransport {
     func endpoint(of service: StackService) -> String { hosts.url(of: service, in: region) }
 
     func send(_ request: HTTPClientRequest, to service: StackService) throws(CallFailure) -> HTTPResponse {
+        guard hosts != .aws || service != .eventsV2 else {
+            throw CallFailure(.refused, "This command reaches retained buses only on Busbar, and not on AWS.")
+        }
         credentials.renewIfDue()
         let key: ClientKey
         do { key = try credentials.current.get() } catch {
@@ -30,7 +33,7 @@ final class SignedTransport: CallTransport {
         var signed: HTTPClientRequest = request
         var signer: ClientSigner =
             signers[service]
-            ?? ClientSigner(region: hosts.signingRegion(of: service, in: region), service: service.rawValue)
+            ?? ClientSigner(region: hosts.signingRegion(of: service, in: region), service: service.signingName)
         signer.sign(&signed, with: key, at: .system)
         signers[service] = signer
         // The code of a function may take minutes on a slow link.

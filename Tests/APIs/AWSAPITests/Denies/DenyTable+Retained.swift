@@ -16,6 +16,13 @@ extension DenyTable {
             let arn = scene.root("eventbridgev2:\(operation)", fields + ",'Tags':{'env':'prod'}")[field]?.string ?? ""
             return DenyRow.Resource(arn: arn, spellings: scene.spellings(arn), isTagged: true)
         }
+        func views(_ names: String, _ resource: DenyRow.Resource, _ fields: String, _ actions: String) -> [DenyRow] {
+            names.split(separator: " ").flatMap { name in
+                actions.replacing("@", with: "busbar:\(name)").split(separator: " ").map {
+                    DenyRow(operation: "inspect:\(name)", action: String($0), resource: resource, fields: fields)
+                }
+            }
+        }
         let bus = made("CreateEventBus", "'Name':'log'", "EventBusArn")
         let target = "'InvokeConfiguration':{'TargetArn':'\(scene.arn("sqs", "dead"))','RoleArn':'\(scene.role)'}"
         let creation = "'Name':'s','EventBusArn':'\(bus.arn)',\(target),'State':'STOPPED'"
@@ -29,7 +36,17 @@ extension DenyTable {
         let unowned =
             "ListEventBuses ListSubscribers ListEventSources CreateEventSource DescribeEventSource UpdateEventSource "
             + "DeleteEventSource RotateWebhookCredentials"
+        let busByName = DenyRow.Resource(arn: bus.arn, spellings: ["log", bus.arn], isTagged: true)
+        let byName = DenyRow.Resource(arn: subscriber.arn, spellings: ["s", subscriber.arn], isTagged: true)
+        let rewind = "'subscriber':'s','to':'start'"
         let table: [[DenyRow]] = [
+            views("GetRetainedBus", busByName, "'bus':'@'", "@ events:DescribeEventBus"),
+            views("ListBusSubscribers", busByName, "'bus':'@'", "@ events:ListSubscribers"),
+            views("TailRetainedBus", busByName, "'bus':'@'", "busbar:TailEvents"),
+            views("GetSubscriberStatus", byName, "'subscriber':'@'", "@ events:DescribeSubscriber"),
+            views("RewindSubscriber", byName, "'subscriber':'@','to':'start'", "@ events:UpdateSubscriber"),
+            views("RewindSubscriber", .init(arn: bus.arn, isTagged: true), rewind, "events:UpdateSubscriber"),
+            views("RewindSubscriber", .init(arn: scene.role), rewind, "iam:PassRole"),
             rows(unowned, .init(arn: "*"), ""),
             rows("CreateEventBus", .init(arn: newBus), "'Name':'log'"),
             rows("CreateEventBus", .init(arn: newBus), "'Name':'log',\(tags)", action: "events:TagResource"),

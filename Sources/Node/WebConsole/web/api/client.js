@@ -4,9 +4,10 @@ import { restRequest, routes } from "./rest.js";
 import { currentSession, expire, now, tenant } from "./session.js";
 import { canonicalQuery, sign } from "./signing.js";
 
-/** The target prefix and the JSON version of each service, by signing name. */
+/** The target prefix and the JSON version of each service, and its signing name if that is not its name. */
 const services = {
   events: ["AWSEvents", "1.1"],
+  eventbridgev2: ["AWSEventsV2", "1.1", "events"],
   sqs: ["AmazonSQS", "1.0"],
   monitoring: ["GraniteServiceVersion20100801", "1.0"],
   kms: ["TrentService", "1.1"],
@@ -57,9 +58,9 @@ export function callIAM(Action, fields) {
 export async function call(service, operation, input = {}, signal = undefined, region = undefined) {
   if (service === "scheduler" || service === "pipes")
     return signed(service, restRequest(routes[service][operation], input), signal, region);
-  const [prefix, version] = services[service];
+  const [prefix, version, signingName = service] = services[service];
   const headers = { "content-type": `application/x-amz-json-${version}`, "x-amz-target": `${prefix}.${operation}` };
-  const output = await signed(service, { url: "/", headers, body: JSON.stringify(input) }, signal, region);
+  const output = await signed(signingName, { url: "/", headers, body: JSON.stringify(input) }, signal, region);
   // The console sends one entry at a time, so a failed entry is a failed call.
   const failed = output.FailedEntryCount > 0 && (output.FailedEntries ?? output.Entries)[0];
   if (failed) throw new APIError(failed.ErrorMessage, failed.ErrorCode, 200);

@@ -1,0 +1,119 @@
+import AWSWire
+import Authorization
+import BusFeeds
+import EventModel
+import EventsV2API
+import Explain
+import Health
+import Router
+import SansIO
+import Subscribers
+
+/// The status of a subscriber of a retained bus, and its rewind.
+struct SubscriberViews {
+    private typealias Call = InspectionService.Call<SubscriberARN>
+
+    unowned let service: InspectionService
+    private var scope: RetainedScope { service.retained }
+
+    var all: [DeclaredOperation] {
+        let subscriber: Resolver<SubscriberARN> = scope.subscriberResolver
+        let audit: AuditRule = .change("subscriber to time")
+        return [
+            service.operation("GetSubscriberStatus", on: subscriber, fields: ["subscriber"])
+                .requiring("events:DescribeSubscriber", on: RetainedScope.subscriberType) { $0.resource }
+                .checking(.queue("GetQueueAttributes")).run(describe),
+            service.operation("RewindSubscriber", audit, on: subscriber, fields: ["subscriber", "to", "time"])
+                .authorizedAsUpdate(in: scope).run(rewind),
+        ]
+    }
+
+    private func rewind(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        var input: ConstraintChecker = ConstraintChecker(request.call.input)
+        let end: String? = input.string("to", oneOf: ["start", "latest"])
+        let time: Timestamp? = input.time("time")
+        try input.finish()
+        guard (end == nil) != (time == nil) else { throw .validation("Give either the field to or the field time.") }
+        let subscriber: SubscriberARN = request.address
+        let point: StartingPoint = time.map(StartingPoint.time) ?? (end == "start" ? .horizon : .latest)
+        scope.subscribers.rewind(subscriber, to: point) { result in
+            let output: JSONObject? = ["subscriber": .string(subscriber.description)]
+            respond(result.map { _ in output }.mapError { AWSError($0, of: subscriber.name) })
+        }
+    }
+
+    private func describe(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        let record: SubscriberRecord = try scope.existing(request.address)
+        let access: CallerAccess = service.access(of: request)
+        let monitor: HealthMonitor = service.explainer.health
+        scope.subscribers.status(of: record.arn) { result in
+            switch result {
+            case .failure(let error): respond(.failure(AWSError(error, of: record.arn.name)))
+            case .success(let status):
+                let arn: String = record.arn.description
+                let name: TargetName? = monitor.names(of: record.arn.account).first { $0.rule == arn }
+                let health: TargetStatus? = name.flatMap { monitor.status(of: $0) }.map(access.limiting)
+                access.viewer.render {
+                    Self.json(status, of: record, health: health, for: access.viewer)
+                } then: {
+                    respond(.success($0))
+                }
+            }
+        }
+    }
+
+    private static func json(
+        _ status: SubscriberStatus,
+        of record: SubscriberRecord,
+        health: TargetStatus?,
+        for viewer: PayloadViewer
+    ) -> JSONObject {
+        let (state, wait): (String, JSONValue?) = Self.state(status.wait, of: record.arn, for: viewer)
+        let gaps: [JSONValue] = status.gaps.map { gap in
+            .object([
+                "firstSequence": .integer(gap.sequences.lowerBound), "count": .integer(gap.sequences.count),
+                "before": .integer(gap.before.milliseconds),
+            ])
+        }
+        var output: JSONObject = [
+            "subscriber": .string(record.arn.description), "bus": .string(record.bus.description),
+            "target": .string(record.targetARN), "state": .string(state),
+            "nextSequence": .integer(status.position.next),
+            "isReplaying": .bool(status.isReplaying), "retrying": .integer(status.retrying), "gaps": .array(gaps),
+        ]
+        output["wait"] = wait
+        output["health"] = health.map { .object($0.json(for: viewer)) }
+        guard status.wait != .revoked else { return output }
+        output["lagEvents"] = status.lagEvents.map { .integer($0) }
+        output["lagMilliseconds"] = status.lag.map { .integer(Int64($0 / .milliseconds(1))) }
+        if status.lagEvents != 0 { output["expiry"] = status.feed?.expiry.map { .integer($0.milliseconds) } }
+        return output
+    }
+
+    private static func state(_ wait: SubscriberStatus.Wait?, of subscriber: SubscriberARN, for viewer: PayloadViewer)
+        -> (String, JSONValue?)
+    {
+        func waiting(_ cause: String, _ message: String) -> (String, JSONValue?) {
+            ("waiting", .object(["cause": .string(cause), "message": .string(message)]))
+        }
+        switch wait {
+        case nil: return ("running", nil)
+        case .stopped: return ("paused", nil)
+        case .ended: return ("ended", nil)
+        case .revoked: return ("revoked", nil)
+        case .accountPaused: return waiting("account", "The account is moving or suspended.")
+        case .accountFull: return waiting("storage", "The storage of the account is full.")
+        case .target(let failure):
+            return waiting("target", viewer.show(failure, from: PayloadViewer.Origin(rule: subscriber.description)))
+        case .owner(let refusal):
+            let cause: String =
+                switch refusal.code {
+                case .denied, .revoked: "permission"
+                case .key: "key"
+                case .noBus: "bus"
+                case .invalid, .limit, .unattached, .unavailable: "owner"
+                }
+            return waiting(cause, refusal.message)
+        }
+    }
+}
