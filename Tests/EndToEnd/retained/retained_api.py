@@ -26,7 +26,7 @@ refusal = fails("ResourceAlreadyExistsException", "orders", events.create_event_
 equal(refusal.response["ResponseMetadata"]["HTTPStatusCode"], 409)
 check(isinstance(fails("InvalidInputException", "'name'", events.create_event_bus, Name="-"), events.exceptions.InvalidInputException))
 equal([each["Name"] for each in node.client("events", A).list_event_buses()["EventBuses"]], ["default"])
-fails("UnsupportedOperationException", "event sources", events.create_event_source, Name="s", EventBusArn=bus, Configuration={})
+fails("UnsupportedOperationException", "event sources", events.describe_event_source, EventSourceArn=bus)
 
 part("a team joins late and reads the past")
 first = shop.publish(bus, range(30))
