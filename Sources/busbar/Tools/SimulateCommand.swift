@@ -146,6 +146,7 @@ struct SimulateCommand: AsyncParsableCommand {
         print("workload \(workload.rawValue), \(workload == .trust ? TrustRun.summary(of: options) : options.summary)")
         let report = simulate(options)
         print("faults: \(report.faultLine)")
+        if workload == .retained { print(Self.counts(of: report)) }
         for violation in report.violations { print("violation \(violation)") }
         print("unseed \(Hexadecimal.text(report.unseed))")
         if twice {
@@ -195,8 +196,11 @@ struct SimulateCommand: AsyncParsableCommand {
         print(
             "\(days) days: \(report.events) events, settled \(report.settlings) times, \(report.violations.count) violations"
         )
-        let counts: [String] = report.figures.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
-        print("counts: \(counts.joined(separator: ", "))")
+        print(Self.counts(of: report))
         return report
+    }
+
+    private static func counts(of report: SimulationReport) -> String {
+        "counts: " + report.figures.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
     }
 }

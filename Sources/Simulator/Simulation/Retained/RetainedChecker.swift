@@ -42,6 +42,10 @@ final class RetainedChecker: Checker {
         var passes: Int = 1
         var arrivals: [Int: Int] = [:]
         var messages: Set<MessageID> = []
+        /// The events of the latest receive, until their deletion is confirmed.
+        var undeleted: [Int] = []
+        /// How often the deletion of an event has not been confirmed.
+        var doubts: [Int: Int] = [:]
         /// For each group, the latest sequence, and how often the sequences have gone back.
         var groups: [Int: (sequence: UInt64, returns: Int)] = [:]
 
@@ -161,6 +165,7 @@ final class RetainedChecker: Checker {
         else { return found.append("subscriber \(index) got \(String(decoding: body, as: UTF8.self))") }
         count("arrived")
         subscribers[index].owed.remove(number)
+        subscribers[index].undeleted.append(number)
         subscribers[index].arrivals[number, default: 0] += 1
         var group: (sequence: UInt64, returns: Int) = subscribers[index].groups[events[number].group] ?? (0, 0)
         group = (sequence, group.returns + (sequence <= group.sequence ? 1 : 0))
@@ -169,13 +174,23 @@ final class RetainedChecker: Checker {
         found.append("subscriber \(index) of \(subscribers[index].terms.account) got event \(number) \(fault)")
     }
 
+    /// A consumer has tried to delete what it has received. A message that was not deleted may come again, after a crash as a new one.
+    func deleted(by index: Int, isConfirmed: Bool) {
+        let numbers: [Int] = subscribers[index].undeleted
+        subscribers[index].undeleted = []
+        guard !isConfirmed else { return }
+        for number in numbers { subscribers[index].doubts[number, default: 0] += 1 }
+        for group in Set(numbers.map { events[$0].group }) { subscribers[index].groups[group]?.returns -= 1 }
+    }
+
     private func fault(of number: Int, at subscriber: Subscriber, returns: Int) -> String? {
         if !subscriber.wants(events[number]) { return "against its filter or a Deny" }
         if subscriber.earlier.contains(number) { return "from before its start" }
         for stop in [Stop.paused, .withdrawn, .revoked] where subscriber.stops[stop].map({ number >= $0 }) == true {
             return "while it was \(stop)"
         }
-        if subscriber.arrivals[number, default: 0] > subscriber.passes { return "too often" }
+        let allowed: Int = subscriber.passes + subscriber.doubts[number, default: 0]
+        if subscriber.arrivals[number, default: 0] > allowed { return "too often" }
         return subscriber.terms.isOrdered && returns >= subscriber.passes ? "out of order" : nil
     }
 

@@ -153,10 +153,13 @@ final class SimulatedSubscriber {
             _ = parts.router.queues.receive(request, from: queue) { [self, weak parts] result in
                 guard case .success(let messages) = result, !messages.isEmpty, let parts else { return end(false) }
                 for message in messages { checker.saw(message.content.body, as: message.content.id, by: index) }
-                parts.router.queues.delete(messages.map(\.key), from: queue) { _ in end(true) }
+                parts.router.queues.delete(messages.map(\.key), from: queue) { result in
+                    if case .success = result { end(true) } else { end(false) }
+                }
             }
         } completion: { [self] (hasMore: Bool?) in
             isConsuming = false
+            checker.deleted(by: index, isConfirmed: hasMore == true)
             if hasMore == true { consume() }
         }
     }
