@@ -9,6 +9,7 @@ import Testing
 @testable import Functions
 @testable import HTTPTargets
 @testable import Logs
+@testable import RetainedBuses
 @testable import Router
 @testable import RuleCatalog
 
@@ -35,7 +36,9 @@ import Testing
             let arn = scene.arn(service.name, service.resource + "n", of: DenyScene.external)
             return Row(kind: ServiceTarget.self, arn: arn, anyPartition: true, suffixes: suffixes[service.name] ?? [""])
         }
+        let bus = scene.root("eventbridgev2:CreateEventBus", "'Name':'log','Tags':{'env':'prod'}")["EventBusArn"]
         return services + [
+            Row(kind: RetainedBusTarget.self, arn: bus?.string ?? "", isTagged: true),
             Row(kind: QueueTarget.self, arn: scene.arn("sqs", "K"), isTagged: true),
             Row(kind: LocalBusTarget.self, arn: scene.arn("events", "event-bus/b"), isTagged: true),
             Row(kind: EndpointTarget.self, arn: scene.destination, anyPartition: true),
@@ -77,8 +80,9 @@ import Testing
 
     @Test(arguments: DenyScene.regions) func aDenyOfTheRoleStopsDeliveries(region: String) throws {
         // A log group is the only target that cannot have a role. `LogWriterTests` denies it in a resource policy.
-        for row in rows(DenyScene(region)) where !row.arn.contains(":logs:") {
+        for (number, listed) in rows(DenyScene(region)).enumerated() where !listed.arn.contains(":logs:") {
             let scene = DenyScene(region)
+            let row = rows(scene)[number]
             if row.kind == BrokerTarget.self { scene.createBrokerDestination() }
             let roles = scene.spellings(scene.role, anyPartition: true)
             for (index, spelling) in row.spellings(scene).enumerated() {
