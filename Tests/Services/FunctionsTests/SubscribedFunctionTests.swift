@@ -34,6 +34,12 @@ struct SubscribedFunctionTests {
         #expect(payload(next { bus.publish(["1", "2"]) }) == expected)
     }
 
+    @Test func anExpressionChoosesTheQualifier() {
+        let bus = SubscribedBus(scene)
+        bus.subscribe(function.arn, #"{"LambdaParameters":{"Qualifier":"{% $events[0].Data.alias %}"}}"#)
+        #expect(next { bus.publish([#"{"alias":"blue"}"#]) }?.function.qualifier == "blue")
+    }
+
     @Test func aSynchronousInvocationEndsAtItsTimeLimit() {
         let bus = SubscribedBus(scene)
         bus.subscribe(

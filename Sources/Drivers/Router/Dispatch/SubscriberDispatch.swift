@@ -95,7 +95,7 @@ final class SubscriberDispatch {
         guard record.document.hasEnvelope, let head = StoredEvent.Head(of: given.event) else {
             throw .permanent("INVALID_PARAMETER", "A classic bus takes only the events of PutEvents and of rules.")
         }
-        let destination: String = kind.target.revision.target.arn
+        let destination: String = BusAddress(arn: kind.target.revision.target.arn)?.arn ?? ""
         if let failure = dispatcher.context.settings.loopFailure(head.hops, to: destination) { throw failure }
         var attempt: DeliveryAttempt = given
         attempt.event = StoredEvent.head(hops: head.hops + [form.bus], traceHeader: head.traceHeader) + record.json

@@ -74,7 +74,9 @@ final class RetainedBusTarget: TargetKind {
 
     /// For a bus of another cell, only the sender's own policies decide here.
     private func verdicts(on forwarding: Forwarding) -> [ForwardingVerdict] {
-        let own: PolicyResource = intake.buses.resource(forwarding.bus)
+        var own: PolicyResource = intake.buses.resource(forwarding.bus)
+        // A Deny that spells the ARN as the target does holds too.
+        if own.arn != target.revision.target.arn { own.aliases.append(target.revision.target.arn) }
         let resource: PolicyResource = isRemote ? own.inRemoteCell : own
         let sender: RetainedIntake.Sender = { [target] in
             AccessRequest(
@@ -155,7 +157,8 @@ final class RetainedBusTarget: TargetKind {
         )
         forwarder.call(frame, timeout: .seconds(10), isIdempotent: true) { [self] result in
             switch result.map({ ForwardingCall.verdicts(in: $0, count: sent.count) }) {
-            case .failure(let failure) where failure.code == .rejected: fail(.refusal(failure.message))
+            case .failure(let failure) where failure.code == .rejected || failure.code == .unsupported:
+                fail(.waiting("CROSS_ACCOUNT_INGESTION_FAILED", failure.message))
             case .failure(let failure): fail(.waiting("CONNECTION_FAILURE", failure.message))
             case .success(nil):
                 fail(.waiting("CROSS_ACCOUNT_INGESTION_FAILED", "The response of the bus cannot be read."))
