@@ -21,6 +21,7 @@ enum StringKeyTable {
             "accounts", "archived", "digests", "earlier", "empty", "files", "former", "found", "grants", "latest",
             "locked", "objects", "open", "problems", "seen", "surveys", "unserved",
         ],
+        "BusFeeds": ["FeedFilter"],
         "Certificates": ["hosts", "others"],
         "CloudWatchAPI": ["ids"],
         "Cluster": ["acceptors", "failures", "verdicts"],
@@ -56,6 +57,7 @@ enum StringKeyTable {
         "Polling": ["pollers", "receipts", "removed", "runningGroups"],
         "Queues": ["QueueKey", "QueueTenant", "attempts"],
         "Replication": ["Member", "entries", "lines", "pending"],
+        "RetainedModel": ["RetainedARN"],
         "Rollouts": [
             "Piece", "StateChange", "accounts", "attributes", "connected", "destinations", "edges", "enrolled",
             "excused", "expected", "labels", "lines", "manage", "members", "pairs", "records", "rollouts",
