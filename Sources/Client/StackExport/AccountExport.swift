@@ -43,7 +43,9 @@ package struct AccountExport: Sendable {
         let selected: [ResourceAddress] = reader.selected
         let excepted: [ResourceAddress] = Array(reader.inventory.gaps.keys)
         var unused: [String] = []
-        for bus in request.buses where !selected.contains(ResourceAddress(.bus, bus)) { unused.append("--bus \(bus)") }
+        for bus in request.buses where !selected.contains(ResourceAddress(.bus, bus)) {
+            if !selected.contains(ResourceAddress(.retainedBus, bus)) { unused.append("--bus \(bus)") }
+        }
         for name in request.names where !selected.contains(where: { ExportRequest.matches($0.name, [name]) }) {
             unused.append("--name \(name)")
         }

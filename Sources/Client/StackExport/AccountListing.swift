@@ -27,6 +27,18 @@ final class AccountListing {
         try list("rules of the bus \(bus)", .events, "ListRules", ["EventBusName": .string(bus)], items: "Rules")
     }
 
+    func retainedBuses() throws(CallFailure) -> [ResourceAddress] {
+        try list("retained buses", .eventsV2, "ListEventBuses", items: "EventBuses")
+            .map { ResourceAddress(.retainedBus, $0.field("Name")) }
+    }
+
+    /// The account's own, on one of its retained buses or else on any.
+    func subscribers(of bus: ResourceAddress? = nil) throws(CallFailure) -> [ResourceAddress] {
+        try list("subscribers", .eventsV2, "ListSubscribers", items: "Subscribers")
+            .filter { bus == nil || ResourceAddress(arn: $0.field("EventBusArn"), at: site) == bus }
+            .map { ResourceAddress(.subscriber, $0.field("Name")) }
+    }
+
     func archives() throws(CallFailure) -> [JSONValue] {
         try list("archives", .events, "ListArchives", items: "Archives")
     }

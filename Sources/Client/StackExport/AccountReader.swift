@@ -45,6 +45,7 @@ struct AccountReader {
             selected.append(ResourceAddress(.bus, bus))
             try add(wholeBus: bus)
         }
+        if request.origin == .busbar { try selectRetained() }
         guard request.selectsEverything || !request.names.isEmpty else { return }
         for bus in buses where !request.names.isEmpty {
             selected += try rules(on: bus) { [request] in request.selects($0) }
@@ -56,6 +57,15 @@ struct AccountReader {
         }
         selected += try listing.schedules().filter { [request] in request.selects($0.name, in: $0.parent) }
         selected += try listing.others().filter { [request] in request.selects($0.name) }
+    }
+
+    private mutating func selectRetained() throws(CallFailure) {
+        for bus in try listing.retainedBuses() where request.selects(bus.name) || request.buses.contains(bus.name) {
+            selected.append(bus)
+            if !request.excepts(bus.name) { pending += try listing.subscribers(of: bus) }
+        }
+        guard request.selectsEverything || !request.names.isEmpty else { return }
+        selected += try listing.subscribers().filter { [request] in request.selects($0.name) }
     }
 
     private mutating func add(wholeBus bus: String) throws(CallFailure) {
@@ -107,6 +117,10 @@ struct AccountReader {
         guard inventory.gaps[address] != .absent else { return }
         if address.kind == .bus { try keep(statementsOf: policy, on: address.name) }
         if address.kind == .queue { try follow(queue: found) }
+        if address.kind == .retainedBus {
+            let policy: ResourceAddress = ResourceAddress(.retainedPolicy, address.name)
+            try keep(policy: policy, foundBy: ["EventBusArn": .string(found.reference)])
+        }
     }
 
     /// Nil, with a remark, if the resource does not exist or belongs to another owner.
@@ -133,7 +147,7 @@ struct AccountReader {
         }
         let arn: JSONValue? = live.identity.attributes["Arn"] ?? live.identity.attributes["PolicyArn"]
         var found: FoundResource = FoundResource(address: address, properties: live.properties)
-        found.arn = arn?.string ?? ""
+        found.arn = arn?.string ?? (address.kind.hasRandomARN ? live.identity.reference : "")
         found.reference = live.identity.reference
         return found
     }
@@ -151,6 +165,9 @@ struct AccountReader {
         for receiver in resource.receivers(at: site) {
             pending.append(receiver)
             if receiver.kind == .bus { try add(wholeBus: receiver.name) }
+            if receiver.kind == .retainedBus, !request.excepts(receiver.name) {
+                pending += try listing.subscribers(of: receiver)
+            }
             if receiver.kind == .logGroup, found.address.kind == .rule { pending += try listing.logPolicies() }
         }
     }
@@ -173,9 +190,7 @@ struct AccountReader {
         }
     }
 
-    private mutating func follow(queue: FoundResource) throws(CallFailure) {
-        let address: ResourceAddress = ResourceAddress(.queuePolicy, queue.address.name)
-        let key: JSONObject = ["Queues": .array([.string(queue.reference)])]
+    private mutating func keep(policy address: ResourceAddress, foundBy key: JSONObject) throws(CallFailure) {
         var policy: LiveResource?
         do throws(CallFailure) {
             policy = try address.kind.type.read(ResourceSpec(owner: "", properties: key), identity: nil, at: site)
@@ -183,6 +198,11 @@ struct AccountReader {
             try remarks.note(error, hiding: address.title)
         }
         if let policy { try keep(FoundResource(address: address, properties: policy.properties)) }
+    }
+
+    private mutating func follow(queue: FoundResource) throws(CallFailure) {
+        let policy: ResourceAddress = ResourceAddress(.queuePolicy, queue.address.name)
+        try keep(policy: policy, foundBy: ["Queues": .array([.string(queue.reference)])])
         if readers == nil {
             var found: [ResourceAddress: [ResourceAddress]] = [:]
             for pipe in try listing.pipes() {

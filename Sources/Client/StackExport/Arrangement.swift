@@ -51,6 +51,9 @@ struct Arrangement {
             if !mendPrincipals(of: &resource) { trustNobody(&resource) }
         case .busStatement, .logPolicy, .queuePolicy:
             if !mendPrincipals(of: &resource) { return "All its principals have been deleted." }
+        case .retainedPolicy:
+            if !mendPrincipals(of: &resource) { return "All its principals have been deleted." }
+            return obstacle(among: resource.links)
         case .rule:
             mendTargets(of: &resource)
         default:

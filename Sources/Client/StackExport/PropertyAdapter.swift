@@ -6,7 +6,9 @@ import TemplateTree
 
 /// Reduces a resource to what Busbar can deploy, and remarks everything that it removes.
 struct PropertyAdapter {
-    private static let keyProperties: [String] = ["KmsKeyArn", "KmsKeyId", "KmsKeyIdentifier", "KmsMasterKeyId"]
+    private static let keyProperties: [String] = [
+        "EncryptionConfiguration", "KmsKeyArn", "KmsKeyId", "KmsKeyIdentifier", "KmsMasterKeyId",
+    ]
 
     let site: ResourceSite
     let request: ExportRequest
@@ -37,17 +39,22 @@ struct PropertyAdapter {
             return "AWS manages this role."
         case .schedule where hasEnded(properties):
             return "The schedule has ended."
-        case .pipe, .schedule:
-            return properties.texts(at: resource.address.kind.targets).compactMap(Self.obstacle).first
+        case .subscriber where properties[LiveResource.revokedField] == true:
+            return "The owner of its bus has revoked it."
+        case .pipe, .schedule, .subscriber:
+            return properties.texts(at: resource.address.kind.targets).compactMap(obstacle(toTarget:)).first
         default:
             return nil
         }
     }
 
-    private static func obstacle(toTarget text: String) -> String? {
+    private func obstacle(toTarget text: String) -> String? {
         guard let arn = ARN(text), arn.service == "events",
             !["api-destination/", "event-bus/"].contains(where: arn.resource.hasBytePrefix)
         else { return nil }
+        if arn.retainedBusName != nil {
+            return request.origin == .busbar ? nil : "Only the retained buses of Busbar are exported."
+        }
         return "Templates have no targets of the kind \(arn.resource.prefix { $0 != "/" })."
     }
 
@@ -63,7 +70,9 @@ struct PropertyAdapter {
         properties = supported(.object(properties), as: .object(rules), at: "", of: title).object ?? [:]
         switch kind {
         case .rule: keepTargets(in: &properties, of: title, whole: true)
-        case .schedule: adaptTimes(in: &properties, of: title)
+        case .schedule:
+            adaptTimes(in: &properties, of: title)
+            Self.chooseRawEvents(in: &properties)
         case .role: adaptPolicies(ofRole: &properties, title: title)
         case .managedPolicy: properties.members.removeAll { ["Groups", "Roles", "Users"].contains($0.key) }
         default: break
@@ -160,7 +169,7 @@ struct PropertyAdapter {
             let arn: String = target.field("Arn")
             let tried: JSONValue = whole ? target : .object(["Id": .string(target.field("Id")), "Arn": .string(arn)])
             let rule: JSONObject = ["ScheduleExpression": "rate(1 day)", "Targets": .array([tried])]
-            if let reason = Self.obstacle(toTarget: arn) ?? refusal(of: rule, as: .rule) {
+            if let reason = obstacle(toTarget: arn) ?? refusal(of: rule, as: .rule) {
                 remarks.add(.leftOut, "target \(target.field("Id")) of the \(title): \(arn)", reason)
             } else {
                 kept.append(target)
@@ -195,6 +204,16 @@ struct PropertyAdapter {
         // No zone is more than twelve hours behind UTC.
         let isUTC: Bool = schedule["ScheduleExpressionTimezone"] ?? "UTC" == "UTC"
         return schedule.singleTime.map { $0 + .seconds(isUTC ? 0 : 12 * 3_600) <= request.now } ?? false
+    }
+
+    /// A description omits empty blocks, but a schedule of a retained bus needs one of two.
+    private static func chooseRawEvents(in schedule: inout JSONObject) {
+        let raw: String = "EventBridgePutRawEventsParameters"
+        guard var target = schedule["Target"]?.object, ARN(target["Arn"]?.string ?? "")?.retainedBusName != nil,
+            target["EventBridgePutEventsV2Parameters"] == nil, target[raw] == nil
+        else { return }
+        target[raw] = .object([:])
+        schedule.replace("Target", with: .object(target))
     }
 
     private func adaptTimes(in properties: inout JSONObject, of title: String) {

@@ -4,11 +4,13 @@ import StackCalls
 
 /// Passes on only the calls that an export needs, all of which read. Its failures name the operation.
 package final class ReadOnlyCaller: AWSCaller {
-    /// By the service's name in signatures.
+    /// By the service's name.
     package static let operations: [String] =
         names("events", "DescribeApiDestination DescribeArchive DescribeConnection DescribeEventBus DescribeRule")
         + names("events", "ListApiDestinations ListArchives ListConnections ListEndpoints ListEventBuses ListRules")
         + names("events", "ListTagsForResource ListTargetsByRule")
+        + names("eventbridgev2", "DescribeEventBus DescribeSubscriber GetResourcePolicy ListEventBuses")
+        + names("eventbridgev2", "ListSubscribers ListTagsForResource")
         + names("iam", "GetPolicy GetPolicyVersion GetRole GetRolePolicy ListAttachedRolePolicies")
         + names("iam", "ListEntitiesForPolicy ListRolePolicies")
         + names("lambda", "ListEventSourceMappings ListFunctions")
@@ -39,7 +41,7 @@ package final class ReadOnlyCaller: AWSCaller {
             if operation.hasBytePrefix("Describe") { description = output }
             return output
         } catch {
-            let failure: CallFailure = Self.failure(error, of: name)
+            let failure: CallFailure = Self.failure(error, of: "\(service.signingName):\(operation)")
             guard failure.kind == .denied, Self.dispensable.contains(operation) else { throw failure }
             denials.append(failure)
             return JSONObject()

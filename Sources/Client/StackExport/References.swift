@@ -55,7 +55,7 @@ final class References {
     func arn(of address: ResourceAddress) -> TemplateText? {
         guard let place = places[address] else { return nil }
         if place.template == template {
-            return TemplateText(.variable(place.logicalID + (address.kind == .managedPolicy ? "" : ".Arn")))
+            return TemplateText(.variable(place.logicalID + address.kind.arnSuffix))
         }
         guard address.kind.hasRandomARN else { return nil }
         imported.insert(address)

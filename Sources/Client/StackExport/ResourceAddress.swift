@@ -30,6 +30,8 @@ struct ResourceAddress: Hashable, Comparable {
         case "events archive": self.init(.archive, last)
         case "events connection": self.init(.connection, parts[1])
         case "events event-bus": self.init(.bus, parts.dropFirst().joined(separator: "/"))
+        case "events event-busv2": self.init(.retainedBus, parts[1])
+        case "events subscriber": self.init(.subscriber, parts[1])
         case "events rule": self.init(.rule, last, in: between.isEmpty ? "default" : between)
         case "iam policy": self.init(.managedPolicy, last, in: between.isEmpty ? "/" : "/\(between)/")
         case "iam role": self.init(.role, last)

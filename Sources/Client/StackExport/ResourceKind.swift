@@ -8,12 +8,15 @@ enum ResourceKind: Int, CaseIterable, Sendable {
     case logGroup
     case queue
     case bus
+    case retainedBus
     case scheduleGroup
     case managedPolicy
     case role
     case logPolicy
     case queuePolicy
     case busStatement
+    case retainedPolicy
+    case subscriber
     case archive
     case rule
     case schedule
@@ -36,6 +39,10 @@ enum ResourceKind: Int, CaseIterable, Sendable {
         case .logGroup: Names(type: "Logs::LogGroup", noun: "log group", prefix: "LogGroup")
         case .queue: Names(type: "SQS::Queue", noun: "queue", prefix: "Queue")
         case .bus: Names(type: "Events::EventBus", noun: "bus", prefix: "Bus")
+        case .retainedBus: Names(type: "EventsV2::EventBus", noun: "retained bus", prefix: "RetainedBus")
+        case .retainedPolicy:
+            Names(type: "EventsV2::ResourcePolicy", noun: "policy of the retained bus", prefix: "SharingOf")
+        case .subscriber: Names(type: "EventsV2::Subscriber", noun: "subscriber", prefix: "Subscriber")
         case .scheduleGroup: Names(type: "Scheduler::ScheduleGroup", noun: "schedule group", prefix: "Group")
         case .managedPolicy: Names(type: "IAM::ManagedPolicy", noun: "policy", prefix: "Policy", parent: "Path")
         case .role: Names(type: "IAM::Role", noun: "role", prefix: "Role")
@@ -59,6 +66,8 @@ enum ResourceKind: Int, CaseIterable, Sendable {
         case .queue: ["RedrivePolicy.deadLetterTargetArn"]
         case .bus: ["DeadLetterConfig.Arn"]
         case .role: ["ManagedPolicyArns", "PermissionsBoundary"]
+        case .retainedPolicy: ["EventBusArn"]
+        case .subscriber: ["EventBusArn", "InvokeConfiguration.RoleArn", "OnFailureConfiguration.Arn"] + targets
         case .archive: ["SourceArn"]
         case .rule: ["RoleArn", "Targets.RoleArn", "Targets.DeadLetterConfig.Arn"] + targets
         case .schedule: ["Target.RoleArn", "Target.DeadLetterConfig.Arn"] + targets
@@ -70,6 +79,7 @@ enum ResourceKind: Int, CaseIterable, Sendable {
     /// The links to what gets its events.
     var targets: [String] {
         switch self {
+        case .subscriber: ["InvokeConfiguration.TargetArn"]
         case .rule: ["Targets.Arn"]
         case .schedule: ["Target.Arn"]
         case .pipe: ["Enrichment", "Target"]
@@ -81,14 +91,24 @@ enum ResourceKind: Int, CaseIterable, Sendable {
     var statements: String? {
         switch self {
         case .role: "AssumeRolePolicyDocument.Statement"
-        case .logPolicy, .queuePolicy: "PolicyDocument.Statement"
+        case .logPolicy, .queuePolicy, .retainedPolicy: "PolicyDocument.Statement"
         case .busStatement: "Statement"
         default: nil
         }
     }
 
     /// Whether its ARN ends in a random id, and so cannot be derived from its name.
-    var hasRandomARN: Bool { self == .connection || self == .destination }
+    var hasRandomARN: Bool { [.connection, .destination, .retainedBus, .subscriber].contains(self) }
+
+    /// What follows a logical id to give the resource's ARN. Empty if `Ref` gives it.
+    var arnSuffix: String {
+        switch self {
+        case .managedPolicy: ""
+        case .retainedBus: ".EventBusArn"
+        case .subscriber: ".SubscriberArn"
+        default: ".Arn"
+        }
+    }
 
     private static let types: [any ResourceType] = allCases.map { (kind: ResourceKind) -> any ResourceType in
         guard let type = ResourceTypes.named("AWS::\(kind.names.type)") else {

@@ -27,7 +27,9 @@ struct Secrets {
     let remarks: RemarkList
 
     func removed(from properties: JSONObject) -> JSONObject {
-        guard [.connection, .destination, .pipe, .rule, .schedule].contains(address.kind) else { return properties }
+        guard [.connection, .destination, .pipe, .rule, .schedule, .subscriber].contains(address.kind) else {
+            return properties
+        }
         return JSONObject(properties.members.map { .init(key: $0.key, value: removed(from: $0.value, under: $0.key)) })
     }
 

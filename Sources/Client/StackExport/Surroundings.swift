@@ -22,6 +22,7 @@ struct Surroundings {
         }
         switch request.origin {
         case .aws:
+            remarks.add(.leftOut, "retained buses and their subscribers, if any", "Only those of Busbar are exported.")
             for endpoint in try listing.list("global endpoints", .events, "ListEndpoints", items: "Endpoints") {
                 remarks.add(.leftOut, "endpoint \(endpoint.field("Name"))", "Busbar has no global endpoints.")
             }
@@ -36,7 +37,9 @@ struct Surroundings {
     private func noteContents(of resource: FoundResource) {
         let title: String = resource.address.title
         switch resource.address.kind {
-        case .archive:
+        case .subscriber:
+            remarks.add(.leftOut, "the positions of subscribers", "A copy begins at its StartingPosition.")
+        case .archive, .retainedBus:
             remarks.add(.leftOut, "the events in the \(title)", "Data stays in the source account.")
         case .queue:
             remarks.add(.leftOut, "the messages in queues", "Data stays in the source account.")

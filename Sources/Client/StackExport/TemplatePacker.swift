@@ -122,7 +122,9 @@ struct TemplatePacker {
         for address in part.addresses where references.imported.contains(address) {
             guard let id = references.places[address]?.logicalID else { continue }
             let export: JSONObject = ["Name": .string(References.exportName(of: id))]
-            outputs[id] = .object(["Value": .object(["Fn::GetAtt": .string("\(id).Arn")]), "Export": .object(export)])
+            outputs[id] = .object([
+                "Value": .object(["Fn::GetAtt": .string(id + address.kind.arnSuffix)]), "Export": .object(export),
+            ])
         }
         if !outputs.members.isEmpty { text += "\nOutputs:\n" + YAMLWriter.text(of: outputs, indent: 2) }
         return text

@@ -54,7 +54,8 @@ extension ResourceSchema {
             "-_"
         case "AWS::Events::EventBus": "-_./"
         case "AWS::Events::Rule", "AWS::Events::Archive", "AWS::Events::Connection", "AWS::Events::ApiDestination",
-            "AWS::Scheduler::Schedule", "AWS::Scheduler::ScheduleGroup", "AWS::Pipes::Pipe", "AWS::Lambda::Permission":
+            "AWS::Scheduler::Schedule", "AWS::Scheduler::ScheduleGroup", "AWS::Pipes::Pipe", "AWS::Lambda::Permission",
+            "AWS::EventsV2::EventBus", "AWS::EventsV2::Subscriber":
             "-_."
         case "AWS::Logs::LogGroup": "-_./#"
         case "AWS::KMS::Alias": "-_/:"

@@ -100,8 +100,12 @@ package struct ResourceSchema: Sendable {
 
     package subscript(property: String) -> PropertyRule? { properties.first { $0.name == property } }
 
-    /// Whether a change of a property needs a new resource.
+    /// Whether a change of a property, or of a field such as `Property.Field`, needs a new resource.
     package func replaces(_ property: String) -> Bool {
-        property == naming?.property || self[property]?.replaces == true
+        let path: [Substring] = property.split(separator: ".")
+        if path.count == 2, case .object(let fields)? = self[String(path[0])]?.shape {
+            return fields.contains { $0.name == path[1] && $0.replaces }
+        }
+        return property == naming?.property || self[property]?.replaces == true
     }
 }

@@ -4,7 +4,7 @@ import StackTemplates
 
 /// The types that a stack can have.
 package enum ResourceTypes {
-    package static let all: [any ResourceType] = events + scheduler + pipes + queues + iamLambdaLogsAndKMS
+    package static let all: [any ResourceType] = events + retained + scheduler + pipes + queues + iamLambdaLogsAndKMS
 
     package static func named(_ type: String) -> (any ResourceType)? { all.first { $0.schema.type == type } }
 }

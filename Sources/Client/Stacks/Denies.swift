@@ -13,6 +13,7 @@ extension Entry {
     static let holderKinds: [HolderKind] = [
         HolderKind(type: "AWS::SQS::Queue", properties: ["Queues", "Queue"]),
         HolderKind(type: "AWS::Events::EventBus", properties: ["EventBusName"]),
+        HolderKind(type: Activity.retainedBus, properties: ["EventBusArn"]),
         HolderKind(type: "AWS::IAM::Role", properties: ["Roles", "RoleName"]),
         HolderKind(type: "AWS::IAM::User", properties: ["Users", "UserName"]),
         HolderKind(type: "AWS::IAM::Group", properties: ["Groups", "GroupName"]),
@@ -72,7 +73,7 @@ extension Entry {
 
     /// A queue is recorded as the path of its URL, and IAM ignores case.
     static func holderKey(of name: String, type: String) -> TextKey {
-        let last: String = String(name.split(separator: "/").last ?? "")
+        let last: String = ARN(name)?.retainedBusName ?? String(name.split(separator: "/").last ?? "")
         return TextKey("\(type)\n\(type.hasBytePrefix("AWS::IAM::") ? last.lowercased() : last)")
     }
 }

@@ -26,7 +26,9 @@ enum DataConsent {
     case everything
 
     func covers(_ contents: String, of entry: Entry) -> Bool {
-        switch self {
+        // A rollback must end the deliveries of a new subscriber. Its backlog stays on the bus.
+        if entry.type == Activity.subscriber, entry.role == .new { return true }
+        return switch self {
         case .nothing: false
         case .keys: entry.type == "AWS::KMS::Key"
         case .nominal: entry.type == "AWS::KMS::Key" || contents.hasBytePrefix("an archive of 0 ")

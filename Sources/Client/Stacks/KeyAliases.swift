@@ -5,6 +5,8 @@ import TemplateTree
 /// A resource resolves the alias of its key only when it is set. So it would keep the former key of an alias, and fail once that is deleted.
 struct KeyAliases {
     static let properties: [String] = ["KmsMasterKeyId", "KmsKeyIdentifier", "KmsKeyArn", "KmsKeyId"]
+    /// A retained bus has its `KmsKeyIdentifier` in this property.
+    private static let block: String = "EncryptionConfiguration"
 
     private struct Use {
         let logicalID: String
@@ -21,8 +23,10 @@ struct KeyAliases {
         if step.entry.type == "AWS::KMS::Alias", former["TargetKeyId"] != wanted.known["TargetKeyId"] {
             retargeted.append(step)
         }
-        for property in Self.properties where former[property] == wanted.known[property] {
-            guard let identifier = former[property]?.string else { continue }
+        for property in Self.properties + [Self.block] where former[property] == wanted.known[property] {
+            guard let identifier = (former[property]?.object?["KmsKeyIdentifier"] ?? former[property])?.string else {
+                continue
+            }
             uses.append(Use(logicalID: step.resource.logicalID, identifier: identifier))
         }
     }

@@ -9,7 +9,9 @@ struct Placement {
     /// Lists of the resources to which a policy is attached.
     static let holderLists: [String] = ["Queues", "Roles", "Users", "Groups"]
     static let parentProperties: [String] =
-        holderLists + ["RoleName", "UserName", "GroupName", "FunctionName", "EventBusName", "DeliverySourceName"]
+        holderLists + [
+            "RoleName", "UserName", "GroupName", "FunctionName", "EventBusName", "EventBusArn", "DeliverySourceName",
+        ]
 
     private let type: String
     /// Together, they tell the resource from the others of its type.
@@ -27,6 +29,7 @@ struct Placement {
             switch type {
             case "AWS::Events::Rule": ["Name", "EventBusName"]
             case "AWS::Events::EventBusPolicy": ["StatementId", "EventBusName"]
+            case "AWS::EventsV2::ResourcePolicy": ["EventBusArn"]
             case "AWS::Scheduler::Schedule": ["Name", "GroupName"]
             case "AWS::SQS::QueuePolicy": []
             case "AWS::SQS::QueueInlinePolicy": ["Queue"]
@@ -110,6 +113,8 @@ struct Placement {
 enum Activity {
     static let rule: String = "AWS::Events::Rule"
     static let archive: String = "AWS::Events::Archive"
+    static let retainedBus: String = "AWS::EventsV2::EventBus"
+    static let subscriber: String = "AWS::EventsV2::Subscriber"
     static let function: String = "AWS::Lambda::Function"
     static let managedPolicy: String = "AWS::IAM::ManagedPolicy"
     static let invokeConfig: String = "AWS::Lambda::EventInvokeConfig"
@@ -124,6 +129,7 @@ enum Activity {
     static func brake(of type: String) -> JSONObject.Member? {
         switch type {
         case "AWS::Events::Rule", "AWS::Scheduler::Schedule": JSONObject.Member(key: "State", value: "DISABLED")
+        case subscriber: JSONObject.Member(key: "State", value: "STOPPED")
         case "AWS::Pipes::Pipe": JSONObject.Member(key: "DesiredState", value: "STOPPED")
         case "AWS::Lambda::EventSourceMapping": JSONObject.Member(key: "Enabled", value: false)
         default: nil
@@ -150,13 +156,13 @@ enum Activity {
         let others: [String] = [
             "AWS::Events::ApiDestination", "AWS::Events::EventBus", "AWS::Logs::LogGroup", "AWS::SQS::Queue",
         ]
-        return publishesCode(type) || type == function || others.contains(type)
+        return publishesCode(type) || type == function || type == retainedBus || others.contains(type)
     }
 
     /// Whether it has data, or gives access to data, until it is deleted.
     static func holdsData(_ type: String) -> Bool {
         [archive, function, "AWS::SQS::Queue", "AWS::Events::EventBus", "AWS::Logs::LogGroup", "AWS::KMS::Key"]
-            .contains(type)
+            .contains(type) || type == retainedBus
     }
 
     /// Whether a read returns all its values, so that a secret can be compared. A connection hides its own.

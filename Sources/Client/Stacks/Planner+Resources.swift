@@ -101,6 +101,7 @@ extension Planner {
         var step: Step = Step(resource: resource, entry: entry, kind: isSettled && drift.isEmpty ? .compare : .update)
         step.live = live
         step.leftDrift = left
+        checkRevocation(of: step, becoming: wanted)
         if !reasons.isEmpty || !drift.isEmpty {
             step.change = change(entry.role == .new ? .create : .update, step, wanted, reasons: reasons, drift: drift)
             if !left.contains(where: Retention.properties.contains) {

@@ -24,7 +24,7 @@ extension Planner {
 
     /// After all steps and removals.
     mutating func warnings() throws(StackError) -> Warnings {
-        var warnings: Warnings = Warnings(notes: notesOnPossibleGaps(), risks: risksOfSteps)
+        var warnings: Warnings = Warnings(notes: notesOnPossibleGaps() + notesOnSubscribers, risks: risksOfSteps)
         warnings.risks += try risksOfDetachedPolicies()
         warnings.risks += try risksOfTakeovers()
         warnings.risks += risksOfOutsideTargets() + risksOfStaleReferences() + risksOfMovedEvents()

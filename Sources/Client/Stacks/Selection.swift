@@ -73,7 +73,8 @@ struct Selection {
             resources.append(Declared(source: resource, type: type, properties: properties, skippedPaths: paths))
         } else {
             absent[TextKey(id)] = "is not supported"
-            let message: String = "\(id): the type \(resource.type) is not supported (--skip \(id))"
+            let advice: String = ResourceTypes.alternative(to: resource.type).map { ". Instead, \($0)" } ?? ""
+            let message: String = "\(id): the type \(resource.type) is not supported\(advice) (--skip \(id))"
             problems.append(TemplateError(line: resource.line, message))
         }
     }

@@ -109,6 +109,9 @@ struct Survey {
         for bus in removed where bus.type == "AWS::Events::EventBus" {
             try noteRules(blocking: bus, besides: removed, in: &result)
         }
+        for bus in removed where bus.type == Activity.retainedBus {
+            try noteSubscribers(blocking: bus, besides: removed, in: &result)
+        }
         for entry in removed where entry.type.hasBytePrefix("AWS::SQS::") && entry.type.hasSuffix("Policy") {
             guard entry.attempts.isEmpty, case .own(let live, let settings) = try sight(entry),
                 let type = ResourceTypes.named(entry.type),

@@ -167,6 +167,8 @@ final class EngineBench {
         guard isComplete else { return found.sorted() }
         found += try names(.events, "ListConnections", "Connections")
         found += try names(.events, "ListApiDestinations", "ApiDestinations")
+        found += try names(.eventsV2, "ListEventBuses", "EventBuses")
+        found += try names(.eventsV2, "ListSubscribers", "Subscribers")
         found += try names(.scheduler, "ListSchedules", "Schedules")
         found += try names(.scheduler, "ListScheduleGroups", "ScheduleGroups").filter { $0 != "default" }
         found += try names(.pipes, "ListPipes", "Pipes")

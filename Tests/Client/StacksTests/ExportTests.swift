@@ -409,9 +409,9 @@ import Testing
         let policy = page.components(separatedBy: "```json")[1].components(separatedBy: "```")[0]
         let actions = try JSONValue(parsing: policy).object?["Statement"]?.array?.first?.object?["Action"]?.array ?? []
         let needed = ReadOnlyCaller.operations.filter { !$0.hasSuffix("Settings") }.map {
-            $0.replacing("sources:", with: "busbar:")
+            $0.replacing("sources:", with: "busbar:").replacing("eventbridgev2:", with: "events:")
         }
-        #expect(actions.compactMap(\.string).sorted() == needed.sorted())
+        #expect(actions.compactMap(\.string).sorted() == Set(needed).sorted())
 
         let user = try bench.run("iam CreateUser 'UserName':'reader'")["User"]?.object
         try bench.scene.call(

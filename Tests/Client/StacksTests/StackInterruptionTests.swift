@@ -197,6 +197,19 @@ import Testing
                 """
         ),
         Project(
+            testDescription: "retained buses",
+            resources: """
+                \(role.replacing("pipes.", with: "events."))
+                Q SQS::Queue 'QueueName':'q#'
+                Bus EventsV2::EventBus 'Name':'b','Description':'#','Tags':[{'Key':'k#','Value':'v'}]
+                Grant EventsV2::ResourcePolicy 'EventBusArn':@Bus,'PolicyDocument':{'Statement':[{'Sid':'s#',\
+                'Principal':{'AWS':'444455556666'},\(allow):'events:PutEvents'}]}
+                Moved EventsV2::Subscriber 'EventBusArn':@Bus,'InvokeConfiguration':{'TargetArn':@Q.Arn,'RoleArn':@Role.Arn}
+                Kept EventsV2::Subscriber 'Name':'s','EventBusArn':@Bus,'RetryPolicy':{'MaxRetryAttempts':#},\
+                'InvokeConfiguration':{'TargetArn':'arn:aws:sqs:us-east-1:111122223333:outside','RoleArn':@Role.Arn}
+                """
+        ),
+        Project(
             testDescription: "schedules and pipes",
             resources: """
                 \(role)

@@ -49,7 +49,7 @@ import Testing
         rules.filter(\.isSupported).map { rule -> String in
             let name = rule.isRequired ? "**`\(rule.name)`**" : "`\(rule.name)`"
             let inner = isNested ? names(fields(of: rule)) : ""
-            return name + (replaces(rule.name) ? "†" : "") + (inner.isEmpty ? "" : " (\(inner))")
+            return name + (replaces(rule.name) || rule.replaces ? "†" : "") + (inner.isEmpty ? "" : " (\(inner))")
         }
         .joined(separator: ", ")
     }

@@ -7,3 +7,7 @@ def test_boto3_publishes_subscribes_and_shares(workspace):
 
 def test_calls_and_subscribers_reach_a_bus_of_another_cell(workspace):
     workspace.script("retained_two_cells.py")
+
+
+def test_a_stack_has_a_bus_and_a_subscriber(workspace):
+    workspace.script("retained_stacks.py")

@@ -50,6 +50,9 @@ def test_every_property_of_aws_is_supported_or_has_a_reason():
     lacking = []
     for section in sections:
         name = section.split("\n")[0]
+        if name.startswith("AWS::EventsV2::") and name not in files:
+            # These types are newer than the pinned cfn-lint.
+            continue
         schema = json.loads((schemas / f"resources/{files[name]}.json").read_text())
         lacking += [f"{name}.{path}" for path in missing(schema, schema, "", listed(section))]
     assert lacking == []

@@ -101,6 +101,12 @@ struct RuleTargets {
             if inputs.count(where: { $0.content != .unknown && $0.text != "" }) > 1 {
                 errors.append(target.error("a target can have only one of Input, InputPath and InputTransformer"))
             }
+            if arn?.retainedBusName != nil {
+                let settings: [StackValue] = inputs + [target["RetryPolicy"]].compactMap { $0 }
+                errors += settings.filter { $0.json?.isBlank == false }.map {
+                    $0.error("a retained bus as a target takes no input form and no RetryPolicy")
+                }
+            }
         }
         return errors
     }

@@ -36,7 +36,26 @@ package struct MissingContainers {
                 resource.error(at: value, "\(subject) does not exist in \(place). Create it first, or correct the name")
             )
         }
-        return errors
+        return errors + errorsOfRetainedBuses(in: resources)
+    }
+
+    /// The ARN of a retained bus has a random id, so one that is known names none that is yet to come.
+    private func errorsOfRetainedBuses(in resources: [PlannedResource]) -> [TemplateError] {
+        var results: [TextKey: Bool] = [:]
+        return resources.filter(\.isNew).compactMap { (resource: PlannedResource) -> TemplateError? in
+            guard let value = resource.properties["EventBusArn"], let arn = value.publicText else { return nil }
+            let isAbsent: Bool = results[TextKey(arn)] ?? isMissing(retainedBus: arn)
+            results[TextKey(arn)] = isAbsent
+            return isAbsent ? resource.error(at: value, "the bus \(arn) does not exist. Correct the ARN") : nil
+        }
+    }
+
+    private func isMissing(retainedBus arn: String) -> Bool {
+        do throws(CallFailure) {
+            return try RetainedKind.bus.describe(arn, at: site) == nil
+        } catch {
+            return false
+        }
     }
 
     private static func containerProperty(of resource: PlannedResource) -> StackValue? {

@@ -6,6 +6,7 @@ import StackTemplates
 struct PlannedPolicy {
     enum Kind: Hashable {
         case bus
+        case retainedBus
         case queue
         case inline(PolicyHolder.Kind)
         case managed
@@ -42,6 +43,7 @@ struct PlannedPolicy {
                 url.map { ([site.account[...]] + $0.split(separator: "/")).suffix(2).joined(separator: "/") }
             }
             return policies(.queue, properties["PolicyDocument"], of: paths)
+        case "AWS::EventsV2::ResourcePolicy": return policies(.retainedBus, properties["PolicyDocument"])
         case "AWS::IAM::ManagedPolicy": return policies(.managed, properties["PolicyDocument"])
         case "AWS::KMS::Key": return policies(.key, properties["KeyPolicy"])
         case "AWS::Logs::ResourcePolicy": return policies(.logs, properties["PolicyDocument"])

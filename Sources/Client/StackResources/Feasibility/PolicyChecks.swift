@@ -84,6 +84,7 @@ package struct PolicyChecks {
         let limit: Int =
             switch group[0].kind {
             case .bus: busQuota
+            case .retainedBus: 20_480
             case .queue: maximumCharacters
             case .inline(.role): 10_240
             case .inline(.group): 5_120
@@ -125,7 +126,7 @@ package struct PolicyChecks {
         case .queue: return "the policy of the queue\(name)"
         case .inline(let kind): return "the inline policies of the \(kind.rawValue.lowercased())\(name)"
         case .trust: return "its trust policy"
-        case .managed, .key, .logs: return "its policy"
+        case .managed, .key, .logs, .retainedBus: return "its policy"
         }
     }
 }

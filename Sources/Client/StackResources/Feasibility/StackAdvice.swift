@@ -86,7 +86,7 @@ package struct StackAdvice {
 extension PlannedPolicy.Kind {
     fileprivate var attachment: PolicyDocument.Attachment {
         switch self {
-        case .bus, .queue, .key, .logs: .resource
+        case .bus, .retainedBus, .queue, .key, .logs: .resource
         case .inline, .managed: .identity
         case .trust: .trust
         }

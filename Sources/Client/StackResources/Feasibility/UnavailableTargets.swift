@@ -35,6 +35,7 @@ package struct UnavailableTargets {
         let found: [StackValue?] =
             switch resource.type {
             case "AWS::Events::Rule": (properties["Targets"]?.list ?? []).map { $0["Arn"] }
+            case "AWS::EventsV2::Subscriber": [properties["InvokeConfiguration"]?["TargetArn"]]
             case "AWS::Scheduler::Schedule": [properties["Target"]?["Arn"]]
             case "AWS::Pipes::Pipe": ["Source", "Enrichment", "Target"].map { properties[$0] }
             case "AWS::Lambda::Function": [properties["DeadLetterConfig"]?["TargetArn"]]

@@ -11,6 +11,8 @@ extension ResourceTypes {
 
 struct ScheduleType: TableDrivenType {
     private static let dates: [String] = ["StartDate", "EndDate"]
+    private static let classicEntry: String = "EventBridgePutEventsV2Parameters"
+    private static let rawEntry: String = "EventBridgePutRawEventsParameters"
     /// The services whose operations can be universal targets.
     private static let universalServices: [String] = [
         "eventbridge", "events", "iam", "kms", "lambda", "logs", "pipes", "scheduler", "sns", "sqs", "sts",
@@ -26,6 +28,11 @@ struct ScheduleType: TableDrivenType {
             "EventBridgeParameters",
             .object([PropertyRule("DetailType", isRequired: true), PropertyRule("Source", isRequired: true)])
         ),
+        PropertyRule(
+            classicEntry,
+            .object([PropertyRule("DetailType", isRequired: true), PropertyRule("Source", isRequired: true)])
+        ),
+        PropertyRule(rawEntry, .object([PropertyRule("Metadata", .map(.text))])),
         PropertyRule("KinesisParameters", .object([PropertyRule("PartitionKey", isRequired: true)])),
         PropertyRule("SqsParameters", .object([PropertyRule("MessageGroupId")])),
     ]
@@ -77,7 +84,14 @@ struct ScheduleType: TableDrivenType {
     }
 
     func adjust(request: inout JSONObject, live: JSONObject?) {
-        request["Target"] = request["Target"]?.object.map { .object($0.withoutBlanks) }
+        request["Target"] = request["Target"]?.object.map { (target: JSONObject) -> JSONValue in
+            var fields: JSONObject = target.withoutBlanks
+            // Even without metadata, this block chooses the operation.
+            if Self.isRetained(target), fields[Self.classicEntry] == nil {
+                fields[Self.rawEntry] = target[Self.rawEntry]
+            }
+            return .object(fields)
+        }
         for name in Self.dates {
             guard let time = request[name]?.string.flatMap({ Timestamp(rfc3339: $0) }) else { continue }
             request[name] = .number(String(Double(time.milliseconds) / 1_000))
@@ -108,6 +122,10 @@ struct ScheduleType: TableDrivenType {
         return result
     }
 
+    private static func isRetained(_ target: JSONObject) -> Bool {
+        target["Arn"]?.string.flatMap { ARN($0) }?.retainedBusName != nil
+    }
+
     private static func errors(inTarget target: StackValue?) -> [TemplateError] {
         guard let value = target?["Arn"] else { return [] }
         let arn: ARN? = TargetChecks.arn(value)
@@ -125,6 +143,12 @@ struct ScheduleType: TableDrivenType {
         )
         errors += TargetChecks.errors(inParameters: "KinesisParameters", of: target, target: arn, services: ["kinesis"])
         errors += TargetChecks.errors(inParameters: "SqsParameters", of: target, target: arn, services: ["sns", "sqs"])
+        let entries: [StackValue] = [Self.classicEntry, Self.rawEntry].compactMap { target?[$0] }
+        if let arn, entries.count != (arn.retainedBusName == nil ? 0 : 1) {
+            errors.append(
+                value.error("a retained bus, and no other target, needs either \(classicEntry) or \(rawEntry)")
+            )
+        }
         let parts: [Substring] = arn?.resource.split(separator: ":") ?? []
         if parts.count > 1, parts[0] == "aws-sdk", !universalServices.contains(String(parts[1])) {
             let list: String = universalServices.joined(separator: ", ")
