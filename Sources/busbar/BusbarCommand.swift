@@ -32,7 +32,8 @@ struct BusbarCommand: AsyncParsableCommand {
             CommandGroup(
                 name: "Event",
                 subcommands: [
-                    SourceCommand.self, DestinationCommand.self, FunctionCommand.self, ArchiveCommand.self,
+                    BusCommand.self, SourceCommand.self, DestinationCommand.self, FunctionCommand.self,
+                    ArchiveCommand.self,
                     ReplayCommand.self, DeadLetterCommand.self, SubscriptionCommand.self, StackCommand.self,
                 ]
             ),

@@ -8,6 +8,8 @@ struct EditedPolicy {
     /// Empty for no policy.
     let original: String
     var statements: [JSONValue]
+    /// Only the policy of a retained bus has one.
+    var revision: String?
     private var document: JSONObject
 
     init(_ statements: [JSONValue]) {

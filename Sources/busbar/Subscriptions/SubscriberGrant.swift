@@ -12,14 +12,9 @@ struct SubscriberGrant {
         case account, organization
     }
 
-    private static let actions: [String] = [
-        "PutRule", "DescribeRule", "EnableRule", "DisableRule", "DeleteRule", "PutTargets", "ListTargetsByRule",
-        "RemoveTargets", "TagResource", "UntagResource", "ListTagsForResource",
-    ]
-
     let kind: Kind
     let id: String
-    let bus: BusAddress
+    let bus: any GrantingBus
     let calls: SubscriptionCalls
 
     private var sid: String { kind == .account ? "BusbarSubscribers" : "BusbarSubscriberOrganizations" }
@@ -27,7 +22,7 @@ struct SubscriberGrant {
 
     func allow() throws {
         let isNew: Bool = try calls.untilCurrent {
-            var policy: EditedPolicy = try readPolicy()
+            var policy: EditedPolicy = try bus.readPolicy(calls)
             let index: Int? = position(in: policy)
             let present: [String] = index.map { members(of: policy.statements[$0]) } ?? []
             if let index, !policy.statements[index].isEquivalent(to: statement(for: present)) { throw editedByHand }
@@ -40,14 +35,15 @@ struct SubscriberGrant {
         }
         calls.conclude(
             "\(subject) \(isNew ? "can now" : "can already") subscribe, with:",
-            "  busbar subscription create NAME --bus \(bus.arn) --pattern JSON --queue QUEUE"
+            "  busbar subscription create NAME --bus \(bus.identifier) --pattern JSON --queue QUEUE",
+            result: ["bus": .string(bus.identifier)]
         )
     }
 
     func disallow() throws {
         var others: [JSONValue] = []
         let wasListed: Bool = try calls.untilCurrent {
-            var policy: EditedPolicy = try readPolicy()
+            var policy: EditedPolicy = try bus.readPolicy(calls)
             others = policy.statements
             guard let index = position(in: policy), case let present = members(of: others[index]), present.contains(id)
             else { return false }
@@ -59,21 +55,21 @@ struct SubscriberGrant {
         }
         for other in others.compactMap(\.object) where mayAllow(other) {
             let name: String = other["Sid"]?.string.map { "The statement \($0)" } ?? "A statement without a Sid"
-            calls.warn("\(name) may still let \(id) subscribe. See `aws events describe-event-bus --name \(bus.name)`.")
+            calls.warn("\(name) may still let \(id) subscribe. See `\(bus.policyCommand)`.")
         }
         guard wasListed else {
             return calls.conclude("\(subject) is not in the statement \(sid). Nothing was changed.")
         }
         calls.conclude(
             "\(subject) is removed from the policy.",
-            "Its rules stay until you delete them: see `busbar subscription subscribers \(bus.name)`."
+            "\(bus.afterWithdrawal): see `busbar subscription subscribers \(bus.name)`."
         )
     }
 
     private var editedByHand: SubscriptionFailure {
         SubscriptionFailure(
             "The statement \(sid) in the policy of \(bus.name) has been edited, so this command does not change it.",
-            "Edit it with `aws events put-permission` or in the console, or give it another Sid and repeat the command."
+            "Edit it with \(bus.policyCall) or in the console, or give it another Sid and repeat the command."
         )
     }
 
@@ -88,20 +84,17 @@ struct SubscriberGrant {
         return list?.elements.compactMap(\.string) ?? []
     }
 
-    /// Subscribers manage only the rules that they have created, and only with their own buses as targets.
     private func statement(for members: [String]) -> JSONValue {
-        var equal: JSONObject = ["events:creatorAccount": "${aws:PrincipalAccount}"]
-        if kind == .organization { equal["aws:PrincipalOrgID"] = .strings(members) }
-        let ownBuses: String = "arn:\(ARN.partition(of: bus.region)):events:*:${aws:PrincipalAccount}:event-bus/*"
-        let condition: JSONObject = [
-            "StringEquals": .object(equal), "ForAllValues:ArnLike": .object(["events:TargetArn": .string(ownBuses)]),
-        ]
-        return .object([
-            "Sid": .string(sid), "Effect": "Allow",
-            "Principal": kind == .account ? .object(["AWS": .strings(members)]) : "*",
-            "Action": .strings(Self.actions.map { "events:\($0)" }), "Resource": .string(bus.ruleARN("*")),
-            "Condition": .object(condition),
-        ])
+        var terms: JSONObject = bus.subscriberTerms
+        if kind == .organization {
+            var condition: JSONObject = terms["Condition"]?.object ?? [:]
+            let equal: JSONObject = condition["StringEquals"]?.object ?? [:]
+            condition["StringEquals"] = .object(equal.adding(["aws:PrincipalOrgID": .strings(members)]))
+            terms["Condition"] = .object(condition)
+        }
+        let principal: JSONValue = kind == .account ? .object(["AWS": .strings(members)]) : "*"
+        let head: JSONObject = ["Sid": .string(sid), "Effect": "Allow", "Principal": principal]
+        return .object(head.adding(terms))
     }
 
     /// Errs towards true, because the organization of an account is not known here.
@@ -111,26 +104,14 @@ struct SubscriberGrant {
         guard statement["Effect"] == "Allow", !isOtherOrganization, principals.contains(id) || principals.contains("*")
         else { return false }
         return (statement["Action"] ?? "*").elements.compactMap(\.string).contains { (action: String) -> Bool in
-            "events:puttargets".hasBytePrefix(String(action.lowercased().prefix { $0 != "*" && $0 != "?" }))
-        }
-    }
-
-    private func readPolicy() throws -> EditedPolicy {
-        guard let found: JSONObject = try calls.read(.events, "DescribeEventBus", ["Name": .string(bus.name)]) else {
-            throw SubscriptionFailure(
-                "Account \(bus.account) has no bus \(bus.name) in \(bus.region).",
-                "Create it with `aws events create-event-bus --name \(bus.name)`, or check --profile and --region."
+            bus.subscribingAction.lowercased().hasBytePrefix(
+                String(action.lowercased().prefix { $0 != "*" && $0 != "?" })
             )
         }
-        return try EditedPolicy(parsing: found["Policy"]?.string)
     }
 
     private func write(_ policy: EditedPolicy) throws {
-        let isEmpty: Bool = policy.statements.isEmpty
-        var input: JSONObject = ["EventBusName": .string(bus.name)]
-        if isEmpty { input["RemoveAllPermissions"] = true } else { input["Policy"] = .string(policy.text) }
-        input["ExpectedPolicy"] = .string(policy.original)
-        do { try calls.change(.events, isEmpty ? "RemovePermission" : "PutPermission", input) } catch {
+        do { try bus.write(policy, calls) } catch {
             guard error.code == "PolicyLengthExceededException" else { throw error }
             throw SubscriptionFailure(
                 "The policy of \(bus.name) would exceed its size limit, with \(policy.text.utf16.count) characters. Nothing was changed.",

@@ -11,16 +11,15 @@ import StackResources
 struct SubscriptionChangeOptions: ParsableArguments {
     @Flag(help: "Print the calls that would change something, and make none of them.")
     var dryRun: Bool = false
-    @Option(help: "The URL of a node's API listener.")
-    var endpoint: String?
-    @Option(help: "The profile with the access key.")
-    var profile: String?
-    @Option(help: "The region of your own resources.")
-    var region: String?
-    @Option(help: "A PEM file with the CA of the API listener.")
-    var ca: String?
+    @OptionGroup var common: SubscriptionCommand.Options
 
     func calls(in otherRegion: String? = nil) throws -> SubscriptionCalls {
+        try common.account(in: otherRegion, isDryRun: dryRun)
+    }
+}
+
+extension SubscriptionCommand.Options {
+    func account(in otherRegion: String? = nil, isDryRun: Bool = false) throws -> SubscriptionCalls {
         let connection: StackConnection = try StackConnection(
             AWSSettings.Choice(profile: profile, region: otherRegion ?? region, endpoint: endpoint, authority: ca),
             environment: ProcessInfo.processInfo.environment,
@@ -32,7 +31,13 @@ struct SubscriptionChangeOptions: ParsableArguments {
         guard let account = AccountID(site.account) else {
             throw SubscriptionFailure("The response to GetCallerIdentity names no valid account.")
         }
-        return SubscriptionCalls(caller: site.caller, account: account, region: site.region, isDryRun: dryRun)
+        return SubscriptionCalls(
+            caller: site.caller,
+            account: account,
+            region: site.region,
+            isDryRun: isDryRun,
+            isJSON: json
+        )
     }
 }
 
@@ -51,6 +56,8 @@ struct SubscriptionCalls {
     let account: AccountID
     let region: String
     let isDryRun: Bool
+    /// Whether each printed line is a JSON object. The calls are then printed only in a dry run.
+    let isJSON: Bool
 
     /// The ARN of a resource of this account.
     func arn(_ service: String, _ resource: String) -> String {
@@ -75,9 +82,12 @@ struct SubscriptionCalls {
     /// The first field of `input` names the resource. The output of a dry run is empty.
     @discardableResult
     func change(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure) -> JSONObject {
-        let action: String = "\(service == .inspect ? "busbar" : service.rawValue):\(operation)"
+        let action: String = "\(service == .inspect ? "busbar" : service.signingName):\(operation)"
         if isDryRun {
-            print("\(action) \(JSONValue.object(input).text)")
+            show(
+                ["action": .string(action), "input": .object(input)],
+                as: ["\(action) \(JSONValue.object(input).text)"]
+            )
             return [:]
         }
         let call: String = "\(action) \(input.members.first?.value.string ?? "")"
@@ -89,22 +99,27 @@ struct SubscriptionCalls {
             let message: String = "\(entry["ErrorMessage"]?.string ?? "An entry has failed.") (in \(call))"
             throw CallFailure(.refused, code: entry["ErrorCode"]?.string ?? "", message)
         }
-        print(call)
+        if !isJSON { print(call) }
         return output
     }
 
     /// Prints the last lines of a command.
-    func conclude(_ lines: String...) {
-        for line in isDryRun ? ["This was a dry run. Nothing was changed."] : lines { print(line) }
+    func conclude(_ lines: String..., result: JSONObject = [:]) {
+        let shown: [String] = isDryRun ? ["This was a dry run. Nothing was changed."] : lines
+        show(result.adding(["message": .string(shown.joined(separator: " "))]), as: shown)
+    }
+
+    func show(_ object: JSONObject, as lines: [String]) {
+        for line in isJSON ? [TerminalText.json(JSONValue.object(object).text.utf8)] : lines { print(line) }
     }
 
     func warn(_ text: String) { StandardStreams.say("warning: \(text)") }
 
-    /// Reads and writes a policy with `ExpectedPolicy`, and begins again if another client has changed it in between.
+    /// Reads and writes a policy with its expected version, and begins again if another client has changed it in between.
     func untilCurrent<Result>(_ edit: () throws -> Result) throws -> Result {
         for _ in 1..<20 {
             do { return try edit() } catch let failure as CallFailure
-                where failure.code == "PreconditionFailedException"
+                where ["PreconditionFailedException", "ConflictException"].contains(failure.code)
             {
                 continue
             }
@@ -116,4 +131,9 @@ struct SubscriptionCalls {
 extension CallFailure {
     /// Whether the policy of the resource has refused the call, rather than one of the caller or a guardrail.
     var isDeniedByResource: Bool { kind == .denied && message.contains("resource-based policy") }
+
+    /// Whether the caller may not make the call, or the node is too old to have it.
+    var isUnavailable: Bool {
+        kind == .denied && code.hasBytePrefix("AccessDenied") || code == "UnknownOperationException"
+    }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import RetainedModel
 import RuleCatalog
 import SansIO
 import StackCalls
@@ -27,15 +28,12 @@ extension SubscriptionCommand {
             if !organization.allSatisfy(isID) {
                 throw ValidationError("--organization takes the ID of an organization, such as o-a1b2c3.")
             }
-            guard BusAddress(arn: bus) != nil || bus.wholeMatch(of: /[A-Za-z0-9._\-]+/) != nil else {
-                throw ValidationError("'\(bus)' is neither the name nor the ARN of a bus.")
-            }
+            try NamedBus.validate(bus)
         }
 
         func grants(_ options: SubscriptionChangeOptions) throws -> [SubscriberGrant] {
-            let given: BusAddress? = BusAddress(arn: bus)
-            let calls: SubscriptionCalls = try options.calls(in: given?.region)
-            let address: BusAddress = given ?? BusAddress(region: calls.region, account: calls.account, name: bus)
+            let calls: SubscriptionCalls = try options.calls(in: ARN(bus)?.region)
+            let address: NamedBus = try NamedBus(bus, calls)
             guard address.account == calls.account else {
                 throw SubscriptionFailure(
                     "Only account \(address.account) can change the policy of this bus, and you are \(calls.account). Check --profile."
@@ -47,7 +45,9 @@ extension SubscriptionCommand {
                 )
             }
             let kind: SubscriberGrant.Kind = account.isEmpty ? .organization : .account
-            return (account + organization).map { SubscriberGrant(kind: kind, id: $0, bus: address, calls: calls) }
+            return (account + organization).map {
+                SubscriberGrant(kind: kind, id: $0, bus: address.granting, calls: calls)
+            }
         }
     }
 
@@ -55,8 +55,8 @@ extension SubscriptionCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Let an account or an organization subscribe to one of your buses.",
             discussion: """
-                A subscriber can then receive every event of the bus. It can manage only the rules that it has created, and \
-                cannot put events. The other statements of the bus's policy stay as they are.
+                A subscriber can then receive every event of the bus. On a retained bus, that includes the past. It can \
+                manage only its own subscriptions, and cannot put events. The other statements of the bus's policy stay as they are.
                 """
         )
 
@@ -69,7 +69,10 @@ extension SubscriptionCommand {
     struct Disallow: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Undo `allow`, which stops the subscriptions that depend on it.",
-            discussion: "Their rules stay, and matching events become your dead letters until you delete these rules."
+            discussion: """
+                On a retained bus, they wait at their positions. On a classic bus, their rules stay, and matching events \
+                become your dead letters until you delete these rules.
+                """
         )
 
         @OptionGroup var grantee: Grantee
@@ -78,13 +81,71 @@ extension SubscriptionCommand {
         func run() throws { for grant in try grantee.grants(options) { try grant.disallow() } }
     }
 
+    struct Revoke: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "End one subscriber of your retained bus for ever.",
+            discussion: "Its account can create another one until you `disallow` it."
+        )
+
+        @Argument(help: "The ARN of the subscriber, or its name together with --bus.")
+        var subscriber: String
+        @Option(help: "The name or the ARN of your bus.")
+        var bus: String?
+        @Flag(help: "Do not ask.")
+        var yes: Bool = false
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws {
+            guard ARN(subscriber)?.resource.hasBytePrefix("rule/") != true else {
+                throw ValidationError(
+                    "revoke needs a retained bus. On a classic bus, use `disallow`, or delete the rule."
+                )
+            }
+            let calls: SubscriptionCalls = try options.calls(in: bus.flatMap { ARN($0)?.region })
+            let arn: SubscriberARN = try find(calls)
+            try Confirmation.ask(
+                consequences: [],
+                question: "Revoke \(arn.name) of account \(arn.account)? This cannot be undone.",
+                yes: yes || calls.isDryRun
+            )
+            try calls.change(.eventsV2, "RevokeResource", ["Arn": .string(arn.description)])
+            calls.conclude(
+                "The subscriber \(arn.name) of account \(arn.account) is revoked.",
+                result: ["subscriber": .string(arn.description)]
+            )
+        }
+
+        private func find(_ calls: SubscriptionCalls) throws -> SubscriberARN {
+            guard let bus else {
+                if let arn = SubscriberARN(subscriber) { return arn }
+                throw ValidationError("Give the ARN of the subscriber, or its name and --bus.")
+            }
+            let address: RetainedBusARN = try NamedBus(bus, calls).retained(for: "revoke", calls)
+            let found: [SubscriberARN] = try calls.subscribers(of: address)
+                .filter { $0["state"] != "revoked" }.compactMap {
+                    $0["subscriber"]?.string.flatMap { SubscriberARN($0) }
+                }
+                .filter { $0.name == subscriber || $0.description == subscriber }
+            guard let first = found.first else {
+                throw SubscriptionFailure(
+                    "The bus \(address.name) has no subscriber \(subscriber) that is not revoked."
+                )
+            }
+            guard found.count == 1 else {
+                let choice: String = found.map(\.description).joined(separator: ", ")
+                throw SubscriptionFailure("Several subscribers have this name. Give one of these ARNs: \(choice)")
+            }
+            return first
+        }
+    }
+
     struct WhenFull: ParsableCommand {
         enum Behavior: String, CaseIterable, ExpressibleByArgument {
             case dropOldest, refuseNew
         }
 
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Choose what happens when a subscriber has filled its share of the disk.",
+            abstract: "Choose what happens when a subscriber of a classic bus has filled its share of the disk.",
             discussion: "This sets the tag busbar:when-full of the rule, which only the owner of the bus may do."
         )
 
@@ -97,6 +158,9 @@ extension SubscriptionCommand {
         @OptionGroup var options: SubscriptionChangeOptions
 
         func run() throws {
+            guard SubscriberARN(rule) == nil else {
+                throw ValidationError("A subscriber of a retained bus has no share. The retention of the bus decides.")
+            }
             guard let arn = ARN(rule), arn.service == "events", arn.resource.hasBytePrefix("rule/") else {
                 throw ValidationError(
                     "Give the ARN of a rule, such as arn:aws:events:us-east-1:111122223333:rule/BUS/NAME."

@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import EventPattern
+import RetainedModel
 import RuleCatalog
 import SansIO
 import TypedInput
@@ -8,47 +9,47 @@ import TypedInput
 /// The commands with which an account subscribes and unsubscribes.
 extension SubscriptionCommand {
     struct Address: ParsableArguments {
-        @Argument(help: "The name of the subscription, and of its rule on the owner's bus.")
+        @Argument(help: "The name of the subscription, or the ARN of a subscriber.")
         var name: String
-        @Option(help: ArgumentHelp("The ARN of the owner's bus.", valueName: "arn"))
-        var bus: String
+        @Option(help: "The ARN of its bus, if the name alone is not enough.")
+        var bus: String?
 
-        func validate() throws {
-            let longest: Int = 64 - SubscriptionParts.prefix.utf8.count
-            guard name.utf8.count <= longest, name.wholeMatch(of: /[A-Za-z0-9._\-]+/) != nil else {
-                throw ValidationError("The name must have 1 to \(longest) letters, digits, '.', '-' and '_'.")
-            }
-        }
-
-        func parts(_ options: SubscriptionChangeOptions) throws -> SubscriptionParts {
-            guard let address = BusAddress(arn: bus) else {
-                throw ValidationError(
-                    "--bus takes an ARN, such as arn:aws:events:us-east-1:111122223333:event-bus/central."
-                )
-            }
-            let home: SubscriptionCalls = try options.calls()
-            guard address.account != home.account else {
-                throw SubscriptionFailure(
-                    "The bus is in your own account, \(home.account). Check --profile, or add a rule with `aws events put-rule`."
-                )
-            }
-            let away: SubscriptionCalls = address.region == home.region ? home : try options.calls(in: address.region)
-            return SubscriptionParts(name: name, bus: address, home: home, away: away)
+        func find(_ options: SubscriptionChangeOptions) throws -> NamedSubscription {
+            try NamedSubscription(name, bus: bus, calls: options.calls(in:))
         }
     }
 
     struct Create: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Receive matching events of another account's bus in a queue, a webhook or a function.",
+            abstract: "Receive matching events of a bus in a queue, a webhook or a function.",
             discussion: """
-                This creates a rule on that bus, and in your account a bus, a rule and a role named subscription-NAME. Repeat \
-                the command to finish, repair or change the subscription. An account's first role ends new placeholder roles.
+                For a retained bus, this creates the subscriber NAME and the role subscriber-NAME in your account. For a \
+                classic bus, it creates a rule on that bus, and in your account a bus, a rule and a role named \
+                subscription-NAME. Repeat the command to finish, repair or change the subscription. An account's first role \
+                ends new placeholder roles.
                 """
         )
 
-        @OptionGroup var address: Address
-        @Option(help: ArgumentHelp("The event pattern, such as '{\"source\": [\"shop\"]}'.", valueName: "json"))
-        var pattern: String
+        @Argument(help: "The name of the subscription.")
+        var name: String
+        @Option(
+            help: ArgumentHelp("The ARN of the owner's bus, or the name of a retained bus of yours.", valueName: "arn")
+        )
+        var bus: String
+        @Option(
+            help: ArgumentHelp(
+                "The event pattern, such as '{\"source\": [\"shop\"]}'. Without one, a retained bus sends all events.",
+                valueName: "json"
+            )
+        )
+        var pattern: String?
+        @Option(
+            help: ArgumentHelp("Start in the past of a retained bus: \(LogPoint.forms).", valueName: "time"),
+            transform: LogPoint.init
+        )
+        var from: LogPoint?
+        @Flag(help: "Keep the order of each group of events of a retained bus. A FIFO queue always does.")
+        var ordered: Bool = false
         @Option(help: "The name or the ARN of your queue. It is created if it does not exist.")
         var queue: String?
         @Option(help: ArgumentHelp("The URL that gets each event in a POST request.", valueName: "url"))
@@ -70,6 +71,8 @@ extension SubscriptionCommand {
         @OptionGroup var options: SubscriptionChangeOptions
 
         func validate() throws {
+            try NamedSubscription.validate(name)
+            try NamedBus.validate(bus)
             guard [queue, webhook, function].count(where: { $0 != nil }) == 1 else {
                 throw ValidationError("Give exactly one of --queue, --webhook and --function.")
             }
@@ -83,17 +86,36 @@ extension SubscriptionCommand {
         }
 
         func run() throws {
-            let compact: String = try compactPattern()
-            let parts: SubscriptionParts = try address.parts(options)
-            let letters: SubscriptionQueue? = try deadLetterQueue.map { try Self.queue($0, parts.home) }
-            let receiver: SubscriptionReceiver = try receiver(in: parts.home)
+            let compact: String? = try pattern.map(Self.compact)
+            let home: SubscriptionCalls = try options.calls()
+            let address: NamedBus = try NamedBus(bus, home)
+            let letters: SubscriptionQueue? = try deadLetterQueue.map { try Self.queue($0, home) }
+            let receiver: SubscriptionReceiver = try receiver(in: home)
             if case .queue(let queue) = receiver, queue.name == letters?.name {
                 throw ValidationError("--queue and --dead-letter-queue must be different queues.")
             }
+            guard case .classic(let classic) = address, from == nil, !ordered else {
+                let parts: SubscriberParts = SubscriberParts(name: name, home: home)
+                let retained: RetainedBusARN = try address.retained(for: from == nil ? "--ordered" : "--from", home)
+                let source: SubscriberSetup.Source = .init(
+                    bus: retained,
+                    pattern: compact,
+                    start: from,
+                    isOrdered: ordered
+                )
+                return try SubscriberSetup(parts: parts, source: source, receiver: receiver, letters: letters).run()
+            }
+            let parts: SubscriptionParts = try SubscriptionParts(
+                name,
+                on: classic,
+                home: home,
+                calls: options.calls(in:)
+            )
+            guard let compact else { throw ValidationError("A subscription to a classic bus needs --pattern.") }
             try SubscriptionSetup(parts: parts, pattern: compact, receiver: receiver, letters: letters).run()
         }
 
-        private func compactPattern() throws -> String {
+        private static func compact(_ pattern: String) throws -> String {
             do throws(PatternError) { _ = try Pattern.parse(pattern) } catch {
                 throw ValidationError("--pattern: \(error.message.replacing("\n at ", with: " at "))")
             }
@@ -126,17 +148,23 @@ extension SubscriptionCommand {
 
     struct Pause: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Hold the events of a subscription in your account, for example during maintenance.",
+            abstract: "Hold the events of a subscription, for example during maintenance.",
             discussion: """
-                They count for your storage, and do not expire. This sets the tag busbar:paused of your rule \
-                subscription-NAME, and does not need the owner of the bus.
+                On a retained bus, they stay in the bus for as long as its retention says. On a classic bus, they count for \
+                your storage and do not expire: this sets the tag busbar:paused of your rule subscription-NAME. Neither \
+                needs the owner of the bus.
                 """
         )
 
         @OptionGroup var address: Address
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { try SubscriptionPause(parts: try address.parts(options)).begin() }
+        func run() throws {
+            switch try address.find(options) {
+            case .classic(let parts): try SubscriptionPause(parts: parts).begin()
+            case .retained(let subscriber): try subscriber.pause()
+            }
+        }
     }
 
     struct Resume: ParsableCommand {
@@ -147,7 +175,39 @@ extension SubscriptionCommand {
         @OptionGroup var address: Address
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { try SubscriptionPause(parts: try address.parts(options)).end() }
+        func run() throws {
+            switch try address.find(options) {
+            case .classic(let parts): try SubscriptionPause(parts: parts).end()
+            case .retained(let subscriber): try subscriber.resume()
+            }
+        }
+    }
+
+    struct Rewind: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Move a subscription to another time of its retained bus, to process events again.",
+            discussion:
+                "The events keep their IDs. A paused subscription stays paused, and other subscribers are not affected."
+        )
+
+        @OptionGroup var address: Address
+        @Option(
+            name: [.customLong("to"), .customLong("from")],
+            help: ArgumentHelp(
+                "Where it goes on: \(LogPoint.forms). `latest` skips all that waits.",
+                valueName: "time"
+            ),
+            transform: LogPoint.init
+        )
+        var point: LogPoint
+        @OptionGroup var options: SubscriptionChangeOptions
+
+        func run() throws {
+            switch try address.find(options) {
+            case .classic(let parts): throw NamedBus.needsRetained("rewind", parts.bus)
+            case .retained(let subscriber): try subscriber.rewind(to: point)
+            }
+        }
     }
 
     struct Delete: ParsableCommand {
@@ -159,6 +219,11 @@ extension SubscriptionCommand {
         @OptionGroup var address: Address
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { try SubscriptionRemoval(parts: try address.parts(options)).run() }
+        func run() throws {
+            switch try address.find(options) {
+            case .classic(let parts): try SubscriptionRemoval(parts: parts).run()
+            case .retained(let subscriber): try subscriber.delete()
+            }
+        }
     }
 }

@@ -1,20 +1,24 @@
 import ArgumentParser
 import EventModel
 import NodeSettings
+import RetainedModel
+import RuleCatalog
 import SansIO
+import StackCalls
+import StackResources
 
 struct SubscriptionCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "subscription",
         abstract: "Subscribe to the bus of another account, or let others subscribe to yours.",
         discussion: """
-            These commands use a tenant's access key, found as the aws command finds it. `busbar dlq peek`, `export` and \
-            `redrive` take the ARN of your rule instead of a queue.
+            These commands work on retained and on classic buses. They use a tenant's access key, found as the aws command \
+            finds it. For a classic bus, `busbar dlq peek`, `export` and `redrive` take the ARN of your rule instead of a queue.
             """,
         subcommands: [
-            Allow.self, Disallow.self, Subscribers.self, WhenFull.self, Create.self, Pause.self, Resume.self,
-            Delete.self, List.self, Show.self,
-            Cancel.self,
+            Allow.self, Disallow.self, Subscribers.self, Revoke.self, WhenFull.self, Create.self, Pause.self,
+            Resume.self,
+            Rewind.self, Delete.self, List.self, Show.self, Cancel.self,
         ]
     )
 
@@ -25,26 +29,13 @@ struct SubscriptionCommand: ParsableCommand {
         var endpoint: String?
         @Option(help: "The profile with the access key.")
         var profile: String?
-        @Option(help: "The region.")
+        @Option(help: "The region of your own resources.")
         var region: String?
         @Option(help: "A PEM file with the CA of the API listener.")
         var ca: String?
 
         func calls() throws -> SignedCalls {
             try SignedCalls(inspecting: .init(profile: profile, region: region, endpoint: endpoint, authority: ca))
-        }
-
-        /// The items of all pages.
-        func list(_ operation: String, _ field: String, _ first: JSONObject = [:]) throws -> [JSONObject] {
-            var client: SignedCalls = try calls()
-            var input: JSONObject = first
-            var items: [JSONObject] = []
-            repeat {
-                let page: JSONObject = try client.call(operation, input)
-                items += page[field]?.array?.compactMap(\.object) ?? []
-                input["after"] = page["cursor"]
-            } while input["after"] != nil
-            return items
         }
 
         func show(_ object: JSONObject, as lines: [String]) {
@@ -54,49 +45,90 @@ struct SubscriptionCommand: ParsableCommand {
 
     struct Subscribers: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List the rules and targets that other accounts have on one of your buses."
+            abstract: "List who subscribes to one of your buses, and how far behind each is."
         )
 
-        @Argument(help: "The name of the bus.")
+        @Argument(help: "The name or the ARN of your bus.")
         var bus: String
         @OptionGroup var options: Options
 
-        func validate() throws {
-            guard ARN(bus) == nil else { throw ValidationError("Give the name of your bus, and not its ARN.") }
-        }
+        func validate() throws { try NamedBus.validate(bus) }
 
         func run() throws {
-            let rules: [JSONObject] = try options.list("ListSubscribers", "rules", ["bus": .string(bus)])
-            options.show(["rules": .array(rules.map(JSONValue.object))], as: SubscriptionText.subscribers(rules))
+            let calls: SubscriptionCalls = try options.account(in: ARN(bus)?.region)
+            let address: NamedBus = try NamedBus(bus, calls)
+            guard address.account == calls.account else {
+                throw SubscriptionFailure(
+                    "Only account \(address.account) sees the subscribers of this bus, and you are \(calls.account). Check --profile."
+                )
+            }
+            switch address {
+            case .classic(let classic):
+                let rules: [JSONObject] = try calls.inspect("ListSubscribers", ["bus": .string(classic.name)], "rules")
+                options.show(["rules": .array(rules.map(JSONValue.object))], as: SubscriptionText.subscribers(rules))
+            case .retained(let retained):
+                let all: [JSONObject] = try calls.subscribers(of: retained)
+                options.show(["subscribers": .array(all.map(JSONValue.object))], as: SubscriberText.ofOwner(all))
+            }
         }
     }
 
     struct List: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List the rules of other accounts' buses that may use one of your roles."
+            abstract: "List your subscribers of retained buses, and the rules of classic buses that may use your roles."
         )
 
         @OptionGroup var options: Options
 
         func run() throws {
-            let all: [JSONObject] = try options.list("ListRoleBindings", "bindings")
-            options.show(["bindings": .array(all.map(JSONValue.object))], as: SubscriptionText.bindings(all))
+            let calls: SubscriptionCalls = try options.account()
+            var subscribers: [JSONObject] = []
+            var bindings: [JSONObject] = []
+            do throws(CallFailure) { subscribers = try calls.statuses() } catch {
+                guard error.isUnavailable else { throw error }
+                calls.warn("Subscribers of retained buses are left out: \(error.message)")
+            }
+            do throws(CallFailure) { bindings = try calls.inspect("ListRoleBindings", [:], "bindings") } catch {
+                guard error.isUnavailable, !subscribers.isEmpty else { throw error }
+                calls.warn("Subscriptions to classic buses are left out: \(error.message)")
+            }
+            var lines: [String] = SubscriberText.ofAccount(subscribers)
+            if lines.isEmpty || !bindings.isEmpty {
+                lines += (lines.isEmpty ? [] : [""]) + SubscriptionText.bindings(bindings)
+            }
+            let output: JSONObject = [
+                "subscribers": .array(subscribers.map(JSONValue.object)),
+                "bindings": .array(bindings.map(JSONValue.object)),
+            ]
+            options.show(output, as: lines)
         }
     }
 
     struct Show: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Show the state, the last failure and the dead letters of your rule on another account's bus."
+            abstract: "Show the state, the lag, the last failure and the dead letters of one of your subscriptions."
         )
 
-        @Argument(help: "The ARN of the rule.")
-        var rule: String
+        @Argument(help: "The name of the subscription, or the ARN of its subscriber or rule.")
+        var name: String
+        @Option(help: "The ARN of its bus, if the name alone is not enough.")
+        var bus: String?
         @OptionGroup var options: Options
 
         /// More letters take too long to count.
         private static let mostLetters: Int = 100_000
 
         func run() throws {
+            guard ARN(name)?.resource.hasBytePrefix("rule/") != true else { return try show(rule: name) }
+            switch try NamedSubscription(name, bus: bus, calls: { try options.account(in: $0) }) {
+            case .classic(let parts): try show(rule: parts.outerRule.arn)
+            case .retained(let subscriber):
+                let status: JSONObject = try subscriber.status()
+                options.show(status, as: SubscriberText.lines(of: status, now: .system))
+            }
+        }
+
+        private func show(rule: String) throws {
             var client: SignedCalls = try options.calls()
             var output: JSONObject = try client.call("DescribeSubscription", ["rule": .string(rule)])
             let targets: [JSONObject] = output["targets"]?.array?.compactMap(\.object) ?? []
@@ -119,7 +151,8 @@ struct SubscriptionCommand: ParsableCommand {
 
     struct Cancel: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Stop a rule of another account's bus from using your roles, without asking that account.",
+            abstract:
+                "Stop a rule of another account's classic bus from using your roles, without asking that account.",
             discussion:
                 "The rule stays, and its events become dead letters there. `aws events put-targets` undoes this."
         )
@@ -129,6 +162,9 @@ struct SubscriptionCommand: ParsableCommand {
         @OptionGroup var options: Options
 
         func run() throws {
+            guard SubscriberARN(rule) == nil else {
+                throw ValidationError("A subscriber of a retained bus has no role binding. Use `pause` or `delete`.")
+            }
             var client: SignedCalls = try options.calls()
             let output: JSONObject = try client.call("DeleteRoleBindings", ["rule": .string(rule)])
             let count: Int = output["deleted"]?.integer ?? 0

@@ -7,32 +7,22 @@ import StackCalls
 ///
 /// The rule on the owner's bus sends to an inbox: a bus of the subscriber for this subscription alone, so that overlapping patterns
 /// cannot mix. One rule there sends everything on. Both rules use one role, so the receiver needs no policy.
-struct SubscriptionParts {
+struct SubscriptionParts: SubscriptionResources {
     static let prefix: String = "subscription-"
     static let targetID: JSONValue = "subscription"
-    static let policyName: JSONValue = "subscription"
 
     let name: String
     let bus: BusAddress
-    /// Calls in the region of the subscriber's resources.
     let home: SubscriptionCalls
     /// Calls in the region of the owner's bus.
     let away: SubscriptionCalls
 
-    /// The name of each resource in the subscriber's account.
     var localName: String { Self.prefix + name }
-    var named: JSONObject { ["Name": .string(localName)] }
-    var role: JSONObject { ["RoleName": .string(localName)] }
-    var rolePolicy: JSONObject { role.adding(["PolicyName": Self.policyName]) }
-    var roleARN: String { home.arn("iam", "role/\(localName)") }
     var inbox: BusAddress { BusAddress(region: home.region, account: home.account, name: localName) }
     var outerRule: SubscriptionRule { SubscriptionRule(name: name, bus: bus, calls: away) }
     var innerRule: SubscriptionRule { SubscriptionRule(name: localName, bus: inbox, calls: home) }
 
-    /// The description of each resource. One with another description is never changed or deleted.
     var mark: JSONValue { .string("Created by busbar subscription for \(outerRule.arn) in \(home.region)") }
-
-    func isOwn(_ resource: JSONObject?) -> Bool { resource?["Description"] == mark }
 
     /// The owner of the bus may have changed the description.
     func isOwn(outer rule: SubscriptionRule.State) -> Bool {
@@ -40,39 +30,10 @@ struct SubscriptionParts {
             && (isOwn(rule.fields) || rule.target?["Arn"] == .string(inbox.arn))
     }
 
-    /// The resources with ``localName``, whoever has created them.
-    struct Local {
-        let inbox: JSONObject?
-        let rule: SubscriptionRule.State?
-        let role: JSONObject?
-        let connection: JSONObject?
-        let destination: JSONObject?
+    func readLocal() throws(CallFailure) -> LocalResources {
+        try readLocal(inbox: home.read(.events, "DescribeEventBus", named), rule: innerRule.read())
     }
 
-    func readLocal() throws(CallFailure) -> Local {
-        Local(
-            inbox: try home.read(.events, "DescribeEventBus", named),
-            rule: try innerRule.read(),
-            role: try home.read(.iam, "GetRole", role)?["Role"]?.object,
-            connection: try home.read(.events, "DescribeConnection", named),
-            destination: try home.read(.events, "DescribeApiDestination", named)
-        )
-    }
-
-    /// Deletes the connection that was made for the webhook, unless other API destinations use it.
-    func deleteConnection(_ connection: JSONObject?) throws(CallFailure) {
-        guard isOwn(connection), let arn: JSONValue = connection?["ConnectionArn"] else { return }
-        let users: [JSONValue] = try home.list(
-            .events,
-            "ListApiDestinations",
-            ["ConnectionArn": arn],
-            "ApiDestinations"
-        )
-        guard users.allSatisfy({ $0.object?["Name"] == .string(localName) }) else {
-            return home.warn("The connection \(localName) stays, because another API destination uses it.")
-        }
-        try home.change(.events, "DeleteConnection", named)
-    }
 }
 
 /// One of the two rules of a subscription.

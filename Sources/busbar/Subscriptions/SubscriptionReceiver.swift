@@ -19,7 +19,7 @@ enum SubscriptionReceiver {
     }
 
     /// Refuses a receiver that must exist beforehand and does not.
-    func check(for parts: SubscriptionParts) throws {
+    func check(for parts: some SubscriptionResources) throws {
         switch self {
         case .function(let name):
             guard try parts.home.read(.lambda, "GetFunctionConfiguration", ["FunctionName": .string(name)]) == nil
@@ -35,7 +35,16 @@ enum SubscriptionReceiver {
         }
     }
 
-    func prepare(for parts: SubscriptionParts, _ local: SubscriptionParts.Local) throws -> Prepared {
+    /// Nil for a webhook that has no API destination yet.
+    func arn(for parts: some SubscriptionResources, _ local: LocalResources) -> String? {
+        switch self {
+        case .queue(let queue): queue.arn
+        case .function(let name): parts.home.arn("lambda", "function:\(name)")
+        case .webhook: local.destination?["ApiDestinationArn"]?.string
+        }
+    }
+
+    func prepare(for parts: some SubscriptionResources, _ local: LocalResources) throws -> Prepared {
         switch self {
         case .queue(let queue):
             try queue.createIfMissing()
@@ -54,7 +63,7 @@ enum SubscriptionReceiver {
     }
 
     /// Deletes what an earlier run has created for another receiver.
-    func deleteLeftovers(of parts: SubscriptionParts, _ local: SubscriptionParts.Local) throws {
+    func deleteLeftovers(of parts: some SubscriptionResources, _ local: LocalResources) throws {
         if case .webhook(_, let name) = self {
             if let name, name != parts.localName { try parts.deleteConnection(local.connection) }
             return
@@ -77,7 +86,7 @@ enum SubscriptionReceiver {
         )
     }
 
-    private static func createConnection(for parts: SubscriptionParts) throws -> JSONValue {
+    private static func createConnection(for parts: some SubscriptionResources) throws -> JSONValue {
         let calls: SubscriptionCalls = parts.home
         let bytes: [UInt8] = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
         let secret: String = calls.isDryRun ? "SECRET" : StandardWebhooks.secretPrefix + Base64.encode(bytes)
@@ -88,7 +97,10 @@ enum SubscriptionReceiver {
         ]
         let output: JSONObject = try calls.change(.events, "CreateConnection", parts.named.adding(fields))
         // At once, because a later call may fail, and a repetition cannot read the secret.
-        if !calls.isDryRun { print("The signing secret of the webhook, which is shown only now: \(secret)") }
+        if !calls.isDryRun {
+            let line: String = "The signing secret of the webhook, which is shown only now: \(secret)"
+            calls.show(["secret": .string(secret)], as: [line])
+        }
         return output["ConnectionArn"] ?? .string(calls.arn("events", "connection/\(parts.localName)/ID"))
     }
 
@@ -96,7 +108,7 @@ enum SubscriptionReceiver {
         _ url: String,
         connection: JSONValue,
         present: JSONObject?,
-        _ parts: SubscriptionParts
+        _ parts: some SubscriptionResources
     ) throws -> String {
         var input: JSONObject = parts.named.adding(["InvocationEndpoint": .string(url), "ConnectionArn": connection])
         var output: JSONObject = present ?? [:]

@@ -14,7 +14,7 @@ struct SubscriptionRemoval {
     private var home: SubscriptionCalls { parts.home }
 
     func run() throws {
-        let local: SubscriptionParts.Local = try parts.readLocal()
+        let local: LocalResources = try parts.readLocal()
         let all: [JSONObject?] = [local.inbox, local.rule?.fields, local.role, local.connection, local.destination]
         let hasLocalParts: Bool = all.contains { parts.isOwn($0) }
         let outer: Outer = try deleteOuterRule(hasLocalParts: hasLocalParts)
@@ -22,9 +22,7 @@ struct SubscriptionRemoval {
             try home.change(.inspect, "DeleteRoleBindings", ["rule": .string(parts.outerRule.arn)])
         }
         try deleteInbox(local)
-        if parts.isOwn(local.destination) { try home.change(.events, "DeleteApiDestination", parts.named) }
-        try parts.deleteConnection(local.connection)
-        if parts.isOwn(local.role) { try deleteRole() }
+        try parts.deleteReceiverAndRole(local)
         if outer == .denied { sayThatTheRuleStays() }
         guard hasLocalParts || outer == .deleted else {
             return home.conclude(
@@ -55,7 +53,7 @@ struct SubscriptionRemoval {
         return .missing
     }
 
-    private func deleteInbox(_ local: SubscriptionParts.Local) throws {
+    private func deleteInbox(_ local: LocalResources) throws {
         var isRuleGone: Bool = local.rule == nil
         if let rule = local.rule, parts.isOwn(rule.fields) {
             for queue in parts.letterQueues(named: parts.letterQueue(of: rule.target)?.name) {
@@ -76,16 +74,6 @@ struct SubscriptionRemoval {
             return home.warn("The bus \(parts.localName) stays, because it still has rules.")
         }
         try home.change(.events, "DeleteEventBus", parts.named)
-    }
-
-    private func deleteRole() throws(CallFailure) {
-        let inline: [JSONValue] = try home.list(.iam, "ListRolePolicies", parts.role, "PolicyNames")
-        let attached: [JSONValue] = try home.list(.iam, "ListAttachedRolePolicies", parts.role, "AttachedPolicies")
-        if inline.contains(SubscriptionParts.policyName) { try home.change(.iam, "DeleteRolePolicy", parts.rolePolicy) }
-        guard attached.isEmpty, inline.allSatisfy({ $0 == SubscriptionParts.policyName }) else {
-            return home.warn("The role \(parts.localName) stays, because it has other policies.")
-        }
-        try home.change(.iam, "DeleteRole", parts.role)
     }
 
     private func sayThatTheRuleStays() {

@@ -16,14 +16,15 @@ struct SubscriptionSetup {
     let letters: SubscriptionQueue?
 
     private var home: SubscriptionCalls { parts.home }
+    private var role: SubscriptionRole { SubscriptionRole(parts: parts) }
     private var letterQueues: [SubscriptionQueue] { parts.letterQueues(named: letters?.name) }
 
     func run() throws {
         let outer: SubscriptionRule.State? = try onOwnersBus { try readOuterRule() }
-        let local: SubscriptionParts.Local = try parts.readLocal()
-        try checkOwnership(of: local)
+        let local: LocalResources = try parts.readLocal()
+        try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
-        if local.role == nil { try warnOfFirstRole() }
+        if local.role == nil { try role.warnIfFirst() }
         let receiverARN: JSONValue?
         do { receiverARN = try apply(outer, local) } catch let failure as CallFailure {
             throw SubscriptionFailure(
@@ -44,7 +45,7 @@ struct SubscriptionSetup {
     }
 
     /// Returns the ARN of the receiver.
-    private func apply(_ outer: SubscriptionRule.State?, _ local: SubscriptionParts.Local) throws -> JSONValue? {
+    private func apply(_ outer: SubscriptionRule.State?, _ local: LocalResources) throws -> JSONValue? {
         let rule: JSONObject = ["EventPattern": .string(pattern), "Description": parts.mark]
         // A rule without a target gets no events. If the owner refuses it, nothing is left behind.
         if outer == nil { try onOwnersBus { try parts.outerRule.put(rule.adding(["OnlyIfNew": true])) } }
@@ -55,7 +56,7 @@ struct SubscriptionSetup {
         }
         let grants: [JSONValue] =
             [EditedPolicy.statement(allowing: ["events:PutEvents"], on: parts.inbox.arn)] + prepared.grants
-        let held: [JSONValue] = try putRole(local.role, adding: grants)
+        let held: [JSONValue] = try role.put(local.role, adding: grants, usedIf: parts.fromItsRules)
         try putInnerRule(local.rule, to: prepared.target)
         try onOwnersBus {
             if let outer, outer.fields["EventPattern"] != .string(pattern) {
@@ -65,7 +66,7 @@ struct SubscriptionSetup {
             let inbox: JSONObject = ["Arn": .string(parts.inbox.arn)]
             try parts.outerRule.put(target: target(inbox, replacing: outer?.target, letters: letterQueues.last))
         }
-        if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try putRolePolicy(grants) }
+        if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try role.putPolicy(grants) }
         try receiver.deleteLeftovers(of: parts, local)
         return prepared.target["Arn"]
     }
@@ -106,63 +107,6 @@ struct SubscriptionSetup {
             return false
         }
         return true
-    }
-
-    private func checkOwnership(of local: SubscriptionParts.Local) throws(SubscriptionFailure) {
-        try requireOwn(local.inbox, "a bus")
-        try requireOwn(local.rule?.fields, "a rule")
-        try requireOwn(local.role, "a role")
-        guard case .webhook(_, let connection) = receiver else { return }
-        try requireOwn(local.destination, "an API destination")
-        if connection == nil { try requireOwn(local.connection, "a connection") }
-    }
-
-    private func requireOwn(_ resource: JSONObject?, _ noun: String) throws(SubscriptionFailure) {
-        guard resource != nil, !parts.isOwn(resource) else { return }
-        throw SubscriptionFailure(
-            "Account \(home.account) has \(noun) \(parts.localName) whose description is not \(parts.mark.text).",
-            "Choose another name for the subscription. Nothing was changed."
-        )
-    }
-
-    private func warnOfFirstRole() throws(CallFailure) {
-        var certainty: String = "is"
-        do {
-            guard try home.list(.iam, "ListRoles", ["MaxItems": 1], "Roles").isEmpty else { return }
-        } catch {
-            guard error.kind == .denied else { throw error }
-            certainty = "may be"
-        }
-        home.warn(
-            "\(parts.localName) \(certainty) the first role of account \(home.account). After that, new targets, schedules, "
-                + "pipes and functions need roles that exist. Placeholder roles that are in use keep working."
-        )
-    }
-
-    /// Returns the statements that the role now has. It keeps the former ones, which a former target needs until it is replaced.
-    private func putRole(_ present: JSONObject?, adding grants: [JSONValue]) throws -> [JSONValue] {
-        let trust: JSONValue = EditedPolicy.statementForRules(action: "sts:AssumeRole", on: nil, if: parts.fromItsRules)
-        let document: JSONValue = .string(EditedPolicy([trust]).text)
-        var policy: EditedPolicy = EditedPolicy([])
-        if let present {
-            if try !EditedPolicy(parsing: present["AssumeRolePolicyDocument"]?.string).contains(trust) {
-                try home.change(.iam, "UpdateAssumeRolePolicy", parts.role.adding(["PolicyDocument": document]))
-            }
-            policy = try EditedPolicy(
-                parsing: home.read(.iam, "GetRolePolicy", parts.rolePolicy)?["PolicyDocument"]?.string
-            )
-        } else {
-            let fields: JSONObject = ["Description": parts.mark, "AssumeRolePolicyDocument": document]
-            try home.change(.iam, "CreateRole", parts.role.adding(fields))
-        }
-        let missing: [JSONValue] = grants.filter { !policy.contains($0) }
-        if !missing.isEmpty { try putRolePolicy(policy.statements + missing) }
-        return policy.statements + missing
-    }
-
-    private func putRolePolicy(_ statements: [JSONValue]) throws(CallFailure) {
-        let document: JSONValue = .string(EditedPolicy(statements).text)
-        try home.change(.iam, "PutRolePolicy", parts.rolePolicy.adding(["PolicyDocument": document]))
     }
 
     /// A dead-letter queue has the subscription's statement only while this rule's target names it, so a later run can find it.

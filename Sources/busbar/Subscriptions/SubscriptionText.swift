@@ -35,7 +35,9 @@ enum SubscriptionText {
     }
 
     static func bindings(_ bindings: [JSONObject]) -> [String] {
-        guard !bindings.isEmpty else { return ["No rule of another account may use your roles."] }
+        guard !bindings.isEmpty else {
+            return ["You have no subscriber, and no rule of another account may use your roles."]
+        }
         let rows: [[String]] = bindings.map { [text($0["rule"]), lastName($0["role"]), lastName($0["bus"])] }
         return TextTable.lines([["RULE", "ROLE", "BUS"]] + rows)
     }

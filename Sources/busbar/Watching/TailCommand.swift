@@ -5,6 +5,8 @@ import Foundation
 import Glibc
 import NodeSettings
 import NodeSupport
+import RetainedModel
+import RuleCatalog
 import SansIO
 
 struct TailCommand: ScopedCommand {
@@ -16,7 +18,8 @@ struct TailCommand: ScopedCommand {
             """
             Operators ask the admin address. Anybody else uses an access key, with --profile or --endpoint: the \
             policies must allow the action busbar:TailEvents on the bus, and can hide fields. Watching never slows a \
-            bus: if this terminal is too slow, it misses events, and says how many. Ctrl-C ends the command.
+            bus: if this terminal is too slow, it misses events, and says how many. A retained bus always needs an \
+            access key, and a slow terminal only falls behind there. Ctrl-C ends the command.
             """
         )
     )
@@ -30,6 +33,11 @@ struct TailCommand: ScopedCommand {
     var bus: String?
     @Option(help: "An event pattern that chooses events, such as '{\"source\": [\"shop\"]}'.")
     var pattern: String?
+    @Option(
+        help: ArgumentHelp("Start in the past of a retained bus: \(LogPoint.forms).", valueName: "time"),
+        transform: LogPoint.init
+    )
+    var from: LogPoint?
     @Option(help: "The account of the bus, at an admin address of a cell with several accounts.")
     var account: String?
     @Option(name: [.customShort("o"), .customLong("output")], help: "text, or json for one event in each line.")
@@ -47,7 +55,9 @@ struct TailCommand: ScopedCommand {
     /// How many seconds a question waits for events.
     private static let wait = 10
 
-    var needsNode: Bool { endpoint == nil && profile == nil }
+    var needsNode: Bool { endpoint == nil && profile == nil && !needsRetained }
+
+    private var needsRetained: Bool { from != nil || bus.flatMap { RetainedBusARN($0) } != nil }
 
     func cells(in group: LocalGroup) throws -> [GroupCell] {
         if let owner = bus.flatMap({ ARN($0)?.account }) ?? account { return [try group.host(of: owner)] }
@@ -60,25 +70,67 @@ struct TailCommand: ScopedCommand {
 
     func run() async throws {
         if let account { try AccountID.argument(account) }
-        var source: any TailSource =
-            endpoint == nil && profile == nil
-            ? AdminTail(client: try node.client(), command: self) : try SignedTail(self)
-        let name = try source.begin()
+        let (first, name): (any TailSource, String) = try begin()
+        var source: any TailSource = first
         StandardStreams.advise(onPattern: pattern)
         if format == .text { StandardStreams.say("Events of \(name). Ctrl-C ends.") }
         var left = count ?? .max
         while left > 0 {
             let page = try source.next(wait: Self.wait)
-            for event in page.events.prefix(left) { print(format == .json ? Self.line(event) : Self.text(event)) }
+            for event in page.events.prefix(left) { print(format == .json ? Self.line(event) : source.text(event)) }
             left -= page.events.count
             if page.lost > 0 {
-                StandardStreams.say(
-                    "\(ShortText.count(page.lost, "event")) left out: this terminal is too slow for the bus, "
-                        + "or filtering exceeds a limit."
-                )
+                StandardStreams.say("\(ShortText.count(page.lost, "event")) left out: \(source.causesOfLoss).")
             }
             guard StandardStreams.flush() else { return }
         }
+    }
+
+    private func begin() throws -> (any TailSource, String) {
+        func begun(_ new: some TailSource) throws -> (any TailSource, String) {
+            var source = new
+            let name: String = try source.begin()
+            return (source, name)
+        }
+        if needsNode {
+            do { return try begun(AdminTail(client: try node.client(), command: self)) } catch let failure
+                as AdminClient.Failure where failure.status == 404
+            {
+                throw SubscriptionFailure(failure.description, "For a retained bus, add --profile or --endpoint.")
+            }
+        }
+        guard !needsRetained || node.admin == nil && node.config == nil && account == nil else {
+            throw ValidationError(
+                "A retained bus needs an access key. Use --profile instead of --admin, --config or --account."
+            )
+        }
+        if from != nil, let classic = bus.flatMap({ BusAddress(arn: $0) }) {
+            throw NamedBus.needsRetained("--from", classic)
+        }
+        let settings: AWSSettings = try AWSSettings(
+            AWSSettings.Choice(
+                profile: profile,
+                region: bus.flatMap { RetainedBusARN($0)?.region } ?? region,
+                endpoint: endpoint,
+                authority: node.credentials.ca
+            ),
+            environment: ProcessInfo.processInfo.environment,
+            service: "EVENTBRIDGE"
+        )
+        let retained: RetainedBusTail = RetainedBusTail(settings, bus: bus ?? "default", pattern: pattern, from: from)
+        if needsRetained { return try begun(retained) }
+        let classic: Result<(any TailSource, String), any Error> = Result { try begun(SignedTail(settings, self)) }
+        guard let bus, ARN(bus) == nil else { return try classic.get() }
+        switch (classic, Result { try begun(retained) }) {
+        case (.success, .success((_, let other))):
+            StandardStreams.say("This is the classic bus \(bus). For the retained one, give its ARN, \(other).")
+        case (.failure(let failure as SignedCalls.Failure), let second)
+        where failure.isMissing || failure.isUnavailable:
+            guard case .failure(let other as SignedCalls.Failure) = second, other.isMissing || !failure.isMissing
+            else { return try second.get() }
+        default: break
+        }
+        return try classic.get()
     }
 
     /// An event in one line. Outside of strings, which have none, the end of a line is only white space.
@@ -104,6 +156,14 @@ protocol TailSource {
     mutating func begin() throws -> String
     /// Waits for events.
     mutating func next(wait: Int) throws -> (events: [String], lost: Int)
+    /// An event for a person.
+    func text(_ event: String) -> String
+    var causesOfLoss: String { get }
+}
+
+extension TailSource {
+    func text(_ event: String) -> String { TailCommand.text(event) }
+    var causesOfLoss: String { "this terminal is too slow for the bus, or filtering exceeds a limit" }
 }
 
 /// A tail at the admin address.
@@ -133,15 +193,8 @@ private struct SignedTail: TailSource {
     let pattern: String?
     var id: JSONValue?
 
-    init(_ command: TailCommand) throws {
-        let choice = AWSSettings.Choice(
-            profile: command.profile,
-            region: command.region,
-            endpoint: command.endpoint,
-            authority: command.node.credentials.ca
-        )
-        let environment = ProcessInfo.processInfo.environment
-        calls = SignedCalls(try AWSSettings(choice, environment: environment, service: "EVENTBRIDGE"))
+    init(_ settings: AWSSettings, _ command: TailCommand) {
+        calls = SignedCalls(settings)
         bus = command.bus ?? "default"
         pattern = command.pattern
     }

@@ -1,0 +1,150 @@
+import ArgumentParser
+import EventModel
+import RetainedModel
+import SansIO
+import StackCalls
+
+/// Creates a subscription to a retained bus, or makes the calls that an existing or half-finished one lacks.
+///
+/// The subscriber comes last, so no event arrives before its whole path exists.
+struct SubscriberSetup {
+    /// Which events the subscriber reads.
+    struct Source {
+        let bus: RetainedBusARN
+        let pattern: String?
+        let start: LogPoint?
+        let isOrdered: Bool
+    }
+
+    let parts: SubscriberParts
+    let source: Source
+    let receiver: SubscriptionReceiver
+    let letters: SubscriptionQueue?
+
+    private var home: SubscriptionCalls { parts.home }
+    private var role: SubscriptionRole { SubscriptionRole(parts: parts) }
+    private var queue: SubscriptionQueue? { if case .queue(let queue) = receiver { queue } else { nil } }
+    private var type: JSONValue { source.isOrdered || queue?.isFIFO == true ? "FIFO" : "UNORDERED" }
+
+    func run() throws {
+        guard parts.name.isRetainedName else {
+            throw ValidationError("On a retained bus, the name must begin with a letter or a digit.")
+        }
+        let present: JSONObject? = try parts.find().flatMap {
+            try home.read(.eventsV2, "DescribeSubscriber", ["SubscriberArn": .string($0.arn.description)])
+        }
+        let local: LocalResources = try parts.readLocal(inbox: nil, rule: nil)
+        if let present { try checkChange(of: present, local) }
+        try parts.checkOwnership(of: local, for: receiver)
+        try receiver.check(for: parts)
+        if local.role == nil { try role.warnIfFirst() }
+        let arn: JSONValue?
+        do { arn = try apply(present, local) } catch let failure as CallFailure { throw explained(failure) }
+        if present != nil, source.start != nil {
+            home.warn("The subscription exists and keeps its position. `busbar subscription rewind` moves it.")
+        }
+        if present?["State"] == "STOPPED" {
+            home.warn("The subscription stays paused until you run `busbar subscription resume \(parts.name)`.")
+        }
+        home.conclude(
+            "The subscription \(parts.name) is set up. To see its state:",
+            "  busbar subscription show \(parts.name)",
+            result: arn.map { ["subscriber": $0] } ?? [:]
+        )
+    }
+
+    private func explained(_ failure: CallFailure) -> SubscriptionFailure {
+        let (bus, removal): (RetainedBusARN, String) = (
+            source.bus, "  busbar subscription delete \(parts.name) --bus \(source.bus)"
+        )
+        guard failure.isDeniedByResource, bus.account != home.account else {
+            return SubscriptionFailure(
+                failure.description,
+                "Fix the cause and repeat the command, or remove the subscription with:",
+                removal
+            )
+        }
+        return SubscriptionFailure(
+            failure.message,
+            "Check the ARN of the bus. If it is right, ask its owner, account \(bus.account), to run:",
+            "  busbar subscription allow \(bus) --account \(home.account)",
+            "Then repeat the command, or remove what it has made with:",
+            removal
+        )
+    }
+
+    /// A subscriber keeps its bus, its target and its type.
+    private func checkChange(of present: JSONObject, _ local: LocalResources) throws(SubscriptionFailure) {
+        let target: String = present["InvokeConfiguration"]?.object?["TargetArn"]?.string ?? ""
+        let again: String = "Choose another name, or delete it and create it again with --from. Nothing was changed."
+        guard parts.isOwn(present) else {
+            throw SubscriptionFailure(
+                "Account \(home.account) has a subscriber \(parts.name) that this command has not created.",
+                "Choose another name. Nothing was changed."
+            )
+        }
+        let obstacle: String
+        if present["Revoked"] == true {
+            obstacle = "was revoked by the owner of its bus"
+        } else if present["EventBusArn"] != .string(source.bus.description) {
+            obstacle = "reads another bus, \(present["EventBusArn"]?.string ?? "")"
+        } else if receiver.arn(for: parts, local) != target {
+            obstacle = "delivers to \(target), and cannot change its receiver"
+        } else if present["Type"] != type {
+            obstacle = "was created \(source.isOrdered ? "without" : "with") --ordered, which cannot change"
+        } else {
+            return
+        }
+        throw SubscriptionFailure("The subscription \(parts.name) \(obstacle).", again)
+    }
+
+    /// Returns the ARN of the subscriber; nil in the dry run of a new one.
+    private func apply(_ present: JSONObject?, _ local: LocalResources) throws -> JSONValue? {
+        let prepared: SubscriptionReceiver.Prepared = try receiver.prepare(for: parts, local)
+        try letters?.createIfMissing()
+        let grants: [JSONValue] = try prepared.grants + (letters?.grants() ?? [])
+        let held: [JSONValue] = try role.put(local.role, adding: grants, usedIf: parts.fromItsSubscriber)
+        let arn: JSONValue? =
+            if let present { try update(present) } else { try create(target: prepared.target["Arn"] ?? .null) }
+        if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try role.putPolicy(grants) }
+        try receiver.deleteLeftovers(of: parts, local)
+        return arn
+    }
+
+    private func create(target: JSONValue) throws(CallFailure) -> JSONValue? {
+        var input: JSONObject = [
+            "Name": .string(parts.name), "EventBusArn": .string(source.bus.description), "Description": parts.mark,
+            "Type": type, "InvokeConfiguration": .object(["TargetArn": target, "RoleArn": .string(parts.roleARN)]),
+        ]
+        // The receiver gets one event and not an array, as from a classic bus.
+        if queue == nil { input["BatchConfiguration"] = .object(["MaxBatchSize": 1]) }
+        if source.pattern != nil { input["FilterConfiguration"] = .object(["Filters": .array(filters(keeping: []))]) }
+        input["OnFailureConfiguration"] = letters.map { .object(["Arn": .string($0.arn)]) }
+        if let start = source.start, start != .latest {
+            var point: JSONObject = ["PointType": start == .start ? "HORIZON" : "TIMESTAMP"]
+            point["StartingPoint"] = start.seconds
+            input = input.adding(["StartingPosition": "POINT_IN_TIME", "PointInTimeConfiguration": .object(point)])
+        }
+        return try home.change(.eventsV2, "CreateSubscriber", input)["SubscriberArn"]
+    }
+
+    /// Keeps what the user has added, such as a retry policy, a transformer or a filter on metadata.
+    private func update(_ present: JSONObject) throws(CallFailure) -> JSONValue? {
+        var input: JSONObject = ["SubscriberArn": present["SubscriberArn"] ?? .null]
+        let former: [JSONValue] = present["FilterConfiguration"]?.object?["Filters"]?.array ?? []
+        let wanted: [JSONValue] = filters(keeping: former)
+        if !JSONValue.array(wanted).isEquivalent(to: .array(former)) {
+            input["FilterConfiguration"] = .object(wanted.isEmpty ? [:] : ["Filters": .array(wanted)])
+        }
+        if present["OnFailureConfiguration"]?.object?["Arn"]?.string != letters?.arn {
+            input["OnFailureConfiguration"] = .object(letters.map { ["Arn": .string($0.arn)] } ?? [:])
+        }
+        if input.members.count > 1 { try home.change(.eventsV2, "UpdateSubscriber", input) }
+        return present["SubscriberArn"]
+    }
+
+    private func filters(keeping former: [JSONValue]) -> [JSONValue] {
+        let own: JSONValue? = source.pattern.map { .object(["Scope": "DATA", "Pattern": .string($0)]) }
+        return (own.map { [$0] } ?? []) + former.filter { $0.object?["Scope"] != "DATA" }
+    }
+}
