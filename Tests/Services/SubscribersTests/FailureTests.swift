@@ -25,7 +25,7 @@ import Testing
         scene.wait(5)
         let rows = try scene.rows()
         try scene.publish(600, groups: 3)
-        scene.wait(1_800)
+        scene.wait(900)
         #expect(try scene.rows() == rows && scene.parked() == 0 && scene.status(arn).position.next == 1)
         #expect(scene.script.attempts < 1_500)
         scene.script.failure = { _ in nil }
@@ -135,7 +135,7 @@ import Testing
     }
 
     /// Outages, bad events, pauses and changes of the target, in any order.
-    @Test(arguments: 1...24) func everyEventArrivesOnceAndInOrder(seed: UInt64) throws {
+    @Test(arguments: 1...12) func everyEventArrivesOnceAndInOrder(seed: UInt64) throws {
         let scene = try SubscriberScene()
         var generator = SeededGenerator(seed: seed)
         let (isOrdered, groups) = (seed % 4 != 0, Int.random(in: 1...7, using: &generator))

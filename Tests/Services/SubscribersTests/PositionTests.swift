@@ -174,9 +174,12 @@ import Testing
         scene.listenForNotices()
         let arn = try scene.subscribe { $0.isRunning = false }
         try scene.publish(30)
-        scene.wait(86_000)
+        // Whole days expire, so these events last for 35 hours.
+        scene.wait(24 * 3_600)
+        #expect(try scene.notices() == [])
+        scene.wait(4 * 3_600)
         #expect(try scene.notices() == ["Events Expiring"])
-        scene.wait(90_000)
+        scene.wait(20 * 3_600)
         try scene.publish(2)
         try scene.update(arn) { $0.isRunning = true }
         scene.wait(30)

@@ -24,6 +24,8 @@ struct Outage {
     private(set) var failure: DeliveryFailure?
     /// When the oldest event is tried again.
     private(set) var retryAt: Timestamp = .zero
+    /// Whether an event was offered since the latest stall.
+    var isProbing: Bool = false
     private var retries: Int = 0
     private var search: Search?
     /// The search before the scout that is under way.
@@ -40,7 +42,7 @@ struct Outage {
 
     /// `jitter` is from 0.5 to 1.
     mutating func note(_ stall: LogStall, position: UInt64, now: Timestamp, jitter: Double) {
-        failure = stall.failure ?? failure
+        (failure, isProbing) = (stall.failure ?? failure, false)
         if let former = formerSearch {
             formerSearch = nil
             if stall.failure == nil { search = former } else { scouts += 1 }

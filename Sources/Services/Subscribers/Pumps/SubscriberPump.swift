@@ -276,7 +276,7 @@ extension SubscriberPump {
 
     private func probe(in outage: Outage, now: Timestamp) {
         // A target that is only busy goes on with its other attempts, which may take long.
-        guard window.isEmpty || !needsEmptyWindow && outage.failure?.isOwn != false else { return }
+        guard window.isEmpty || !needsEmptyWindow && !outage.isProbing && outage.failure?.isOwn != false else { return }
         guard now < outage.retryAt else {
             if read?.purpose == .scout { cancelRead() }
             guard read == nil, unattempted.count == 0 else { return }
@@ -406,7 +406,7 @@ extension SubscriberPump {
             }
         )
         offer.parksWhileDown = revisions.terms.hasRetryPolicy
-        if outage == nil { offer.batch = revisions.terms.batch }
+        if outage == nil { offer.batch = revisions.terms.batch } else { outage?.isProbing = true }
         host.driver.accept(offer, target: key, from: self)
     }
 
