@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# A publisher has two subscribers, of which one fails and is repaired while the other goes on. Sourced by deploy/run, after
-# common.sh and demonstration.sh.
+# A retained bus has two subscribers: one joins late and reads the past, and the other pauses and rewinds while the first goes
+# on. Sourced by deploy/run, after common.sh and demonstration.sh.
 #
 # This has a temporary node: a subscription creates a role, which would end the placeholder roles that the quickstart uses.
 
@@ -50,57 +50,50 @@ show_busbar() {
 }
 
 publish_order() {
-    show --profile shop events put-events --query FailedEntryCount --entries \
-        '[{"EventBusName":"orders","Source":"shop","DetailType":"placed","Detail":"{\"order\":'"$1"'}"}]'
+    show_busbar bus publish orders --source shop --detail-type placed "{\"order\":$1}" --profile shop
 }
 
-# receive_order PROFILE NUMBER
-receive_order() {
-    local body
-    # A received message stays hidden, so that the next call gets the next order.
-    body=$("$BUSBAR_AWS" --endpoint-url "$endpoint" --profile "$1" sqs receive-message --queue-url orders \
-        --wait-time-seconds 20 --visibility-timeout 3600 --query 'Messages[0].Body' --output text)
-    [[ $body == *'"detail":{"order":'"$2"'}'* ]] || die "$1 did not receive order $2, but: $body"
-    printf '\nThe queue of %s has order %s.\n' "$1" "$2"
-}
-
-has_letter() {
-    [[ $("$program" dlq peek "$1" --profile shipping) == *NO_PERMISSIONS* ]]
+# receive_orders PROFILE NUMBER...: the next messages of a queue must be these orders, in this order.
+receive_orders() {
+    local number message sqs=("$BUSBAR_AWS" --endpoint-url "$endpoint" --profile "$1" sqs)
+    for number in "${@:2}"; do
+        message=$("${sqs[@]}" receive-message --queue-url orders.fifo --wait-time-seconds 20 \
+            --query 'Messages[0].[ReceiptHandle,Body]' --output text)
+        [[ $message == *'"detail":{"order":'"$number"'}'* ]] || die "$1 did not receive order $number, but: $message"
+        "${sqs[@]}" delete-message --queue-url orders.fifo --receipt-handle="${message%%$'\t'*}"
+        printf '\nThe queue of %s has order %s.\n' "$1" "$number"
+    done
 }
 
 show_subscribers() {
-    local rule=arn:aws:events:us-east-1:111122223333:rule/orders/shipping
-    local wanted=(--bus arn:aws:events:us-east-1:111122223333:event-bus/orders --pattern '{"source":["shop"]}' --queue orders)
+    local bus
 
-    say "The account shop opens its bus to the accounts billing and shipping"
-    show --profile shop events create-event-bus --name orders --output text
-    show_busbar subscription allow orders --account 444455556666 --profile shop
-    show_busbar subscription allow orders --account 777788889999 --profile shop
+    say "The account shop creates a bus that keeps its events, and opens it to the accounts billing and shipping"
+    show_busbar bus create orders --retention 7d --profile shop
+    show_busbar subscription allow orders --account 444455556666 --account 777788889999 --profile shop
+    bus=$("$program" bus list --profile shop | awk '$2 == "retained" {print $3}')
 
-    say "Each subscribes with a pattern and a queue"
-    show_busbar subscription create billing "${wanted[@]}" --profile billing
-    show_busbar subscription create shipping "${wanted[@]}" --profile shipping
-
-    say "Shipping breaks its role. The shop publishes order 1, and billing is not affected"
-    show --profile shipping iam delete-role-policy --role-name subscription-shipping --policy-name subscription
+    say "Shipping subscribes with a queue, and the shop publishes order 1"
+    show_busbar subscription create shipping --bus "$bus" --queue orders.fifo --profile shipping
     publish_order 1
-    receive_order billing 1
+    receive_orders shipping 1
 
-    say "Both sides see the failure, and the event is kept"
-    await_subscribers "the dead letter" has_letter "$rule"
-    show_busbar subscription subscribers orders --profile shop
-    show_busbar subscription show "$rule" --profile shipping
+    say "Billing joins late, and reads the past"
+    show_busbar subscription create billing --bus "$bus" --from start --queue orders.fifo --profile billing
+    receive_orders billing 1
 
-    say "Shipping repairs its subscription with the same command, and gets what it has missed"
-    show_busbar subscription create shipping "${wanted[@]}" --profile shipping
-    show_busbar dlq redrive "$rule" --profile shipping
-    receive_order shipping 1
-
-    say "The shop publishes order 2"
+    say "Shipping pauses. The shop publishes order 2, and billing goes on"
+    show_busbar subscription pause shipping --profile shipping
     publish_order 2
-    receive_order billing 2
-    receive_order shipping 2
-    say "Both subscribers have both orders. The failure of one has cost the other and the publisher nothing"
+    receive_orders billing 2
+    show_busbar subscription show shipping --profile shipping
+
+    say "Shipping rewinds by an hour and resumes, to process order 1 again and catch up"
+    show_busbar subscription rewind shipping --to 1h --profile shipping
+    show_busbar subscription resume shipping --profile shipping
+    receive_orders shipping 1 2
+    show_busbar bus show orders --profile shop
+    say "The bus has stored each order once. Neither team has needed the shop to read the past, or has held up the other"
 }
 
 # demonstrate_subscribers PROGRAM

@@ -325,10 +325,10 @@ def test_each_region_has_a_dead_letter_queue_and_one_may_have_a_key(node):
         assert "Policy" not in sqs.get_queue_attributes(QueueUrl="dead", AttributeNames=["All"])["Attributes"]
 
 
-def test_the_demonstration_repairs_one_of_two_subscribers(workspace):
+def test_the_demonstration_reads_the_past_pauses_and_rewinds(workspace):
     script = 'set -euo pipefail; for name in common demonstration subscribers; do . "$1/$name.sh"; done; demonstrate_subscribers "$2"'
     child = workspace.run("bash", "-c", script, "run", pages.ROOT / "deploy/lib", BUSBAR, BUSBAR_AWS=AWS, TMPDIR=harness.WORK)
-    expected = "billing has order 1\nNO_PERMISSIONS\n1 letter sent\nshipping has order 1\nbilling has order 2\nshipping has order 2"
+    expected = "shipping has order 1\nbilling has order 1\nbilling has order 2\nshipping: paused\nshipping has order 1\nshipping has order 2"
     pages.check_output(script, expected, child.succeeds().output)
 
 

@@ -1,0 +1,138 @@
+"""`busbar bus`, `subscription` and `tail` on a retained bus of the owner B, with the subscriber A."""
+
+import json
+import os
+import pty
+import subprocess
+
+import harness
+from cluster import BUSBAR
+from console_scene import Tenant, Webhook, policy, start_node
+from harness import A, B, bus_arn, receive, until
+
+SHOP = ("--source", "shop", "--detail-type", "placed")
+
+
+def busbar(tenant, *words, status=0, **options):
+    """Returns the output, or that of errors if the command fails."""
+    environment = dict(os.environ, AWS_REGION=harness.REGION, AWS_ACCESS_KEY_ID=tenant.key[0], AWS_SECRET_ACCESS_KEY=tenant.key[1])
+    options = options or {"stdin": subprocess.DEVNULL}
+    result = subprocess.run([BUSBAR, *words, "--endpoint", tenant.origin], env=environment, capture_output=True, text=True, check=False, **options)
+    assert result.returncode == status, result.stdout + result.stderr
+    return result.stderr if status else result.stdout
+
+
+def result(tenant, *words, **options):
+    return json.loads(busbar(tenant, *words, "--json", **options))
+
+
+def tail(tenant, bus, count, *words):
+    lines = busbar(tenant, "tail", bus, "--from", "start", "--count", str(count), "-o", "json", *words).splitlines()
+    return [json.loads(line) for line in lines]
+
+
+def order(tenant):
+    return json.loads(receive(tenant.client("sqs"), "orders")["Body"])["detail"]["order"]
+
+
+def test_a_subscriber_in_another_cell_waits_rewinds_and_is_revoked(cluster):
+    team, owner = Tenant(cluster[0], A), Tenant(cluster[1], B)
+    bus = result(owner, "bus", "create", "orders", "--retention", "7d")["bus"]
+    busbar(owner, "bus", "publish", "orders", *SHOP, '{"order": 1}')
+    create = ("subscription", "create", "billing", "--bus", bus, "--queue", "orders", "--from", "7d")
+    assert f"busbar subscription allow {bus} --account {A}" in busbar(team, *create, status=1)
+    busbar(owner, "subscription", "allow", bus, "--account", A)
+    arn = result(team, *create)["subscriber"]
+    assert order(team) == 1
+    assert "events:" not in busbar(team, *create)
+    assert "events:UpdateSubscriber" in busbar(team, *create, "--pattern", '{"source": ["shop"]}')
+    assert "cannot change its receiver" in busbar(team, *create[:5], "--queue", "other", status=1)
+
+    def status():
+        return result(team, "subscription", "show", "billing")
+
+    busbar(owner, "subscription", "disallow", "orders", "--account", A)
+    busbar(owner, "bus", "publish", "orders", *SHOP, '{"order": 2}')
+    until("the subscriber waits", lambda: status().get("wait", {}).get("cause") == "permission")
+    assert "failing" in busbar(team, "subscription", "list")
+    until("the owner sees it", lambda: "withdrawn" in busbar(owner, "subscription", "subscribers", "orders"))
+    busbar(owner, "subscription", "allow", "orders", "--account", A)
+    until("it goes on", lambda: status()["state"] == "running")
+    assert order(team) == 2
+
+    busbar(team, "subscription", "pause", arn)
+    busbar(team, "subscription", "rewind", "billing", "--to", "start")
+    shown = status()
+    assert (shown["state"], shown["lagEvents"], shown["nextSequence"]) == ("paused", 2, 1) and shown["lagMilliseconds"] > 0
+    seen = result(owner, "bus", "show", "orders")
+    assert (seen["events"], seen["lastSequence"], seen["retentionDays"], seen["subscribers"][0]["lagEvents"]) == (2, 2, 7, 2)
+    assert seen["oldest"] < seen["newest"] and seen["subscribers"][0]["lagMilliseconds"] > 0
+    assert "subscribers" not in result(team, "bus", "show", bus)
+    busbar(team, "subscription", "resume", "billing")
+    assert {order(team), order(team)} == {1, 2}
+
+    assert "--yes" in busbar(owner, "subscription", "revoke", arn, status=64)
+    busbar(owner, "subscription", "revoke", "billing", "--bus", "orders", "--yes")
+    until("it is revoked", lambda: status()["state"] == "revoked")
+    assert "revoked" in busbar(team, "subscription", "rewind", "billing", "--to", "1h", status=1)
+    busbar(team, "subscription", "delete", "billing")
+    assert team.client("iam").list_roles()["Roles"] == [] and result(team, "subscription", "list")["subscribers"] == []
+    assert "Nothing was changed" in busbar(team, "subscription", "delete", "billing")
+
+
+def test_a_tail_hides_what_either_side_hides(cluster):
+    team, owner = Tenant(cluster[0], A), Tenant(cluster[1], B)
+    bus = result(owner, "bus", "create", "orders", "--retention", "default")["bus"]
+    busbar(owner, "bus", "publish", bus, "--content-type", "application/json", "--metadata", "k=v=w", '{"mine": 0}')
+    busbar(owner, "bus", "publish", bus, *SHOP, "-", input="".join(f'{{"mine": 1, "theirs": 2, "n": {n}}}\n' for n in range(150)))
+    events = tail(owner, "orders", 151)
+    assert (events[0]["Metadata"], events[0]["Data"]) == ({"k": "v=w"}, {"mine": 0})
+    assert [event["Data"]["detail"]["n"] for event in events[1:]] == list(range(150))
+    assert tail(owner, bus, 1, "--pattern", '{"detail": {"n": [149]}}') == events[-1:]
+    assert "busbar:TailEvents" in busbar(team, "tail", bus, status=1)
+
+    def statements(field, **more):
+        allow = {"Effect": "Allow", "Action": "busbar:TailEvents", "Resource": bus, **more}
+        return policy(allow, allow | {"Effect": "Deny", "Condition": {"StringEquals": {"busbar:Member": f"detail.{field}"}}})
+
+    owner("eventbridgev2:PutResourcePolicy", ResourceArn=bus, PolicyDocument=statements("theirs", Principal={"AWS": A}))
+    watcher = team.user("watcher", statements("mine"))
+    (event,) = tail(watcher, bus, 1)
+    assert list(event) == ["Data"] and event["Data"]["detail"] == {"n": 0}
+    for field in ("mine", "theirs"):
+        assert f"hide detail.{field}" in busbar(watcher, "tail", bus, "--pattern", json.dumps({"detail": {field: [1]}}), status=1)
+
+
+def test_names_find_either_kind_and_a_webhook_gets_single_events():
+    node, webhook = start_node(endpoints={"allowedNetworks": ["127.0.0.1/32"]}), Webhook()
+    team, owner = Tenant(node, A), Tenant(node, B)
+    assert "--retention" in busbar(owner, "bus", "create", "orders", status=64)
+    keyboard, terminal = pty.openpty()
+    with os.fdopen(keyboard, "w") as typed, os.fdopen(terminal) as screen:
+        print("a week\n7d", file=typed, flush=True)
+        created = result(owner, "bus", "create", "orders", stdin=screen)
+    bus, classic = created["bus"], bus_arn(B, "orders")
+    assert created["retentionDays"] == 7
+    owner("events:CreateEventBus", Name="orders")
+    assert bus in busbar(owner, "subscription", "allow", "orders", "--account", A, status=1)
+    for each in (bus, classic):
+        busbar(owner, "subscription", "allow", each, "--account", A)
+
+    create = ("subscription", "create", "billing", "--pattern", '{"source": ["shop"]}', "--bus")
+    assert "--from needs a retained bus" in busbar(team, *create, classic, "--queue", "orders", "--from", "1h", status=1)
+    busbar(team, *create, classic, "--queue", "orders")
+    assert "rewind needs a retained bus" in busbar(team, "subscription", "rewind", "billing", "--to", "1h", status=1)
+    assert "target subscription: active" in busbar(team, "subscription", "show", "billing")
+    busbar(team, *create, bus, "--webhook", f"{webhook.url}/orders", "--dead-letter-queue", "dead")
+    assert "two subscriptions" in busbar(team, "subscription", "pause", "billing", status=1)
+
+    once = ("bus", "publish", "orders", *SHOP, "--deduplication-id", "1", '{"order": 1}')
+    assert [result(owner, *once)["events"][0]["isDuplicate"] for _ in range(2)] == [False, True]
+    until("the webhook has it", lambda: webhook.accepted)
+    assert webhook.accepted[0][1]["detail"] == {"order": 1}
+    webhook.statuses["/orders"] = 400
+    assert "refused 1 of 2" in busbar(owner, "bus", "publish", "orders", *SHOP, "no JSON", '{"order": 2}', status=1)
+    assert "failedMessages" in receive(team.client("sqs"), "dead")["Body"]
+    busbar(team, "subscription", "delete", "billing", "--bus", bus)
+    assert team("events:ListApiDestinations")["ApiDestinations"] == team("events:ListConnections")["Connections"] == []
+    assert "is deleted" in busbar(team, "subscription", "delete", "billing")
