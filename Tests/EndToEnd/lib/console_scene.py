@@ -18,7 +18,7 @@ from botocore.credentials import Credentials
 ROOT = Path(__file__).resolve().parents[3]
 GUIDE = (ROOT / "docs/reference/console.md").read_text()
 TOKEN = "console-test-" + "7" * 32
-SERVICES = {"inspect": "BusbarInspect", "events": "AWSEvents", "sqs": "AmazonSQS", "sources": "BusbarSources"}
+SERVICES = {"inspect": "BusbarInspect", "events": "AWSEvents", "sqs": "AmazonSQS", "sources": "BusbarSources", "eventbridgev2": "AWSEventsV2"}
 
 
 def configure(node):
@@ -94,7 +94,7 @@ class Tenant:
         version = "1.0" if service == "sqs" else "1.1"
         headers = {"Content-Type": f"application/x-amz-json-{version}", "X-Amz-Target": f"{SERVICES[service]}.{name}"}
         request = AWSRequest("POST", f"{self.origin}/", headers, body)
-        SigV4Auth(Credentials(*self.key), service, harness.REGION).add_auth(request)
+        SigV4Auth(Credentials(*self.key), "events" if service == "eventbridgev2" else service, harness.REGION).add_auth(request)
         status, _, text = fetch(request.url, body, dict(request.headers))
         harness.check(status != 200 and error in text if error else status == 200, operation, status, text)
         return json.loads(text or "{}")
