@@ -52,7 +52,7 @@ import Testing
         #expect(first["InvokeConfiguration"]?.object?["TargetArn"]?.string == api.scene.arn("sqs", "dead"))
         #expect(
             first["RetryPolicy"]?.object
-                == DenyScene.object("'MaxRetryAttempts':2,'MaxEventAgeInSeconds':300,'RetryStrategy':'ALL'")
+                == DenyScene.object("'MaxEventAgeInSeconds':300,'RetryStrategy':'ALL','MaxRetryAttempts':2")
         )
         #expect(first["FilterConfiguration"] != nil && first["Transformer"]?.object == ["Type": "RAW"])
         let second = described(after: "'RetryPolicy':{},'FilterConfiguration':{}")
