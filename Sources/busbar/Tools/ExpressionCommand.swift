@@ -13,11 +13,6 @@ struct ExpressionCommand: AsyncParsableCommand {
         subcommands: [Test.self]
     )
 
-    /// A mistake in an expression. The usage of the command, which a `ValidationError` adds, would not help.
-    struct Mistake: Error, CustomStringConvertible {
-        let description: String
-    }
-
     struct Test: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "test",
@@ -47,9 +42,9 @@ struct ExpressionCommand: AsyncParsableCommand {
             )
             let input: ExpressionInput = ExpressionInput(events, now: now, seed: .random(in: .min ... .max))
             switch form.expression.evaluate(input, limits: .maximum) {
-            case .failure(let error): throw mistake(error, in: form.expression.template)
+            case .failure(let error): throw report(error, in: form.expression.template)
             case .success(let result):
-                print(String(decoding: result.bytes, as: UTF8.self))
+                try StandardStreams.export(result.bytes[...] + [0x0A])
                 if steps { print("\(result.steps) steps of \(ExpressionLimits.maximum.steps)") }
             }
         }
@@ -61,19 +56,20 @@ struct ExpressionCommand: AsyncParsableCommand {
             do throws(ExpressionError) {
                 return EventExpression(try Expression(template: template))
             } catch {
-                throw mistake(error, in: template)
+                throw report(error, in: template)
             }
         }
 
-        /// The error, with the line of the template in which it is.
-        private func mistake(_ error: ExpressionError, in template: String) -> Mistake {
-            guard let position = error.position else { return Mistake(description: "\(error).") }
+        /// Prints the error with the line of the template in which it is, and returns the command's status.
+        private func report(_ error: ExpressionError, in template: String) -> ExitCode {
+            StandardStreams.say("Error: \(error).")
+            guard let position = error.position else { return .failure }
             let scalars: [Unicode.Scalar] = Array(template.unicodeScalars)
             let start: Int = scalars.prefix(position - 1).lastIndex(of: "\n").map { $0 + 1 } ?? 0
-            let line: String = String(
-                String.UnicodeScalarView(scalars[start...].prefix { $0 != "\n" }.map { $0 == "\t" ? " " : $0 })
-            )
-            return Mistake(description: "\(error):\n\(line)\n\(String(repeating: " ", count: position - 1 - start))^")
+            let line: [Unicode.Scalar] = scalars[start...].prefix { $0 != "\n" }.map { $0.value < 0x20 ? " " : $0 }
+            StandardStreams.say(String(String.UnicodeScalarView(line)))
+            StandardStreams.say(String(repeating: " ", count: position - 1 - start) + "^")
+            return .failure
         }
 
         private func events(in bytes: [UInt8], for form: EventExpression, at now: Timestamp) throws
