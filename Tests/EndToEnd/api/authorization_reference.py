@@ -43,14 +43,15 @@ def reference_types(action):
 
 
 check("createsubscriber" not in REFERENCE["events"]["Actions"], "the reference has eventbridgev2 now, so compare its section too")
-manual = re.sub(r"(?s)\n## eventbridgev2\n.*?(?=\n## )", "", (ROOT / "docs/reference/operations.md").read_text())
+before, retained, after = re.split(r"(?s)(\n## eventbridgev2\n.*?)(?=\n## )", (ROOT / "docs/reference/operations.md").read_text())
+manual, retained_actions = before + after, re.findall(r"\n\| \w+ \| `(events:\w+)`", retained)
 declared = {}
 for line in manual.splitlines():
     cells = [re.findall("`([^`]+)`", cell) for cell in line.split("|")[1:-1]]
     if len(cells) != 6 or not cells[1]:
         continue
     for action in cells[1] + cells[4]:
-        if not action.startswith(OWN_ACTIONS):
+        if not action.startswith(OWN_ACTIONS) and action not in retained_actions:
             reference_types(action)
     if not cells[1][0].startswith(OWN_ACTIONS):
         declared.setdefault(cells[1][0], set()).update(set(cells[2]) - {"*"})
