@@ -16,7 +16,7 @@ import Testing
             "DeadLetter+Parked": 1, "DeliveryFailure+Guardrails": 1, "DeliveryFailure+Node": 1,
             "DeliveryFailure+Redaction": 1, "EventHistory": 2,
             "EventWalk": 1, "FunctionInbox": 1, "FunctionService+MappingChanges": 1, "LetterPage+JSON": 1,
-            "FunctionTarget+Letters": 1,
+            "FunctionTarget+Letters": 1, "QueueParameters": 1, "SubscriberLetter": 1,
             "PayloadViewer": 1, "PipeCatalog": 1, "PipeLog": 1, "ScheduledLetter": 1,
             "SuspensionNotice": 1, "TargetCondition+JSON": 1,
             "LetterForm": 1, "TokenKeeper": 3, "VendedLogs": 1,
@@ -28,7 +28,7 @@ import Testing
         let made: [Substring: Int] = [
             "DeliveryAttempt": 1, "DeliveryFailure+Redaction": 1, "HistoryBlock": 1, "HistoryFact": 1,
             "LocalFunctions": 1, "Outlet": 1, "QuotingText": 1, "RecentFailures": 1, "SourceActivity": 1,
-            "StoredLetter": 1,
+            "Forwarding": 1, "StoredLetter": 1,
             "HealthMonitor+Letters": 1, "HealthReport": 1, "TargetCondition+JSON": 1,
         ]
         #expect(uses(of: "QuotingText(plain:") == made)

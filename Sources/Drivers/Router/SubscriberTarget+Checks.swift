@@ -27,7 +27,9 @@ extension SubscriberTarget {
         let revision: TargetRevision =
             revision(for: subscriber, bus: bus, isOrdered: false, configuration: configuration, key: 0)
         guard let qualified = ARN.ofResource(revision.target.arn) else { throw .malformed(revision.target.arn) }
-        _ = try SubscriberExpressions(of: revision)
+        do throws(SubscriberExpressions.Refusal) { _ = try SubscriberExpressions(of: revision) } catch {
+            throw .invalid(error.text)
+        }
         var definition: JSONObject = [:]
         definition["RoleArn"] = invocation["RoleArn"]
         var request: TargetRequest =

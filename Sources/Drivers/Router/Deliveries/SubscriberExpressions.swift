@@ -6,6 +6,11 @@ import SansIO
 
 /// The expressions of a subscriber: its transformer, and those among the parameters of its target (spec: retained-buses §11).
 struct SubscriberExpressions {
+    /// Why an expression cannot be compiled; the text for the client.
+    struct Refusal: Error {
+        let text: String
+    }
+
     /// What they give for one event.
     struct Values {
         var transformed: ExpressionResult?
@@ -20,24 +25,24 @@ struct SubscriberExpressions {
     /// Whether `$events` is an array for the parameters, as for functions and workflows. It has one event.
     private let seesArray: Bool
 
-    init(of revision: TargetRevision) throws(TargetFault) {
+    init(of revision: TargetRevision) throws(Refusal) {
         let settings: JSONObject = revision.subscriberSettings
         parameters = settings["Parameters"]?.object ?? [:]
         subscriber = revision.ruleARN
         seesArray = ["lambda", "states"].contains(ARN(revision.target.arn)?.service ?? "")
         let template: String? = settings["Transformer"]?.object?["JsonataConfiguration"]?.object?["Expression"]?.string
-        transformer = try template.map { text throws(TargetFault) in try Self.compile(text, in: "Transformer") }
-        ofParameters = try SubscriberTarget.expressions(in: .object(parameters)).map { text throws(TargetFault) in
+        transformer = try template.map { text throws(Refusal) in try Self.compile(text, in: "Transformer") }
+        ofParameters = try SubscriberTarget.expressions(in: .object(parameters)).map { text throws(Refusal) in
             try Self.compile(text, in: "InvokeConfiguration")
         }
     }
 
-    private static func compile(_ template: String, in place: String) throws(TargetFault) -> Expression {
+    private static func compile(_ template: String, in place: String) throws(Refusal) -> Expression {
         guard template.unicodeScalars.count <= Expression.usualLength else {
-            throw .invalid("An expression in \(place) has more than \(Expression.usualLength) characters")
+            throw Refusal(text: "An expression in \(place) has more than \(Expression.usualLength) characters")
         }
         do throws(ExpressionError) { return try Expression(template: template) } catch {
-            throw .invalid("The expression \(template.prefix(60)) in \(place) is not valid: \(error)")
+            throw Refusal(text: "The expression \(template.prefix(60)) in \(place) is not valid: \(error)")
         }
     }
 

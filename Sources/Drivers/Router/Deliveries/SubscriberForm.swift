@@ -31,10 +31,8 @@ package final class SubscriberForm {
     /// Compiled in the subscriber's own turn.
     private(set) lazy var expressions: Result<SubscriberExpressions, DeliveryFailure> = {
         events.linearWork.charge(64 * JSONValue.object(revision.subscriberSettings).bytes.count)
-        do throws(TargetFault) { return .success(try SubscriberExpressions(of: revision)) } catch {
-            switch error {
-            case .invalid(let text), .unsupported(let text): return .failure(.permanent("INVALID_JSON", text))
-            }
+        do throws(SubscriberExpressions.Refusal) { return .success(try SubscriberExpressions(of: revision)) } catch {
+            return .failure(.permanent("INVALID_JSON", error.text))
         }
     }()
 

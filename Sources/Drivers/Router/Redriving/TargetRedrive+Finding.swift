@@ -75,9 +75,9 @@ extension TargetRedrive {
             return refuse("the letter has no event of a subscriber of this account")
         }
         let found: TargetRevision? =
-            subscribers[letter.rule]
+            subscribers[subscriber]
             ?? state.revision(ofSubscriber: subscriber.name, region: subscriber.region, account: subscriber.account)
-        subscribers[letter.rule] = .some(found)
+        subscribers[subscriber] = .some(found)
         guard let key = found?.target.key, let target = targets.target(key)?.target else {
             return refuse("the subscriber does not exist any more")
         }

@@ -28,7 +28,7 @@ final class TargetRedrive: PageRedrive {
     /// The schedules of letters, by ARN.
     var schedules: [String: Schedule] = [:]
     /// The present revisions of the subscribers of letters, by the ARN in the letter.
-    var subscribers: [String: TargetRevision?] = [:]
+    var subscribers: [SubscriberARN: TargetRevision?] = [:]
     /// The targets of the letters whose dead-letter queues other cells have, by key or by the ARN of their schedule.
     var remoteTargets: [(schedule: String?, target: RuleTarget)] = []
     /// Why the dead-letter queues of targets would not take a delivery that fails again, by the keys of the targets.
