@@ -182,7 +182,9 @@ import Testing
         let revision = try #require(scene.router.catalog.state.revisions.values.first { $0.hasExpression })
         let lines = ["1", "true"].map { value in
             let event = ForeseenEvent(envelope: Array(#"{"detail":{"n":\#(value)}}"#.utf8), hops: [])
-            return "\(scene.router.targets.kinds.prepare(revision).foresee(event))"
+            let forecast = scene.router.targets.kinds.prepare(revision).foresee(event)
+            guard case .failed(let failure, _) = forecast else { return "\(forecast)" }
+            return failure.message.exposed(for: .sender)
         }
         #expect(lines[0].contains("the expression gives 2") && lines[1].contains("at position 26 (T2001)"))
         #expect(CatalogWrite([.revision(key: 1, revision)]).changes[0].minimumFormat == StoreMark.formatWithKeeping)
