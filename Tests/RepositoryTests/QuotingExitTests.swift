@@ -16,7 +16,7 @@ import Testing
             "DeadLetter+Parked": 1, "DeliveryFailure+Guardrails": 1, "DeliveryFailure+Node": 1,
             "DeliveryFailure+Redaction": 1, "EventHistory": 2,
             "EventWalk": 1, "FunctionInbox": 1, "FunctionService+MappingChanges": 1, "LetterPage+JSON": 1,
-            "FunctionTarget+Letters": 1, "QueueParameters": 1, "SubscriberLetter": 1,
+            "FunctionTarget+Letters": 1, "InspectionService+Drafts": 1, "QueueParameters": 1, "SubscriberLetter": 1,
             "PayloadViewer": 1, "PipeCatalog": 1, "PipeLog": 1, "ScheduledLetter": 1,
             "SuspensionNotice": 1, "TargetCondition+JSON": 1,
             "LetterForm": 1, "TokenKeeper": 3, "VendedLogs": 1,

@@ -33,6 +33,7 @@ enum StringKeyTable {
         "EventTransform": ["InputPath", "InputVariable", "TransformContext", "paths"],
         "EventsAPI": ["ids", "isGiven"],
         "Explain": ["consumerNotes", "former", "missing"],
+        "Expressions": ["Expression", "ExpressionError", "indices"],
         "Functions": [
             "Finished", "FunctionAddress", "FunctionReference", "aliases", "invokeConfigs", "neededTargets", "policies",
             "roles", "targets",
@@ -57,6 +58,7 @@ enum StringKeyTable {
         "Polling": ["pollers", "receipts", "removed", "runningGroups"],
         "Queues": ["QueueKey", "QueueTenant", "attempts"],
         "Replication": ["Member", "entries", "lines", "pending"],
+        "RetainedBuses": ["fields"],
         "RetainedModel": ["RetainedARN"],
         "Rollouts": [
             "Piece", "StateChange", "accounts", "attributes", "connected", "destinations", "edges", "enrolled",
@@ -65,7 +67,7 @@ enum StringKeyTable {
             "uris", "variables",
         ],
         "Router": [
-            "Key", "OrderBreak", "Place", "arns", "entries", "fields", "found", "handlers", "inboxes",
+            "Key", "OrderBreak", "Place", "arns", "entries", "existing", "fields", "found", "handlers", "inboxes",
             "obstaclesOfSchedules", "partitions", "regions", "rules", "schedules", "verdicts", "waitingForKeys",
         ],
         "RuleCatalog": [
@@ -77,13 +79,16 @@ enum StringKeyTable {
             "CertificateIdentity", "HTTPClientFailure", "HTTPConnectionInfo", "HTTPField", "Head", "NodeEndpoint",
             "PeerAddress", "TextKey", "UploadRoute",
         ],
-        "Scheduler": ["Place", "ScheduleAddress", "SchedulePath", "deleting", "known", "lines", "rows", "taken"],
+        "Scheduler": [
+            "Place", "ScheduleAddress", "SchedulePath", "deleting", "known", "lines", "missingZones", "rows", "taken",
+        ],
         "Schedules": ["ScheduleError"],
         "ServiceHosting": ["actions", "served"],
         "ServiceKit": ["Kind", "index", "prefixes"],
         "Sessions": ["Key"],
         "SigV4": ["Scope"],
         "Stacks": ["functions", "newNeeds"],
+        "Subscribers": ["fields", "found", "keys"],
         "Trust": [
             "EdgeSerial", "accounts", "adding", "addresses", "all", "cells", "changedCells", "credentials", "done",
             "drafted", "edges", "gateways", "granted", "grantees", "handlers", "heard", "held", "image", "keys",

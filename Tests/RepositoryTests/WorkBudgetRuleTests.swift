@@ -16,9 +16,13 @@ import Testing
         .sorted()
     }
 
-    /// A poller filters on trial and on another thread, and then tells the meter.
+    /// A poller filters on trial and on another thread, and then tells the meter. The head of a retained bus is matched for all
+    /// its subscribers at once, in the turn of one of them.
     @Test func budgetsComeFromMeters() {
-        #expect(uses(of: "WorkBudget(") == ["QueuePoller+Receiving", "QueuePoller+Receiving"], "use work(of:)")
+        #expect(
+            uses(of: "WorkBudget(") == ["BusHead", "QueuePoller+Receiving", "QueuePoller+Receiving"],
+            "use work(of:)"
+        )
     }
 
     @Test func onlyOperatorsAndStrangersWorkWithoutAnAccount() {
@@ -28,7 +32,7 @@ import Testing
         let fleetTemplates = ["EventService+Definitions", "EventService+Definitions", "QueueService+Catalog"]
         let strangers = ["APIFront+Audit", "APIFront+Unsigned", "IntakePath", "RouterContext", "RouterContext+Work"]
         let chargedAfterwards = ["ArchiveChanges"]
-        let clients = ["MatchedEvents", "TargetChecks"]
+        let clients = ["MatchedEvents", "SubscriberChecks", "TargetChecks"]
         #expect(
             uses(of: ".ownerless") == (operators + fleetTemplates + strangers + chargedAfterwards + clients).sorted()
         )
@@ -37,7 +41,12 @@ import Testing
     /// They must not fail, so their callers charge them and take turns.
     @Test func onlyAcceptedPatternsHaveNoLimit() {
         let users = uses(of: "work: .unlimited", "WorkBudget = .unlimited", "WorkBudget.unlimited")
-        #expect(users == ["BusMatcher", "CatalogDelta+Footprint", "CatalogWrite", "MessageFilter", "ReplayPutter"])
+        #expect(
+            users == [
+                "BusMatcher", "CatalogDelta+Footprint", "CatalogWrite", "FeedFilter+Pattern", "MessageFilter",
+                "ReplayPutter",
+            ]
+        )
     }
 
     @Test func theNodeParsesPatternsWithABudget() {

@@ -70,7 +70,7 @@ extension AWSError {
         switch error {
         case .notFound: self.init(.resourceNotFound, "Subscriber \(name) does not exist.")
         case .alreadyExists: self.init(.resourceAlreadyExists, "Subscriber \(name) already exists.")
-        case .busy: self.init(.concurrentChange, "Another change of subscriber \(name) is under way. Try again.")
+        case .busy: self.init(.concurrentChange, "Another change of subscriber \(name) is in progress. Try again.")
         case .revoked:
             self.init(.invalidState, "The owner of the bus has revoked subscriber \(name). It can only be deleted.")
         case .invalid(let text): self.init(.validation, text)

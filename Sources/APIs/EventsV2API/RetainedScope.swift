@@ -67,7 +67,7 @@ package struct RetainedScope {
     var anyBus: Resolver<RetainedBusARN> {
         Resolver([Self.busType], field: "EventBusArn", length: Self.arnLength) { text, _ throws(AWSError) in
             let bus: RetainedBusARN = try Self.parse(text)
-            return Resolved(address: bus, resource: buses.resource(bus))
+            return buses.resolve(bus)
         }
     }
 
@@ -75,33 +75,23 @@ package struct RetainedScope {
     func ownBus(_ field: String, isForPolicy: Bool = false) -> Resolver<RetainedBusARN> {
         Resolver([Self.busType], field: field, length: Self.arnLength) { text, call throws(AWSError) in
             let bus: RetainedBusARN = try Self.parseOwn(text, call)
-            var resource: PolicyResource = buses.resource(bus)
-            if isForPolicy, PolicyDecider.isRoot(call.caller.arn) { resource.policy = nil }
-            return Resolved(address: bus, resource: resource)
+            let resolved: Resolved<RetainedBusARN> = buses.resolve(bus)
+            return isForPolicy && PolicyDecider.isRoot(call.caller.arn) ? resolved.withoutPolicy : resolved
         }
     }
 
     var ownSubscriber: Resolver<SubscriberARN> {
         Resolver([Self.subscriberType], field: "SubscriberArn", length: Self.arnLength) { text, call throws(AWSError) in
             let subscriber: SubscriberARN = try Self.parseOwn(text, call)
-            return Resolved(address: subscriber, resource: subscribers.resource(subscriber))
+            return subscribers.resolve(subscriber)
         }
     }
 
     /// A resource that has no ID yet. Policies see it as `TYPE/NAME/*`.
     func new(_ type: String) -> Resolver<NewResource> {
         Resolver([type], field: "Name", length: 1...256, pattern: .retainedName) { name, call in
-            let account: AccountID = call.caller.account
-            let arn: ARN = ARN(
-                service: "events",
-                region: call.region,
-                account: "\(account)",
-                resource: "\(type)/\(name)/*"
-            )
-            return Resolved(
-                address: NewResource(name: name, arn: "\(arn)"),
-                resource: PolicyResource(arn: "\(arn)", account: account, region: call.region)
-            )
+            let resolved: Resolved<ARN> = Resolved(new: type, named: name, of: call.caller.account, region: call.region)
+            return resolved.addressed(by: NewResource(name: name, arn: "\(resolved.address)"))
         }
     }
 

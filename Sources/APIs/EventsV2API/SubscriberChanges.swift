@@ -167,10 +167,7 @@ struct SubscriberChanges {
             call throws(AWSError) in
             let subscriber: SubscriberARN = try RetainedScope.parse(text)
             let bus: RetainedBusARN? = scope.readers.reader(subscriber, owner: call.caller.account)?.link.bus
-            var resource: PolicyResource =
-                bus.map(scope.buses.resource) ?? .all(of: call.caller.account, in: call.region)
-            resource.aliases.append(subscriber.description)
-            return Resolved(address: subscriber, resource: resource)
+            return Resolved(subscriber, on: bus.map(scope.buses.resolve), of: call.caller.account, region: call.region)
         }
         return AWSOperation("RevokeResource", on: attached, audit: .change("Arn")).run { request, respond in
             let (subscriber, owner): (SubscriberARN, AccountID) = (request.address, request.call.caller.account)

@@ -22,10 +22,10 @@ struct TagOperations {
             call throws(AWSError) in
             guard SubscriberARN(text) == nil else {
                 let subscriber: SubscriberARN = try RetainedScope.parseOwn(text, call)
-                return Resolved(address: .subscriber(subscriber), resource: scope.subscribers.resource(subscriber))
+                return scope.subscribers.resolve(subscriber).addressed(by: .subscriber(subscriber))
             }
             let bus: RetainedBusARN = try RetainedScope.parseOwn(text, call)
-            return Resolved(address: .bus(bus), resource: scope.buses.resource(bus))
+            return scope.buses.resolve(bus).addressed(by: .bus(bus))
         }
         let dialect: TagDialect = RetainedScope.tags
         return [

@@ -21,7 +21,7 @@ extension RetainedScope {
                     buses.record(named: text, of: call.caller.account, region: call.region)?.arn
                     ?? Self.unknown(text, call)
             }
-            return Resolved(address: bus, resource: buses.resource(bus))
+            return buses.resolve(bus)
         }
     }
 
@@ -33,7 +33,7 @@ extension RetainedScope {
             } else if let record = subscribers.table[ResourceKey(subscriber)] {
                 subscriber = record.arn
             }
-            return Resolved(address: subscriber, resource: subscribers.resource(subscriber))
+            return subscribers.resolve(subscriber)
         }
     }
 

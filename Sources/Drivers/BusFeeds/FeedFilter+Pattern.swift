@@ -23,7 +23,7 @@ extension FeedFilter {
     package var patternText: String { "{" + scopes.map { "\"\($0.member)\":\($0.text)" }.joined(separator: ",") + "}" }
 
     /// Throws a refusal with the code `invalid`, and the text for the client.
-    package func validate(work: WorkBudget = .ownerless) throws(FeedRefusal) { _ = try footprint(work: work) }
+    package func validate(work: WorkBudget) throws(FeedRefusal) { _ = try footprint(work: work) }
 
     /// Validates the filter, and estimates the memory of its compiled form.
     package func footprint(work: WorkBudget) throws(FeedRefusal) -> Int {

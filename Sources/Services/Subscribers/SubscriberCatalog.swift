@@ -50,6 +50,10 @@ package final class SubscriberCatalog {
         )
     }
 
+    package func resolve(_ subscriber: SubscriberARN) -> Resolved<SubscriberARN> {
+        Resolved(address: subscriber, resource: resource(subscriber))
+    }
+
     /// The bytes of events that subscribers have read, and that are not attempted yet.
     package var waitingBytes: Int { pumps.host.budget.waitingBytes }
 

@@ -1,3 +1,5 @@
+import SansIO
+
 /// Parses an expression by the binding power of its operators.
 struct Parser {
     private static let operators: [String: (power: Int, binary: Operator?)] = [
@@ -327,7 +329,7 @@ struct Parser {
 
 /// The variables of an expression, as numbers.
 struct Names {
-    private var symbols: [String: Int] = [:]
+    private var symbols: [TextKey: Int] = [:]
     private var spellings: [String] = []
     /// The symbols that the expression binds somewhere.
     var bound: Set<Int> = []
@@ -338,8 +340,8 @@ struct Names {
     private(set) var hasParents: Bool = false
 
     mutating func symbol(for name: String) -> Int {
-        if let known = symbols[name] { return known }
-        symbols[name] = spellings.count
+        if let known = symbols[TextKey(name)] { return known }
+        symbols[TextKey(name)] = spellings.count
         spellings.append(name)
         return spellings.count - 1
     }

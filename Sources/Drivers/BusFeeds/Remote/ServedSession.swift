@@ -107,7 +107,7 @@ final class ServedSession {
         guard collector != nil, !isReplyScheduled else { return }
         isReplyScheduled = true
         // The other reads that the same events have woken end meanwhile.
-        clock.afterReading { [weak self] in
+        _ = clock.schedule(after: .milliseconds(1), for: .node) { [weak self] in
             guard let self else { return }
             isReplyScheduled = false
             if !finished.isEmpty { reply() }

@@ -85,6 +85,10 @@ package final class RetainedBusCatalog {
         return resource
     }
 
+    package func resolve(_ bus: RetainedBusARN) -> Resolved<RetainedBusARN> {
+        Resolved(address: bus, resource: resource(bus))
+    }
+
     /// Deletes what has expired now instead of within ten minutes, as after the end of a hold.
     package func reviewRetention(of bus: RetainedBusARN) { logs[bus]?.review() }
 

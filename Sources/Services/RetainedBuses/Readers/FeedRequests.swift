@@ -53,6 +53,7 @@ final class FeedRequests {
         _ = try admit(attachment, at: start, link)
         move(link, to: start, in: log, completion) { [self] position throws(FeedRefusal) in
             let isEntitled: Bool = try admit(attachment, at: start, link)
+            try roster.checkMemory(ofFilter: footprint, on: link)
             let now: Timestamp = context.clock.wall
             let reader: Reader? = roster[link]
             var progress: ReaderProgress = reader?.progress ?? ReaderProgress(position: position)

@@ -1,3 +1,4 @@
+import Accounting
 import BusFeeds
 import EventModel
 import Router
@@ -25,6 +26,8 @@ final class ReaderRoster {
     var onChange: (FeedLink) -> Void = { _ in }
     private let context: RouterContext
     private var groups: [AccountID: [RetainedBusARN: Group]] = [:]
+    /// The memory of the filters that each account has on the buses of each owner.
+    private var filterBytes: [AccountID: [AccountID: Int]] = [:]
     /// The buses whose progress will be stored.
     private var saving: Set<RetainedBusARN> = []
 
@@ -33,6 +36,8 @@ final class ReaderRoster {
         table = ResourceTable(context.resourceStorage, quota: .max)
         revocations = ResourceTable(context.resourceStorage, quota: .max)
         table.onReplace = { [weak self] key, old, new in
+            if let old, old.key == key { self?.count(-old.compiledBytes, for: old.link) }
+            if let new, new.key == key { self?.count(new.compiledBytes, for: new.link) }
             // A row that has come from another cell may name a bus of any account.
             if let new {
                 if new.key == key { self?.put(new) }
@@ -52,6 +57,26 @@ final class ReaderRoster {
 
     /// The subscribers of a bus that are not revoked.
     func count(on bus: RetainedBusARN) -> Int { group(of: bus)?.unrevoked ?? 0 }
+
+    /// Throws if a filter would give another account more than a quarter of the memory for the owner's resources.
+    func checkMemory(ofFilter bytes: Int, on link: FeedLink) throws(FeedRefusal) {
+        let (owner, account): (AccountID, AccountID) = (link.bus.account, link.subscriber.account)
+        let growth: Int = bytes - (self[link]?.record.compiledBytes ?? 0)
+        let limit: Int = context.catalog.budget.limits.accountResources / 4
+        guard account != owner, growth > 0, (filterBytes[owner]?[account] ?? 0) + growth > limit else { return }
+        throw FeedRefusal(
+            .limit,
+            "The filters of account \(account) on the buses of account \(owner) would take more than \(limit >> 20) MB "
+                + "of memory. Delete subscribers, or use fewer combinations of $or."
+        )
+    }
+
+    private func count(_ bytes: Int, for link: FeedLink) {
+        let (owner, account): (AccountID, AccountID) = (link.bus.account, link.subscriber.account)
+        let sum: Int = (filterBytes[owner]?[account] ?? 0) + bytes
+        filterBytes[owner, default: [:]][account] = sum == 0 ? nil : sum
+        if filterBytes[owner]?.isEmpty == true { filterBytes[owner] = nil }
+    }
 
     func hasReaders(on bus: RetainedBusARN) -> Bool { group(of: bus) != nil }
 

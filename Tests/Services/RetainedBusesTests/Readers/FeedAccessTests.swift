@@ -1,3 +1,4 @@
+import Accounting
 import Assembly
 import Authorization
 import BusFeeds
@@ -59,6 +60,18 @@ import Testing
         scene.node.router.context.statedOrganizations.note(.unstated, of: FeedScene.remote)
         try scene.publish([2])
         #expect(remote.refusal == .denied)
+    }
+
+    @Test func oneAccountsFiltersTakeOnlyAPartOfTheOwnersMemory() throws {
+        let scene = try FeedScene()
+        let first = try scene.attach(scene.client(data: "{'n':[1]}"))
+        let footprint = try first.attachment.filter.footprint(work: WorkBudget())
+        scene.node.router.catalog.budget.limits.accountResources = 4 * 100 * footprint
+        for _ in 1..<100 { _ = try scene.attach(scene.client(data: "{'n':[1]}")) }
+        #expect(try scene.refusal(toAttach: scene.client(data: "{'n':[1]}")) == .limit)
+        #expect(try scene.refusal(toAttach: scene.client(of: FeedScene.owner, data: "{'n':[1]}")) == nil)
+        _ = try scene.perform(.detach, by: first).get()
+        #expect(try scene.refusal(toAttach: scene.client(data: "{'n':[1]}")) == nil)
     }
 
     @Test func aPolicyCanDemandAFilter() throws {

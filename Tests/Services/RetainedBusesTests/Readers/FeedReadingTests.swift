@@ -215,7 +215,7 @@ import Testing
     func aBadFilterIsRefused(filter: FeedFilter, text: String) throws {
         let scene = try FeedScene()
         let client = scene.client(data: filter.data, metadata: filter.metadata, system: filter.systemMetadata)
-        let refusal = #expect(throws: FeedRefusal.self) { try client.attachment.filter.validate() }
+        let refusal = #expect(throws: FeedRefusal.self) { try client.attachment.filter.validate(work: WorkBudget()) }
         #expect(refusal?.message.contains(text) == true, "\(String(describing: refusal))")
         #expect(try scene.refusal(toAttach: client) == .invalid)
     }
