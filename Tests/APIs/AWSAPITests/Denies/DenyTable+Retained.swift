@@ -1,6 +1,13 @@
 import EventModel
 
 extension DenyTable {
+    private static let filter = #"'FilterConfiguration':{'Filters':[{'Scope':'DATA','Pattern':'{\'a\':[1]}'}]}"#
+    private static let policy = #"'PolicyDocument':'{\'Statement\':[]}'"#
+    private static let raw = "'Data':'AAAA','SystemMetadata':{'ContentType':'application/octet-stream'}"
+    private static let unowned =
+        "ListEventBuses ListSubscribers ListEventSources CreateEventSource DescribeEventSource UpdateEventSource "
+        + "DeleteEventSource RotateWebhookCredentials"
+
     static func retainedRows(_ scene: DenyScene) -> [DenyRow] {
         func made(_ operation: String, _ fields: String, _ field: String) -> DenyRow.Resource {
             let arn = scene.root("eventbridgev2:\(operation)", fields + ",'Tags':{'env':'prod'}")[field]?.string ?? ""
@@ -13,12 +20,6 @@ extension DenyTable {
         let role = DenyRow.Resource(arn: scene.role, spellings: scene.spellings(scene.role, anyPartition: true))
         let (newBus, newSubscriber) = (scene.arn("events", "event-busv2/log/*"), scene.arn("events", "subscriber/s/*"))
         let (named, tags) = ("'SubscriberArn':'\(subscriber.arn)'", "'Tags':{'k':'v'}")
-        let filter = #"'FilterConfiguration':{'Filters':[{'Scope':'DATA','Pattern':'{\'a\':[1]}'}]}"#
-        let policy = #"'PolicyDocument':'{\'Statement\':[]}'"#
-        let raw = "'Data':'AAAA','SystemMetadata':{'ContentType':'application/octet-stream'}"
-        let unowned =
-            "ListEventBuses ListSubscribers ListEventSources CreateEventSource DescribeEventSource UpdateEventSource "
-            + "DeleteEventSource RotateWebhookCredentials"
         let busByName = DenyRow.Resource(arn: bus.arn, spellings: ["log", bus.arn], isTagged: true)
         let byName = DenyRow.Resource(arn: subscriber.arn, spellings: ["s", subscriber.arn], isTagged: true)
         let rewind = "'subscriber':'s','to':'start'"
