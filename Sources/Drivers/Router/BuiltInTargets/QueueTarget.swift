@@ -21,6 +21,7 @@ final class QueueTarget: TargetKind {
     let target: RuleTarget
     /// A batch is one write, and a single message fails only for good.
     let takesChains: Bool = true
+    let storesPositions: Bool = true
     private let host: any TargetHost
     private let entrance: QueueEntrance
     private let form: QueueMessageForm

@@ -166,7 +166,7 @@ extension TargetDispatcher: DeliveryDispatcher {
         target(key).map { type(of: $0).isLocal && !$0.target.mayWaitForExpressions } ?? true
     }
 
-    package func storesPositions(_ key: UInt64) -> Bool { target(key) is QueueTarget }
+    package func storesPositions(_ key: UInt64) -> Bool { target(key)?.storesPositions ?? false }
 
     package func isPipelined(_ key: UInt64) -> Bool { target(key)?.isPipelined ?? false }
 

@@ -66,6 +66,9 @@ package protocol TargetKind: AnyObject {
     /// ordered rule has one attempt of a key in flight.
     var takesChains: Bool { get }
 
+    /// Whether the write that gives a subscriber's events to the target also stores its position.
+    var storesPositions: Bool { get }
+
     /// Tells what would happen to an event, without delivering it.
     func foresee(_ event: ForeseenEvent) -> TargetForecast
 
@@ -137,6 +140,8 @@ extension TargetKind {
     package var isResting: Bool { false }
 
     package var takesChains: Bool { false }
+
+    package var storesPositions: Bool { false }
 
     package var isPipelined: Bool { false }
 
