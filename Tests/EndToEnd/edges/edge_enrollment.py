@@ -41,7 +41,7 @@ def busbar(*arguments, refusal=None):
 
 def make_authority(**settings):
     """Runs the command of the manual, and returns the configuration for its files."""
-    command = re.search(r"certs/make-edge-authority .*", (ROOT / "docs/reference/own-ca.md").read_text()).group()
+    command = re.search(r"certs/make-edge-authority .*", (ROOT / "docs/reference/certificates.md").read_text()).group()
     script, *arguments = command.replace("example.com", cluster.DOMAIN).split()
     subprocess.run([ROOT / script, *arguments], cwd=CERTS, check=True, capture_output=True)
     return {"port": PORTS.pop(), "certificate": str(CERTS / "edge-ca.pem"), "key": str(CERTS / "edge-ca.key"), **settings}

@@ -79,7 +79,7 @@ def changed():
     part("an installation changes to a range, and its edge follows")
     shop.run(f"busbar join {hub.run(f'busbar edge invite --name shop --account {EARLY} --account {SECOND}').strip()} --start")
     check(f"DNS:{EARLY}.account." in names(shop))
-    commands = re.search(r"```sh\n( *busbar kit show .*?)```", pages.read("docs/reference/own-ca.md"), re.DOTALL)[1]
+    commands = re.search(r"```sh\n( *busbar kit show .*?)```", pages.read("docs/reference/certificates.md"), re.DOTALL)[1]
     shutil.copytree(ROOT / "certs", hub.home / "certs")
     hub.run(pages.replace(commands, "/usr/share/busbar/certs", "certs"))
     until("the doctor names the account of the core cell", lambda: problems(hub) == [CORE], 60)
@@ -91,7 +91,7 @@ def changed():
     refused(shop, f"account move {EARLY} --to hub --config /etc/busbar/shop.yaml", "cell hub does not cover")
 
     part("the root revokes the former CA")
-    manual = re.findall(r"```\n(.*?)```", pages.read("docs/reference/own-ca.md").split("## Revoke a certificate")[1], re.DOTALL)
+    manual = re.findall(r"```\n(.*?)```", pages.read("docs/reference/certificates.md").split("## Revoke a certificate")[1], re.DOTALL)
     revocation = textwrap.dedent(manual[0] + manual[1]).replace("node.pem", "former-edge-ca.pem")
     hub.run(re.sub(r" ca\.(pem|key)", " root.pem", revocation) + "install -m 644 crl.pem /etc/busbar/root.crl")
     file = hub.etc / "busbar/hub.yaml"

@@ -175,7 +175,7 @@ for host in members:
 lost, members = source.root, [Host(host.place) for host in members]
 shutil.copy(kit, members[0].home)
 members[0].run(f"cp -a {lost}/lib/busbar-backups/hub/last /var/lib/backup")
-for _, line in commands("reference/recovery-steps.md", "Restore from a directory"):
+for _, line in commands("reference/recovery.md", "Restore from a directory"):
     members[0].run(line.replace("/path/to/backup", "/var/lib/backup"))
 eventually("the restored node leads", lambda: not re.search(r"^hub-1 +active", members[0].attempt("sudo busbar cell status")[1], re.MULTILINE))
 equal(harness.receive(sqs, queue)["Body"], "before the loss")

@@ -137,7 +137,7 @@ put(shop("events", west), entry(last := next(numbers)))
 expect({last})
 
 part("all nodes follow to a new node CA")
-page = (installed_hosts.ROOT / "docs/reference/own-ca.md").read_text().split("## Replace the node CA by hand")[1]
+page = (installed_hosts.ROOT / "docs/reference/certificates.md").read_text().split("## Replace the node CA by hand")[1]
 subprocess.run(["bash", "-ec", page.split("```")[1].removeprefix("sh")], cwd=hub[0].home, check=True)
 for host, name in itertools.product(hub, ("hub.node-ca.key", "hub.node-ca.pem")):
     (host.etc / "busbar" / name).write_text((hub[0].home / name).read_text())

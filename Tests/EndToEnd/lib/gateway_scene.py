@@ -26,7 +26,7 @@ def issue(*nodes):
 
 def documented_section():
     """The configuration that the manual gives for a gateway."""
-    page = (ROOT / "docs/reference/own-ca.md").read_text().split("\n## Set up a gateway\n")[1]
+    page = (ROOT / "docs/reference/certificates.md").read_text().split("\n### Set up a gateway\n")[1]
     section, key, value = re.search(r"```yaml\s+(\w+):\s+(\w+): (\w+)\s+```", page).groups()
     return {section: {key: json.loads(value)}}
 
