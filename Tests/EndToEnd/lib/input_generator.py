@@ -22,7 +22,7 @@ NEEDED = re.compile(
     r"\.(EventBusName|EventPattern|ZipFile|Runtime|Handler|Source|DetailType|Detail|BasicAuthParameters|InvocationType|InputPathsMap"
     r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|CiphertextBlob|logGroupName|policyName)$"
     r"|CreateDestination\.Url$|PutPermission\.Policy$|RemovePermission\.RemoveAll|TestPattern\.events|(Simulate|GetMetric).*\.(MetricName|Namespace)$"
-    r"|SetLetterKeeping\.enabled$"
+    r"|SetLetterKeeping\.enabled$|RewindSubscriber\.to$"
 )
 # Plain values that no declaration tells. `@name` is the last value of that name in a response, and `#` the number of the resource.
 HINTS = {
