@@ -92,7 +92,7 @@ show_subscribers() {
     show_busbar subscription rewind shipping --to 1h --profile shipping
     show_busbar subscription resume shipping --profile shipping
     receive_orders shipping 1 2
-    show_busbar bus show orders --profile shop
+    show_busbar subscription list --profile shipping
     say "The bus has stored each order once. Neither team has needed the shop to read the past, or has held up the other"
 }
 
