@@ -186,7 +186,7 @@ import Testing
             try bench.deploy(replaced, consent: StackConsent(deletes: true, acceptsRisks: true))
         }
         #expect(outcome.hasPrefix("rolledBack"), "\(outcome)")
-        #expect(try bench.changes(resources(subscriber: resume)) == nil)
+        #expect(try bench.changes(resources(subscriber: resume)) == [])
     }
 
     @Test func aSubscriberOfAnotherStackKeepsTheBusUntilItIsRevoked() throws {
