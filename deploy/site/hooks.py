@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any
 
 from mkdocs.plugins import event_priority
-from mkdocs.structure.files import File
 
 LOG = logging.getLogger("mkdocs.hooks.manual")
 INDEX = "README.md"
@@ -40,16 +39,6 @@ def on_config(config: Any) -> None:
     config.nav = menu(Path(config.docs_dir, INDEX).read_text(encoding="utf-8"))
 
 
-def on_files(files: Any, config: Any) -> None:
-    """Lists the decisions, because a site has no view of a folder."""
-    rows = []
-    for file in sorted(files.documentation_pages(), key=lambda file: file.src_uri):
-        if file.src_uri.startswith(f"{DECISIONS}/"):
-            title = file.content_string.partition("\n")[0].lstrip("# ")
-            rows.append(f"- [{title}]({posixpath.basename(file.src_uri)})\n")
-    files.append(File.generated(config, f"{DECISIONS}/index.md", content="# Decisions\n\n" + "".join(rows)))
-
-
 def site_link(link: re.Match[str], page: str, docs: Path) -> str:
     """The site has only docs/, so a link to another file of the repository becomes its path."""
     text, target = link.groups()
@@ -57,7 +46,7 @@ def site_link(link: re.Match[str], page: str, docs: Path) -> str:
     if "://" in target:
         return link[0]
     if path == DECISIONS:
-        return f"[{text}]({target.rstrip('/')}/index.md)"
+        return f"[{text}]({target.rstrip('/')}/{INDEX})"
     if not path.startswith("../"):
         return link[0]
     if not (docs / path).exists():
