@@ -119,6 +119,9 @@ import Testing
         try bench.call(.eventsV2, "DeleteResourcePolicy", "'ResourceArn':'\(try bus)'")
         #expect(try bench.changes(wanted)?.sorted() == ["create P", "update B", "update S"])
         try bench.deploy(wanted)
+        bench.scene.advance(by: .seconds(1))
+        try bench.call(.eventsV2, "TagResource", "'ResourceArn':'\(try bus)','Tags':{'of':'others'}")
+        try bench.call(.eventsV2, "UpdateEventBus", "'EventBusArn':'\(try bus)','Description':''")
         try bench.call(.inspect, "RewindSubscriber", "'subscriber':'s','to':'start'")
         #expect(try bench.changes(wanted) == nil)
     }

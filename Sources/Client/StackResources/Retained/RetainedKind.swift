@@ -43,7 +43,11 @@ struct RetainedKind {
         }
         guard var output = found else { return nil }
         adjust(&output)
-        let identity: ResourceIdentity = try identity(in: output, as: schema)
+        var identity: ResourceIdentity = try identity(in: output, as: schema)
+        if let known, known.reference == identity.reference {
+            // The policy of a bus changes its `LastModifiedTime` too, and the next plan would not be empty.
+            identity.attributes = known.attributes
+        }
         let tags: [Tag] = try Self.tags.read(identity.reference, at: site)
         var properties: JSONObject = schema.showing(tags, in: schema.templateForm(of: output))
         properties[LiveResource.revokedField] = output[LiveResource.revokedField]
