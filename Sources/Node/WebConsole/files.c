@@ -25,6 +25,12 @@ static const busbar_console_file files[] = {
     BEGIN("api/rest.js")
 #embed "web/api/rest.js"
     END
+    BEGIN("api/retained-map.js")
+#embed "web/api/retained-map.js"
+    END
+    BEGIN("api/retained.js")
+#embed "web/api/retained.js"
+    END
     BEGIN("api/samples.js")
 #embed "web/api/samples.js"
     END
@@ -130,6 +136,12 @@ static const busbar_console_file files[] = {
     BEGIN("pages/redrive.js")
 #embed "web/pages/redrive.js"
     END
+    BEGIN("pages/retained-bus.js")
+#embed "web/pages/retained-bus.js"
+    END
+    BEGIN("pages/retained-events.js")
+#embed "web/pages/retained-events.js"
+    END
     BEGIN("pages/rule-change.js")
 #embed "web/pages/rule-change.js"
     END
@@ -166,8 +178,14 @@ static const busbar_console_file files[] = {
     BEGIN("pages/sources.js")
 #embed "web/pages/sources.js"
     END
+    BEGIN("pages/subscriber.js")
+#embed "web/pages/subscriber.js"
+    END
     BEGIN("pages/subscribers.js")
 #embed "web/pages/subscribers.js"
+    END
+    BEGIN("pages/subscription-form.js")
+#embed "web/pages/subscription-form.js"
     END
     BEGIN("pages/subscriptions.js")
 #embed "web/pages/subscriptions.js"
@@ -229,6 +247,9 @@ static const busbar_console_file files[] = {
     BEGIN("subscriptions/setup.js")
 #embed "web/subscriptions/setup.js"
     END
+    BEGIN("subscriptions/subscriber.js")
+#embed "web/subscriptions/subscriber.js"
+    END
     BEGIN("ui/advice.js")
 #embed "web/ui/advice.js"
     END
@@ -282,6 +303,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("ui/period.js")
 #embed "web/ui/period.js"
+    END
+    BEGIN("ui/position.js")
+#embed "web/ui/position.js"
     END
     BEGIN("ui/resources.js")
 #embed "web/ui/resources.js"

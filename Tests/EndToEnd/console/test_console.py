@@ -55,3 +55,9 @@ def test_chromium_tells_a_subscriber_who_repairs_and_redrives_through_a_failover
 @pytest.mark.deadline(1_200)
 def test_chromium_shows_health_past_events_and_letters_among_many_rules(workspace):
     workspace.script("console_health.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_shares_a_retained_bus_and_pauses_rewinds_and_revokes_a_subscriber(workspace):
+    workspace.script("console_retained.py", nodes=ANY_ACCOUNT)

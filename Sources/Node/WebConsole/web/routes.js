@@ -16,10 +16,12 @@ import { overviewPage } from "./pages/overview.js";
 import { pipePage } from "./pages/pipes.js";
 import { pollersPage } from "./pages/pollers.js";
 import { queuePage, queuesPage } from "./pages/queues.js";
+import { retainedBusPage } from "./pages/retained-bus.js";
 import { rulePage } from "./pages/rule.js";
 import { scheduleGroupPage, schedulePage, schedulesPage } from "./pages/schedules.js";
 import { searchPage } from "./pages/search.js";
 import { sourcePage, sourcesPage } from "./pages/sources.js";
+import { subscriberPage } from "./pages/subscriber.js";
 import { subscriptionPage, subscriptionsPage } from "./pages/subscriptions.js";
 import { timelinePage } from "./pages/timeline.js";
 import { usagePage } from "./pages/usage.js";
@@ -46,12 +48,22 @@ export const sections = {
       group: "Route",
       title: "Buses and rules",
       icon: "bus",
-      pages: { buses: busesPage, "buses/*": busPage, "buses/*/new-rule": rulePage, "buses/*/rules/*": rulePage },
+      pages: {
+        buses: busesPage,
+        "buses/*": busPage,
+        "buses/*/new-rule": rulePage,
+        "buses/*/rules/*": rulePage,
+        "retained-buses/*/*": retainedBusPage,
+      },
     },
     {
       title: "Subscriptions",
       icon: "rule",
-      pages: { subscriptions: subscriptionsPage, "subscriptions/*": subscriptionPage },
+      pages: {
+        subscriptions: subscriptionsPage,
+        "subscriptions/*": subscriptionPage,
+        "subscribers/*/*": subscriberPage,
+      },
     },
     { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage, "pipes/*": pipePage } },
     { title: "Archives", icon: "archive", pages: { archives: archivesPage, "archives/*": archivePage } },

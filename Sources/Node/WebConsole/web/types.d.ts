@@ -142,6 +142,14 @@ interface TenantMap {
   usage?: Usage;
 }
 
+interface RetainedMap {
+  /** One of another account has no `log`, and only this account's subscribers. What cannot be read is absent. */
+  buses: { arn: string; log?: Fields; policy?: string; subscribers?: Fields[]; hasMore: boolean }[];
+  moreBuses: number;
+  hasMoreSubscribers: boolean;
+  problem?: string;
+}
+
 interface QueueSize {
   queue: string;
   messages?: number;

@@ -8,6 +8,7 @@ import { href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
 import { badge, button, heading, link, muted } from "../ui/widgets.js";
 import { policyCard } from "./policy.js";
+import { createRetainedBus, retainedBusesPart } from "./retained-bus.js";
 import { sharingCard } from "./sharing.js";
 import { allowedCard, subscribersCard } from "./subscribers.js";
 
@@ -32,7 +33,7 @@ export const createBus = (proposed, done) =>
 
 /** @param {View} view */
 export async function busesPage(view) {
-  const list = listCard("Buses", view, {
+  const list = listCard("Classic buses", view, {
     async load({ prefix, after, limit }) {
       const page = await call("events", "ListEventBuses", { NamePrefix: prefix, NextToken: after, Limit: limit });
       return [page.EventBuses, page.NextToken];
@@ -50,10 +51,11 @@ export async function busesPage(view) {
   return [
     heading(
       "Buses and rules",
-      "A bus accepts events. Its rules send them to targets.",
-      button("Create bus", () => createBus(), "primary"),
+      "A classic bus sends events to the targets of its rules. A retained bus keeps them for its subscribers.",
+      [button("Create retained bus", createRetainedBus), button("Create bus", () => createBus(), "primary")],
     ),
     healthPart(view.signal, aboutAll("Rule")),
+    retainedBusesPart(view),
     list,
   ];
 }

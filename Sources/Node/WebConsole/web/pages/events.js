@@ -1,6 +1,7 @@
 // Sends a test event, tails a bus, and finds an event by its ID.
 
 import { call } from "../api/client.js";
+import { readRetainedBuses } from "../api/retained.js";
 import { maximumSamples, remember, samples, tail, toSample } from "../api/samples.js";
 import { now, tenant } from "../api/session.js";
 import { findWholeEvent } from "../api/whole-events.js";
@@ -10,7 +11,7 @@ import { clock, count } from "../ui/format.js";
 import { callForm, eventsCall, field, form, input, required } from "../ui/forms.js";
 import { compact, detailOf, parseField, pretty } from "../ui/json.js";
 import { lazy, repeat } from "../ui/live.js";
-import { href } from "../ui/names.js";
+import { href, resource } from "../ui/names.js";
 import {
   actions,
   badge,
@@ -102,26 +103,23 @@ function sendForm(bus, former) {
 }
 
 /**
- * @param {string} bus
- * @param {string | undefined} pattern
+ * @template Item
+ * @param {object} source
+ * @param {string} source.name Of the bus.
+ * @param {() => Promise<{ events: Item[], lost: number, isAtHead?: boolean }>} source.next
+ * @param {(event: Item) => HTMLElement} source.row
+ * @param {Item[]} [source.known] The newest first.
+ * @param {Content} [source.chooser]
  * @param {AbortSignal} signal
  */
-function tailCard(bus, pattern, signal) {
-  const list = h(
-    "div",
-    "rows",
-    !pattern &&
-      samples(bus)
-        .filter((one) => one.origin === "tailed")
-        .map(eventRow),
-  );
+export function tailCard({ name, next, row, known = [], chooser }, signal) {
+  const list = h("div", "rows", known.map(row));
   const state = h("span", "actions");
-  const next = tail(bus, signal, pattern);
-  let [isPaused, skipped] = [false, 0];
+  let [isPaused, isBehind, skipped] = [false, false, 0];
   const showState = () =>
     fill(
       state,
-      isPaused ? badge("plain", "Paused") : badge("good", "Live"),
+      isPaused ? badge("plain", "Paused") : isBehind ? badge("warn", "Behind") : badge("good", "Live"),
       skipped > 0 && badge("warn", `${count(skipped, "event")} skipped`),
     );
   /** @param {boolean} value */
@@ -133,9 +131,9 @@ function tailCard(bus, pattern, signal) {
   const pause = button("Pause", () => setPaused(!isPaused));
   // A row must not scroll away while someone reads it.
   list.addEventListener("click", () => setPaused(true));
-  /** @type {Sample[]} */
+  /** @type {Item[]} */
   let held = [];
-  const waiting = empty("Waiting for events", `Events appear here as the bus ${bus} accepts them.`);
+  const waiting = empty("Waiting for events", `Events appear here as the bus ${name} accepts them.`);
   const problem = repeat(signal, 1, async () => {
     if (!isPaused && held.length === 0) {
       const page = await next().catch((error) => {
@@ -148,12 +146,13 @@ function tailCard(bus, pattern, signal) {
       pause.disabled = false;
       held = page.events;
       skipped += page.lost;
+      isBehind = page.isAtHead === false;
     }
-    if (!isPaused) list.prepend(...held.splice(0).reverse().map(eventRow));
+    if (!isPaused) list.prepend(...held.splice(0).reverse().map(row));
     while (list.children.length > maximumSamples) list.lastChild?.remove();
     showState();
   });
-  return card(["Tail", state], [problem, list], pause);
+  return card(["Tail", state], [chooser, problem, list], pause);
 }
 
 /**
@@ -183,6 +182,13 @@ function busChooser(bus, pattern) {
   return h("div", "inline", chooser);
 }
 
+async function retainedLinks() {
+  // This is only a hint, and the list of buses reports a failure.
+  const buses = await readRetainedBuses().catch(() => []);
+  const links = buses.map((bus, index) => [index > 0 && ", ", resource(bus.EventBusArn)]);
+  return buses.length > 0 && h("p", "muted", "The events of a retained bus are on its own page: ", links);
+}
+
 /** @param {View} view */
 export async function eventsPage({ query, signal }) {
   const [bus, pattern, again] = [query.get("bus") || "default", query.get("pattern") || undefined, query.get("again")];
@@ -201,6 +207,8 @@ export async function eventsPage({ query, signal }) {
       link(href(["events"], { bus }), "New event", "button"),
     );
   });
+  const known = pattern ? [] : samples(bus).filter((one) => one.origin === "tailed");
+  const tailed = tailCard({ name: bus, next: tail(bus, signal, pattern), row: eventRow, known }, signal);
   return [
     heading("Events", "Watch a bus, send a test event, or find out what became of one.", [
       h("div", "inline", find),
@@ -208,6 +216,7 @@ export async function eventsPage({ query, signal }) {
       link(href(["search"]), "Search archives", "button"),
     ]),
     busChooser(bus, pattern),
-    h("div", "columns uneven", card(`Send to ${bus}`, padded(send)), tailCard(bus, pattern, signal)),
+    h("div", "columns uneven", card(`Send to ${bus}`, padded(send)), tailed),
+    lazy(retainedLinks),
   ];
 }

@@ -11,6 +11,7 @@ import { aboutBus, amounts, severity, verdict, worst } from "../ui/health.js";
 import { icon } from "../ui/icons.js";
 import { lazy } from "../ui/live.js";
 import { describe, href, subscriptionUrl } from "../ui/names.js";
+import { lagText, stateOf } from "../ui/position.js";
 import { empty, link, notice } from "../ui/widgets.js";
 import { grants } from "./sharing.js";
 
@@ -40,7 +41,7 @@ const shield = (title, body) =>
 
 /**
  * The accounts that the policy of a bus lets put events, with their statements, and the subscriptions to it that are not fine.
- * @param {MapBus} bus
+ * @param {Pick<MapBus, "name" | "arn" | "policy">} bus
  * @param {Health} health
  */
 function senders(bus, health) {
@@ -71,7 +72,7 @@ function senders(bus, health) {
     h("li", "", node({ name: tenant().account, icon: "account" }, "This account")),
     subscriptions,
     shown,
-    rest > 0 && h("li", "", link(href(["buses", bus.name]), count(rest, "more account"), "node more")),
+    rest > 0 && h("li", "", link(describe(bus.arn).url ?? "#/buses", count(rest, "more account"), "node more")),
   );
 }
 
@@ -155,12 +156,87 @@ function busTree(bus, map, health, rates) {
 }
 
 /**
- * @param {TenantMap} map
+ * @param {Fields} status As the subscriber or the owner of its bus sees it.
+ * @param {Health} health
+ */
+function subscriberBranch(status, health) {
+  const [place, target] = [describe(status.subscriber), describe(status.target)];
+  const [tone, label] = stateOf(status);
+  const record = worst(narrow(health, ({ rule }) => rule === status.subscriber));
+  const notes = [place.account !== tenant().account && place.account, label, lagText(status)];
+  // A subscriber also fails while it waits for the owner, which is no fault of its target.
+  const isBroken = record?.state === "failing" && (status.wait?.cause ?? "target") === "target" && tone !== "bad";
+  const faults = [
+    isBroken ? (record.failure?.code ?? "Failing") : target.kind,
+    record && amounts([{ ...record, waiting: 0 }]),
+  ];
+  const style = tone === "plain" ? "off" : (tone === "warn" || tone === "bad") && tone;
+  const targetStyle = isBroken ? "bad" : Boolean(record && record.state !== "failing") && "warn";
+  return h(
+    "li",
+    "",
+    node(place, notes.filter(Boolean).join(" · "), style),
+    h(
+      "ul",
+      "branches targets",
+      h("li", isBroken ? "broken" : "", node(target, faults.flat().filter(Boolean).join(" · "), targetStyle)),
+    ),
+  );
+}
+
+/**
+ * @param {RetainedMap["buses"][number]} bus
+ * @param {number} time
  * @param {Health} health
  * @param {Rates} rates
  */
-export function drawMap(map, health, rates) {
-  if (map.buses.length === 0) return empty("No buses to show", "The map needs events:ListRules on a bus.");
+function retainedTree({ arn, log, policy, subscribers, hasMore }, time, health, rates) {
+  const place = describe(arn);
+  const rate = log?.lastSequence === undefined ? undefined : rates.read(arn, log.lastSequence, time);
+  const notes = [
+    log?.keyProblem ? "Its key cannot be used" : log ? `${count(log.events, "event")} retained` : "Retained bus",
+    rate !== undefined && `${number(rate)} events/s`,
+  ];
+  const owner = h("ul", "senders", h("li", "", node({ name: place.account, icon: "account" }, "Owner of the bus")));
+  const page = place.url ?? "#/subscriptions";
+  return h(
+    "div",
+    "tree",
+    place.url ? senders({ name: place.name, arn, policy }, health) : owner,
+    node(place, notes.filter(Boolean).join(" · "), log?.keyProblem ? "bad" : "info"),
+    h(
+      "ul",
+      "branches rules",
+      subscribers?.map((one) => subscriberBranch(one, health)),
+      hasMore && h("li", "", link(page, "More subscribers", "node more")),
+      !subscribers?.length &&
+        h("li", "", link(page, subscribers && place.url ? "No subscribers" : "Unknown", "node more")),
+    ),
+  );
+}
+
+/** @param {RetainedMap} retained */
+function omissions({ moreBuses, hasMoreSubscribers, problem }) {
+  const links = [
+    moreBuses > 0 && link("#/buses", `${moreBuses} more retained ${moreBuses === 1 ? "bus" : "buses"}`),
+    hasMoreSubscribers && link("#/subscriptions", "All subscriptions"),
+  ];
+  return [
+    problem && notice("info", "The map may lack retained buses or subscribers", problem),
+    links.some(Boolean) && h("footer", "actions", links),
+  ];
+}
+
+/**
+ * @param {TenantMap} map
+ * @param {Health} health
+ * @param {Rates} rates
+ * @param {RetainedMap} [retained]
+ */
+export function drawMap(map, health, rates, retained) {
+  const logs = retained?.buses ?? [];
+  if (map.buses.length + logs.length === 0)
+    return empty("No buses to show", "The map needs events:ListRules on a bus.");
   /**
    * An order that does not change with the rates.
    * @param {MapBus} bus
@@ -170,12 +246,13 @@ export function drawMap(map, health, rates) {
   const legend = h(
     "div",
     "tree legend",
-    ["Accounts", "Buses", "Rules", "Targets"].map((title) => h("span", "", title)),
+    ["Accounts", "Buses", logs.length > 0 ? "Rules and subscribers" : "Rules", "Targets"].map((title) =>
+      h("span", "", title),
+    ),
   );
-  return h(
-    "div",
-    "map",
-    legend,
-    buses.map((bus) => busTree(bus, map, health, rates)),
-  );
+  const trees = buses.map((bus) => busTree(bus, map, health, rates));
+  // Retained buses come before the classic ones that have no rules.
+  const used = buses.map((bus) => bus.rules > 0).lastIndexOf(true) + 1;
+  trees.splice(used, 0, ...logs.map((bus) => retainedTree(bus, map.time, health, rates)));
+  return [h("div", "map", legend, trees), retained && omissions(retained)];
 }

@@ -9,7 +9,7 @@ import { lazy } from "../ui/live.js";
 import { resource } from "../ui/names.js";
 import { actions, button, card, empty, facts, padded } from "../ui/widgets.js";
 import { stateBadge } from "./buses.js";
-import { webhookFields, webhookReceiver } from "./subscriptions.js";
+import { webhookFields, webhookReceiver } from "./subscription-form.js";
 
 const label = "Send notices to a webhook";
 const purpose =

@@ -1,6 +1,7 @@
 import { ownArn } from "../api/catalog.js";
 import { call } from "../api/client.js";
 import { letterCount, narrow, readHealth } from "../api/health.js";
+import { retainedMapReader } from "../api/retained-map.js";
 import { tenant } from "../api/session.js";
 import { number } from "../ui/format.js";
 import { aboutBus, attention } from "../ui/health.js";
@@ -37,12 +38,13 @@ function pausedCard(paused = []) {
 /** @param {View} view */
 export async function overviewPage({ query, signal }) {
   const bus = query.get("bus") || undefined;
-  const rates = new Rates();
+  const [rates, readRetained] = [new Rates(), retainedMapReader()];
   /**
    * @param {TenantMap} map
    * @param {Health} health
+   * @param {RetainedMap} [retained]
    */
-  function show(map, health) {
+  function show(map, health, retained) {
     const problems = [attention(health), pausedCard(map.paused), failingPollersCard(map.pollers ?? [], health)];
     const isFine = !problems.some(Boolean) && !map.hasMoreProblems && !map.keptLetters;
     const hint = map.hasMoreBuses
@@ -53,19 +55,25 @@ export async function overviewPage({ query, signal }) {
         keptStat(map, health),
         !bus && map.usage && usageStat(map.usage, rates, map.time),
       ]),
+      retained?.buses.length ? muted("The rates are those of classic buses. The map has those of retained ones.") : "",
       problems,
-      card(["Map", isFine && badge("good", "No target is failing")], drawMap(map, health, rates), hint),
+      card(["Map", isFine && badge("good", "No target is failing")], drawMap(map, health, rates, retained), hint),
     ];
   }
   const content = live(
     signal,
     async () => {
-      /** @type {[TenantMap, Health]} */
-      const [map, all] = await Promise.all([call("inspect", "GetMap", { bus, limit: 30 }, signal), readHealth()]);
+      /** @type {[TenantMap, Health, RetainedMap | undefined]} */
+      const [map, all, retained] = await Promise.all([
+        call("inspect", "GetMap", { bus, limit: 30 }, signal),
+        readHealth(),
+        bus ? undefined : readRetained(),
+      ]);
       const health = bus ? narrow(all, aboutBus(ownArn("events", `event-bus/${bus}`))) : all;
       // What the map knows is better than nothing.
-      if (health.gap && health.records.length === 0) return show(map, { ...health, records: recordsOf(map.problems) });
-      return show(map, health);
+      if (health.gap && health.records.length === 0)
+        return show(map, { ...health, records: recordsOf(map.problems) }, retained);
+      return show(map, health, retained);
     },
     ratePauses,
   );

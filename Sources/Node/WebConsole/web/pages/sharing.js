@@ -1,6 +1,8 @@
-// The accounts that may put events on a bus. The node adds and removes single statements, so no other one can get lost.
+// The accounts that may put events on a bus. Single statements are added and removed, so no other one can get lost.
+import { isRetained, policyCall } from "../api/retained.js";
 import { tenant } from "../api/session.js";
-import { destructive, formDialog } from "../ui/dialog.js";
+import { EditedPolicy } from "../subscriptions/policies.js";
+import { formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { eventsCall, field, input, required } from "../ui/forms.js";
 import { describe } from "../ui/names.js";
@@ -11,6 +13,7 @@ import { newSid, statementsOf } from "./policy.js";
 /** @typedef {{ name: string, principal: string, statement: Fields }} Grant */
 
 const anyAccount = "Any account";
+const puts = ["events:PutEvents", "events:PutRawEvents"];
 
 /** @param {Fields} statement */
 const coversPuts = (statement) =>
@@ -19,7 +22,7 @@ const coversPuts = (statement) =>
       .replace(/[^\w:*?]/g, "-")
       .replace(/\*+/g, ".*")
       .replaceAll("?", ".");
-    return new RegExp(`^${pattern}$`, "i").test("events:PutEvents");
+    return puts.some((name) => new RegExp(`^${pattern}$`, "i").test(name));
   });
 
 /**
@@ -44,10 +47,22 @@ export const grants = (policy) =>
 const isWholeAccount = ({ name, principal }) => [name, "*"].includes(principal) || principal.endsWith(":root");
 
 /**
+ * A retained bus has only calls for its whole policy.
+ * @param {Fields} bus
+ * @param {(statements: Fields[]) => Fields[]} edit
+ */
+function editingCall(bus, edit) {
+  const policy = new EditedPolicy(bus.Policy);
+  policy.statements = edit(policy.statements);
+  return policyCall(bus, policy.text);
+}
+
+/**
  * @param {Fields} bus
  * @param {() => void} done
  */
-function share({ Name, Policy }, done) {
+function share(bus, done) {
+  const { Name, Arn, Policy } = bus;
   const StatementId = newSid("shared-");
   const account = input("account", "", { pattern: "\\d{12}", title: "12 digits", inputmode: "numeric", ...required });
   formDialog(`Share ${Name}`, {
@@ -60,6 +75,8 @@ function share({ Name, Policy }, done) {
       if (Principal === tenant().account) throw new Error("This is your own account, which needs no statement.");
       if (grants(Policy).some((one) => one.name === Principal && isWholeAccount(one) && !one.statement.Condition))
         throw new Error(`The bus is already shared with ${Principal}.`);
+      const added = { Sid: StatementId, Effect: "Allow", Principal: { AWS: Principal }, Action: puts, Resource: Arn };
+      if (isRetained(Arn)) return editingCall(bus, (statements) => [...statements, added]);
       return eventsCall("PutPermission", { EventBusName: Name, Action: "events:PutEvents", Principal, StatementId });
     },
     done,
@@ -71,7 +88,8 @@ function share({ Name, Policy }, done) {
  * @param {Grant} grant
  * @param {() => void} done
  */
-function withdrawal({ Name, Policy }, { name, statement }, done) {
+function withdrawal(bus, { name, statement }, done) {
+  const { Name, Arn, Policy } = bus;
   const { Sid = "", Principal, Action } = statement;
   const isAlone = Principal && Object.values(Principal).flat().length === 1;
   const isNamed = /^[\w-]{1,64}$/.test(Sid) && statementsOf(Policy).filter((one) => one.Sid === Sid).length === 1;
@@ -80,12 +98,14 @@ function withdrawal({ Name, Policy }, { name, statement }, done) {
   const effect = other
     ? "Another statement may still admit its events."
     : "Its PutEvents calls will be refused, and the forwards of its rules will become dead letters.";
-  return destructive(
-    "Withdraw",
-    `${name} loses what the statement ${Sid} allows: ${[Action ?? "all but some actions"].flat().join(", ")}. ${effect}`,
-    eventsCall("RemovePermission", { EventBusName: Name, StatementId: Sid }),
-    done,
-  );
+  const actions = [Action ?? "all but some actions"].flat().join(", ");
+  const fields = h("p", "", `${name} loses what the statement ${Sid} allows: ${actions}. ${effect}`);
+  const request = () =>
+    isRetained(Arn)
+      ? editingCall(bus, (statements) => statements.filter((one) => one.Sid !== Sid))
+      : eventsCall("RemovePermission", { EventBusName: Name, StatementId: Sid });
+  const options = { label: "Withdraw", style: "danger", fields, request, done };
+  return button("Withdraw", () => formDialog("Withdraw?", options), "caution");
 }
 
 /**
@@ -106,8 +126,10 @@ export function sharingCard(bus, done) {
   ]);
   const footer = ["They send to ", h("code", "", bus.Arn), denies && ". A Deny in the policy takes precedence."];
   return card(
-    "Shared with",
-    rows ? [rows, h("footer", "muted", footer)] : empty("Not shared", "No other account can put events here."),
-    button("Share this bus with an account", () => share(bus, done)),
+    isRetained(bus.Arn) ? "May publish" : "Shared with",
+    rows
+      ? [rows, h("footer", "muted", footer)]
+      : empty(isRetained(bus.Arn) ? "Only this account" : "Not shared", "No other account can put events here."),
+    button(isRetained(bus.Arn) ? "Allow a publisher" : "Share this bus with an account", () => share(bus, done)),
   );
 }

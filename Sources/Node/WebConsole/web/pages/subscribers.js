@@ -2,6 +2,7 @@
 
 import { call } from "../api/client.js";
 import { readHealth } from "../api/health.js";
+import { isRetained } from "../api/retained.js";
 import { changesDialog } from "../subscriptions/dialog.js";
 import { membersOf, setAllowed } from "../subscriptions/grants.js";
 import { h } from "../ui/dom.js";
@@ -74,20 +75,34 @@ export const subscribersCard = (bus) =>
     lazy(() => subscriberTable(bus)),
   );
 
+const classicTexts = {
+  reach: "It can then receive every event of this bus.",
+  parts: "rules",
+  withdrawal: "Its subscriptions stop. Their events become your dead letters until you delete their rules.",
+};
+const retainedTexts = {
+  reach: "It can then read every event of this bus, also those from the past.",
+  parts: "subscribers",
+  withdrawal: "Its subscribers wait at their positions until you allow it again or revoke them.",
+};
+
 /**
  * @param {Fields} bus
  * @param {() => void} done
  */
 export function allowedCard({ Name, Arn, Policy }, done) {
   const id = { pattern: "\\d{12}|o-[\\w\\-]{1,64}", title: "12 digits, or an ID such as o-a1b2c3", ...required };
+  const [bus, texts] = isRetained(Arn) ? [Arn, retainedTexts] : [Name, classicTexts];
   const allow = () =>
     changesDialog(`Allow a subscriber of ${Name}`, {
       label: "Allow",
       fields: [
-        field("Account or organization ID", input("id", "", id), "It can then receive every event of this bus."),
-        muted("It can manage only its own rules, and cannot put events. The other statements of the policy stay."),
+        field("Account or organization ID", input("id", "", id), texts.reach),
+        muted(
+          `It can manage only its own ${texts.parts}, and cannot put events. The other statements of the policy stay.`,
+        ),
       ],
-      run: (changes, values) => setAllowed(changes, Name, values.id, true),
+      run: (changes, values) => setAllowed(changes, bus, values.id, true),
       done,
     });
   /** @param {string} member */
@@ -95,8 +110,8 @@ export function allowedCard({ Name, Arn, Policy }, done) {
     changesDialog(`Disallow ${member}?`, {
       label: "Disallow",
       style: "danger",
-      fields: h("p", "", "Its subscriptions stop. Their events become your dead letters until you delete their rules."),
-      run: (changes) => setAllowed(changes, Name, member, false),
+      fields: h("p", "", texts.withdrawal),
+      run: (changes) => setAllowed(changes, bus, member, false),
       done,
     });
   const rows = table(statementsOf(Policy).flatMap(membersOf), [

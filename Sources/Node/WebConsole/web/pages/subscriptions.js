@@ -1,129 +1,36 @@
-// The account's subscriptions to buses of other accounts.
+// The account's subscriptions: to classic buses of other accounts, and to retained buses.
 
 import { call } from "../api/client.js";
 import { narrow, readHealth } from "../api/health.js";
 import { isDenied } from "../api/http.js";
+import { readSubscribers } from "../api/retained.js";
 import { tenant } from "../api/session.js";
 import { isDeniedByResource } from "../subscriptions/calls.js";
 import { changesDialog } from "../subscriptions/dialog.js";
-import { letterQueueOf, partsOf, partsOfInbox, prefix, readLocal, readRule } from "../subscriptions/parts.js";
+import { partsOfInbox, prefix, readRule } from "../subscriptions/parts.js";
 import { unsubscribe } from "../subscriptions/removal.js";
-import { subscribe } from "../subscriptions/setup.js";
-import { dialog, secretDialog } from "../ui/dialog.js";
-import { h } from "../ui/dom.js";
-import { patternField } from "../ui/editing.js";
+import { dialog } from "../ui/dialog.js";
+import { fill, h } from "../ui/dom.js";
 import { number } from "../ui/format.js";
-import { field, input, pair, required, select, variants } from "../ui/forms.js";
 import { attention, healthPart, severity } from "../ui/health.js";
-import { compact, parseField } from "../ui/json.js";
 import { lazy, live } from "../ui/live.js";
 import { describe, href, resource, ruleOf, subscriptionUrl } from "../ui/names.js";
+import { subscriberState } from "../ui/position.js";
 import { isFound, searchBox, slice } from "../ui/search.js";
 import { table } from "../ui/table.js";
 import { actions, button, card, empty, facts, failure, heading, link, muted, notice, padded } from "../ui/widgets.js";
-import { newSigningSecret as newSecret } from "./connection-form.js";
-import { copyable } from "./source-forms.js";
 import { targetState } from "./subscribers.js";
+import { editSubscription, presentValues } from "./subscription-form.js";
 
 /** @typedef {import("../subscriptions/parts.js").Parts} Parts */
-/** @typedef {import("../ui/forms.js").Values} Values */
-/** @typedef {{ rule: string, parts?: Parts, bus?: string }} Subscription One that was made by hand has no parts. */
-
-/** @param {string} secret */
-const showSecret = (secret) =>
-  secretDialog(
-    "Signing secret",
-    notice("warn", "The secret is shown only this once", "The receiver verifies each request with it."),
-    copyable("Secret", "Secret", secret),
-  );
 
 /**
- * @param {string} pattern
- * @param {string} title
+ * @typedef {object} Subscription
+ * @property {string} rule The ARN of its rule, or of its subscriber.
+ * @property {Parts} [parts] Those on a classic bus, unless it was made by hand.
+ * @property {string} [bus] Where the rule of one without parts sends to.
+ * @property {Fields} [subscriber] On a retained bus.
  */
-const shaped = (pattern, title) => ({ pattern, title });
-
-/**
- * @param {string} [url]
- * @param {string} [connection]
- */
-export const webhookFields = (url, connection) =>
-  pair(
-    field("URL", input("url", url, { type: "url", placeholder: "https://", ...required })),
-    field("Connection", input("connection", connection), "Without a name, a generated secret signs the requests."),
-  );
-
-/** @param {Partial<Values>} values */
-export const webhookReceiver = ({ url, connection }) => ({ url, connection, newSecret, showSecret });
-
-/** @param {Partial<Values>} present */
-function receiverFields({ queue, function: name, url, connection }) {
-  const kinds = { queue: "Queue", webhook: "Webhook", function: "Function" };
-  const menu = select("kind", kinds, (url && "webhook") || (name && "function") || "queue");
-  const queueName = shaped("[\\w\\-]+(\\.fifo)?", "The name of a queue");
-  const functionName = shaped("[\\w\\-]+(:[\\w$\\-]+)?", "The name of a function, optionally with :ALIAS");
-  const parts = variants(menu, {
-    queue: field("Queue", input("queue", queue, { ...queueName, ...required }), "It is created if it does not exist."),
-    function: field("Function", input("function", name, { ...functionName, ...required })),
-    webhook: webhookFields(url, connection),
-  });
-  return [field("Deliver to", menu), parts];
-}
-
-/**
- * @param {Partial<Values>} present Without a name for a new subscription.
- * @param {() => void} done
- */
-function editSubscription(present, done) {
-  const fixed = { readonly: Boolean(present.name), ...required };
-  const name = shaped("[\\w.\\-]{1,51}", "Up to 51 letters, digits, dots, hyphens and underscores");
-  const bus = shaped("arn:[a-z\\-]+:events:[a-z\\d\\-]+:\\d{12}:event-bus/[\\w.\\-\\/]+", "The ARN of a bus");
-  changesDialog(present.name ? `Subscription ${present.name}` : "New subscription", {
-    label: "Save subscription",
-    fields: [
-      field("Name", input("name", present.name, { ...name, ...fixed }), "Your rule on the owner's bus has this name."),
-      field("ARN of the owner's bus", input("bus", present.bus, { ...bus, ...fixed })),
-      patternField("Pattern", "pattern", present.pattern ?? '{"source": ["shop"]}'),
-      receiverFields(present),
-      field(
-        "Dead-letter queue",
-        input("letters", present.letters, shaped("[\\w\\-]+", "The name of a standard queue")),
-        "Optional. It is created if it does not exist.",
-      ),
-    ],
-    async run(changes, { name, bus, pattern, letters, queue, function: target, url, connection }) {
-      parseField("The pattern", pattern);
-      if (describe(bus).account === tenant().account)
-        throw new Error("This is your own bus. Add a rule to it instead.");
-      if (letters === queue) throw new Error("The dead-letter queue must be another queue.");
-      const receiver = { queue, function: target, ...webhookReceiver({ url, connection }) };
-      await subscribe(changes, partsOf(name, bus), { pattern: compact(pattern), receiver, letters });
-    },
-    done,
-  });
-}
-
-/**
- * The values of the form for an existing subscription.
- * @param {Parts} parts
- * @returns {Promise<Partial<Values>>}
- */
-async function presentValues(parts) {
-  const [rule, local] = await Promise.all([readRule(parts.outer), readLocal(parts)]);
-  const [, , service, , , ...rest] = (local.rule?.target?.Arn ?? "").split(":");
-  const webhook = service === "events" ? local.destination : undefined;
-  const connection = webhook?.ConnectionArn.split("/")[1];
-  return {
-    name: parts.outer.Name,
-    bus: parts.outer.EventBusName,
-    pattern: rule?.EventPattern ?? "",
-    queue: service === "sqs" ? rest[0] : undefined,
-    function: service === "lambda" ? rest.slice(1).join(":") : undefined,
-    url: webhook?.InvocationEndpoint,
-    connection: connection === parts.Name ? undefined : connection,
-    letters: letterQueueOf(local.rule?.target),
-  };
-}
 
 /**
  * @param {Parts} parts
@@ -184,8 +91,8 @@ async function readState(subscription, all) {
 }
 
 /** @param {Subscription} subscription */
-async function receiverOf({ parts, bus }) {
-  const arn = parts ? (await readRule(parts.inner))?.target?.Arn : bus;
+async function receiverOf({ parts, bus, subscriber }) {
+  const arn = parts ? (await readRule(parts.inner))?.target?.Arn : (subscriber?.TargetArn ?? bus);
   return arn ? [resource(arn), h("small", "muted clamp", describe(arn).kind)] : muted("–");
 }
 
@@ -218,31 +125,55 @@ async function readSubscriptions(health) {
   return [...found.values()];
 }
 
+/** @param {Subscription} subscription */
+const busOf = ({ rule, subscriber }) => subscriber?.EventBusArn ?? ruleOf(rule).busArn;
+
+/** @param {Subscription} subscription */
+const urlOf = ({ rule, subscriber }) => (subscriber && describe(rule).url) || subscriptionUrl(rule);
+
+/**
+ * @param {Subscription} subscription
+ * @param {() => void} done
+ */
+function rowControls(subscription, done) {
+  if (subscription.subscriber) return link(urlOf(subscription), "Manage", "button");
+  return subscription.parts ? controls(subscription.parts, done) : muted("Made by hand");
+}
+
 /** @param {View} view */
 export async function subscriptionsPage(view) {
+  const problem = h("div", "part");
   const list = lazy(async () => {
     const health = await readHealth();
-    const all = await readSubscriptions(health);
+    const retained = await readSubscribers().catch((error) => {
+      fill(problem, failure(error));
+      return [];
+    });
+    /** @type {Subscription[]} */
+    const all = [
+      ...(await readSubscriptions(health)),
+      ...retained.map((subscriber) => ({ rule: subscriber.SubscriberArn, subscriber })),
+    ];
     /** @param {Subscription} one */
     const rank = (one) => severity(narrow(health, aboutSubscription(one)));
-    const found = all.filter(({ rule }) => isFound(view, rule));
+    const found = all.filter((one) => isFound(view, one.rule, busOf(one)));
     found.sort(
-      (left, right) => rank(left) - rank(right) || ruleOf(left.rule).name.localeCompare(ruleOf(right.rule).name),
+      (left, right) => rank(left) - rank(right) || describe(left.rule).name.localeCompare(describe(right.rule).name),
     );
     const page = slice(view, found);
     /** @param {Subscription} one */
-    const state = (one) => readState(one, health).then((known) => targetState(known.target, known.health));
+    const state = (one) =>
+      one.subscriber
+        ? call("inspect", "GetSubscriberStatus", { subscriber: one.rule }).then(subscriberState)
+        : readState(one, health).then((known) => targetState(known.target, known.health));
     const rows = table(page.rows, [
       {
         title: "Name",
-        cell: ({ rule }) => [
-          link(subscriptionUrl(rule), ruleOf(rule).name),
-          h("small", "muted clamp", ruleOf(rule).busArn),
-        ],
+        cell: (one) => [link(urlOf(one), describe(one.rule).name), h("small", "muted clamp", busOf(one))],
       },
       { title: "Delivers to", cell: (one) => lazy(() => receiverOf(one)) },
       { title: "State", cell: (one) => lazy(() => state(one)) },
-      { title: "", cell: ({ parts }) => (parts ? controls(parts, view.reload) : muted("Made by hand")) },
+      { title: "", cell: (one) => rowControls(one, view.reload) },
     ]);
     const none =
       all.length > 0
@@ -253,13 +184,15 @@ export async function subscriptionsPage(view) {
   return [
     heading(
       "Subscriptions",
-      "Receive events from the bus of another account.",
+      "Receive events from a retained bus, or from a classic bus of another account.",
       button("Subscribe", () => editSubscription({}, view.reload), "primary"),
     ),
     healthPart(view.signal, ({ kind, rule }) =>
-      kind === "subscription" ? describe(rule).account !== tenant().account : ruleOf(rule).bus.startsWith(prefix),
+      kind === "subscription"
+        ? describe(rule).account !== tenant().account
+        : kind === "subscriber" || ruleOf(rule).bus.startsWith(prefix),
     ),
-    card("Subscriptions", list, searchBox(view)),
+    card("Subscriptions", [problem, list], searchBox(view)),
   ];
 }
 

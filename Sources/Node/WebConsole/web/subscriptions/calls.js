@@ -59,7 +59,7 @@ export class Changes {
 }
 
 /**
- * Reads and writes a policy with `ExpectedPolicy`, and begins again if another client has changed it in between.
+ * Reads and writes a policy with `ExpectedPolicy` or `ExpectedRevisionId`, and begins again if another client has changed it in between.
  * @param {() => Promise<unknown>} edit
  */
 export async function untilCurrent(edit) {
@@ -67,7 +67,7 @@ export async function untilCurrent(edit) {
     try {
       return await edit();
     } catch (error) {
-      if (attempt === 20 || !(error instanceof APIError && error.code.includes("PreconditionFailed"))) throw error;
+      if (attempt === 20 || !(error instanceof APIError && /PreconditionFailed|Conflict/.test(error.code))) throw error;
     }
   }
 }

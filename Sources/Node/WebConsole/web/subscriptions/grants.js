@@ -1,6 +1,8 @@
 // Who may subscribe to a bus. These are the statements of `busbar subscription allow`.
+
 import { call } from "../api/client.js";
 import { APIError } from "../api/http.js";
+import { isRetained, policyCall, readPolicy } from "../api/retained.js";
 import { tenant } from "../api/session.js";
 import { untilCurrent } from "./calls.js";
 import { EditedPolicy, isEquivalent } from "./policies.js";
@@ -32,7 +34,7 @@ export function membersOf({ Sid, Effect, Principal, Condition }) {
  * @param {string} Sid
  * @param {string[]} members
  */
-const statementFor = (bus, Sid, members) => ({
+const classicStatement = (bus, Sid, members) => ({
   Sid,
   Effect: "Allow",
   Principal: Sid === accounts ? { AWS: members } : "*",
@@ -42,6 +44,16 @@ const statementFor = (bus, Sid, members) => ({
     StringEquals: { "events:creatorAccount": caller, ...(Sid === organizations && { "aws:PrincipalOrgID": members }) },
     "ForAllValues:ArnLike": { "events:TargetArn": `arn:${bus.split(":")[1]}:events:*:${caller}:event-bus/*` },
   },
+});
+
+/** @type {(...parameters: Parameters<typeof classicStatement>) => Fields} */
+const retainedStatement = (bus, Sid, members) => ({
+  Sid,
+  Effect: "Allow",
+  Principal: Sid === accounts ? { AWS: members } : "*",
+  Action: ["events:CreateSubscriber", "events:UpdateSubscriber", "events:DescribeEventBus"],
+  Resource: bus,
+  ...(Sid === organizations && { Condition: { StringEquals: { "aws:PrincipalOrgID": members } } }),
 });
 
 /**
@@ -54,22 +66,27 @@ export const ruleArn = (bus, name) => `${bus.replace(/:event-bus\/default$|:even
  * Errs towards true, because the organization of an account is not known here.
  * @param {Fields} statement
  * @param {string} id
+ * @param {string} needed The action without which a subscription stops, in lower case.
  */
-function mayAllow({ Effect, Principal = "*", Action = "*" }, id) {
+function mayAllow({ Effect, Principal = "*", Action = "*" }, id, needed) {
   /** @param {string} action */
-  const covers = (action) => "events:puttargets".startsWith(action.toLowerCase().split(/[*?]/)[0]);
+  const covers = (action) => needed.startsWith(action.toLowerCase().split(/[*?]/)[0]);
   const principals = JSON.stringify(Principal);
   return Effect === "Allow" && (principals.includes(id) || principals.includes("*")) && [Action].flat().some(covers);
 }
 
 /**
  * @param {Changes} changes
- * @param {string} EventBusName
+ * @param {Fields} bus
  * @param {EditedPolicy} policy
  */
-async function write(changes, EventBusName, { text: Policy, original: ExpectedPolicy }) {
-  const input = { EventBusName, ...(Policy ? { Policy } : { RemoveAllPermissions: true }), ExpectedPolicy };
-  await changes.make("events", Policy ? "PutPermission" : "RemovePermission", input).catch((error) => {
+async function write(changes, bus, { text: Policy, original: ExpectedPolicy }) {
+  const classic = { EventBusName: bus.Name, ...(Policy ? { Policy } : { RemoveAllPermissions: true }), ExpectedPolicy };
+  /** @type {Call} */
+  const { service, operation, input } = isRetained(bus.Arn)
+    ? policyCall(bus, Policy)
+    : { service: "events", operation: Policy ? "PutPermission" : "RemovePermission", input: classic };
+  await changes.make(service, operation, input).catch((error) => {
     if (!(error instanceof APIError && error.code.includes("PolicyLengthExceeded"))) throw error;
     throw new Error("The policy would exceed its size limit. Allow an organization instead of its accounts.");
   });
@@ -77,25 +94,30 @@ async function write(changes, EventBusName, { text: Policy, original: ExpectedPo
 
 /**
  * @param {Changes} changes
- * @param {string} bus Its name.
+ * @param {string} bus The name of a classic bus, or the ARN of a retained one.
  * @param {string} id Of an account or an organization.
  * @param {boolean} isAllowed
  */
 export const setAllowed = (changes, bus, id, isAllowed) =>
   untilCurrent(async () => {
     if (id === tenant().account) throw new Error("This is your own account. Enter that of the subscriber.");
-    const { Arn, Policy } = await call("events", "DescribeEventBus", { Name: bus });
+    const found = await (isRetained(bus) ? readPolicy(bus) : call("events", "DescribeEventBus", { Name: bus }));
+    const { Arn, Policy } = found;
+    const statementFor = isRetained(bus) ? retainedStatement : classicStatement;
+    const needed = isRetained(bus) ? "events:createsubscriber" : "events:puttargets";
     const [policy, sid] = [new EditedPolicy(Policy), id.startsWith("o-") ? organizations : accounts];
     const present = policy.statements.find(({ Sid }) => Sid === sid);
     const members = present ? membersOf(present) : [];
     if (present && !isEquivalent(present, statementFor(Arn, sid, members)))
       throw new Error(`The statement ${sid} has been edited. Change it with Edit policy, or give it another Sid.`);
-    for (const other of isAllowed ? [] : policy.statements.filter((one) => one !== present && mayAllow(one, id)))
+    for (const other of isAllowed
+      ? []
+      : policy.statements.filter((one) => one !== present && mayAllow(one, id, needed)))
       changes.warnings.push(`The statement ${other.Sid ?? "without a Sid"} may still let ${id} subscribe.`);
     if (members.includes(id) === isAllowed) return;
-    if (isAllowed) policy.enableVariables();
+    if (isAllowed && !isRetained(bus)) policy.enableVariables();
     const wanted = isAllowed ? [...members, id] : members.filter((one) => one !== id);
     const edited = wanted.length > 0 ? [statementFor(Arn, sid, wanted)] : [];
     policy.statements.splice(present ? policy.statements.indexOf(present) : policy.statements.length, 1, ...edited);
-    await write(changes, bus, policy);
+    await write(changes, found, policy);
   });

@@ -112,8 +112,8 @@ export async function deleteConnection(changes, { Name, isOwn }, { connection })
 
 /**
  * @param {Changes} changes
- * @param {Parts} parts
- * @param {Local} local
+ * @param {Pick<Parts, "Name" | "isOwn">} parts
+ * @param {Pick<Local, "connection" | "destination">} local
  */
 export async function deleteWebhook(changes, parts, local) {
   if (parts.isOwn(local.destination)) await changes.make("events", "DeleteApiDestination", { Name: parts.Name });

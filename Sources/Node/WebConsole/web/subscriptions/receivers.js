@@ -5,7 +5,7 @@ import { queueAttributes } from "./parts.js";
 import { allowing } from "./policies.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
-/** @typedef {Pick<import("./parts.js").Parts, "Name" | "mark" | "outer">} Parts */
+/** @typedef {{ Name: string, mark: string, outer?: { Name: string } }} Parts */
 /** @typedef {Pick<import("./parts.js").Local, "connection" | "destination">} Local */
 
 /**
@@ -100,11 +100,18 @@ export async function prepareReceiver(changes, parts, local, receiver) {
       : ownArn("lambda", `function:${receiver.function}`);
     return { fields: { Arn }, grants: [allowing(url ? "events:InvokeApiDestination" : "lambda:InvokeFunction", Arn)] };
   }
-  const [Arn, KeyId] = [ownArn("sqs", queue), (await ensureQueue(changes, queue))?.KmsMasterKeyId];
+  const SqsParameters = queue.endsWith(".fifo") ? { MessageGroupId: parts.outer?.Name } : undefined;
+  return { fields: { Arn: ownArn("sqs", queue), SqsParameters }, grants: await prepareQueue(changes, queue) };
+}
+
+/**
+ * Creates a queue if it is missing, and returns what a role needs to send to it.
+ * @param {Changes} changes
+ * @param {string} queue
+ */
+export async function prepareQueue(changes, queue) {
+  const KeyId = (await ensureQueue(changes, queue))?.KmsMasterKeyId;
   const key = KeyId && !KeyId.startsWith("alias/aws/") && (await read("kms", "DescribeKey", { KeyId }));
   const keyGrants = key ? [allowing(["kms:GenerateDataKey", "kms:Decrypt"], key.KeyMetadata.Arn)] : [];
-  return {
-    fields: { Arn, SqsParameters: queue.endsWith(".fifo") ? { MessageGroupId: parts.outer.Name } : undefined },
-    grants: [allowing("sqs:SendMessage", Arn), ...keyGrants],
-  };
+  return [allowing("sqs:SendMessage", ownArn("sqs", queue)), ...keyGrants];
 }

@@ -40,7 +40,7 @@ async function deleteOuterRule(changes, { outer, rule, isOwnRule }) {
  * @param {Changes} changes
  * @param {string} RoleName
  */
-async function deleteRole(changes, RoleName) {
+export async function deleteRole(changes, RoleName) {
   /** @param {string} operation */
   const list = async (operation) =>
     Array.from((await read("iam", operation, { RoleName }))?.xml.matchAll(/<member>([^<]*)/g) ?? [], (m) => m[1]);

@@ -22,7 +22,7 @@ import { checkReceiver, ensureQueue, prepareReceiver } from "./receivers.js";
 /** @typedef {import("./parts.js").Parts} Parts */
 /** @typedef {import("./parts.js").Local} Local */
 /** @typedef {import("./receivers.js").Receiver} Receiver */
-/** @typedef {Pick<Parts, "Name" | "mark" | "fromItsRules" | "policyName">} Role */
+/** @typedef {Pick<Parts, "Name" | "mark" | "policyName"> & { fromItsRules: Fields }} Role */
 
 const everyEvent = '{"source":[{"exists":true}]}';
 
@@ -63,11 +63,11 @@ async function readOuterRule({ outer, isOwnRule }) {
 }
 
 /**
- * @param {Parts} parts
- * @param {Local} local
+ * @param {Pick<Parts, "Name" | "isOwn">} parts
+ * @param {Partial<Local>} local
  * @param {Receiver} receiver
  */
-function checkOwnership({ Name, isOwn }, { inbox, rule, role, destination, connection }, receiver) {
+export function checkOwnership({ Name, isOwn }, { inbox, rule, role, destination, connection }, receiver) {
   const webhook = receiver.url
     ? { webhook: destination, connection: receiver.connection ? undefined : connection }
     : {};

@@ -13,6 +13,7 @@ const paths = {
   info: `${circle}M12 11v5M12 8v.1`,
   leave: "M10 4H4v16h6M10 12h11M17 8l4 4-4 4",
   letter: "M3 5h18v14H3zM3 7l9 6 9-6",
+  log: "M3 7h18v10H3zM7.5 7v10M12 7v10M16.5 7v10",
   map: "M2 9h6v6H2zM16 3h6v6h-6zM16 15h6v6h-6zM8 12h4M16 6h-4v12h4",
   menu: "M4 6h16M4 12h16M4 18h16",
   plain: `${circle}M8 12h8`,

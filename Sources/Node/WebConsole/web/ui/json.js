@@ -65,18 +65,22 @@ export function pretty(text) {
 export const compact = (text) => text.replace(tokenPattern, (part) => (part.trim() ? part : ""));
 
 /**
+ * The text of a field of an object, or empty.
+ * @param {string} object
+ * @param {string} name
+ */
+export const memberOf = (object, name) =>
+  tokenize(compact(object))
+    .filter(({ path }) => path === name || path.startsWith(`${name}.`))
+    .slice(2)
+    .map((token) => token.text)
+    .join("");
+
+/**
  * The text of an event's `detail`.
  * @param {string} event
  */
-export function detailOf(event) {
-  const tokens = tokenize(compact(event)).filter(({ path }) => path === "detail" || path.startsWith("detail."));
-  return (
-    tokens
-      .slice(2)
-      .map((token) => token.text)
-      .join("") || "{}"
-  );
-}
+export const detailOf = (event) => memberOf(event, "detail") || "{}";
 
 /**
  * @param {string} label

@@ -42,6 +42,10 @@ export function describe(arn) {
   }
   if (service === "sqs") return { name, account, kind: "Queue", icon: "queue", url: page("queues", name) };
   if (type === "event-bus") return { name, account, kind: "Bus", icon: "bus", url: page("buses", name) };
+  if (type === "event-busv2")
+    return { name: path[0] ?? name, account, kind: "Retained bus", icon: "log", url: page("retained-buses", ...path) };
+  if (type === "subscriber")
+    return { name: path[0] ?? name, account, kind: "Subscriber", icon: "rule", url: page("subscribers", ...path) };
   if (type === "rule") {
     const rule = ruleOf(arn);
     return { name: rule.name, account, kind: "Rule", icon: "rule", url: page("buses", rule.bus, "rules", rule.name) };

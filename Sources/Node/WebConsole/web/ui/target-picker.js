@@ -1,4 +1,5 @@
 // Chooses where a rule, a schedule or a pipe sends to.
+
 import {
   listApiDestinations,
   listBuses,
@@ -8,6 +9,7 @@ import {
   listQueues,
   listStandardQueues,
 } from "../api/catalog.js";
+import { listRetainedBuses } from "../api/retained.js";
 import { choice } from "./choice.js";
 import { fill, h } from "./dom.js";
 import { field, pair, select } from "./forms.js";
@@ -15,7 +17,7 @@ import { rolePicker } from "./role-picker.js";
 import { notice } from "./widgets.js";
 
 /** @typedef {import("./role-picker.js").Grant} Grant */
-/** @typedef {"webhook" | "queue" | "function" | "bus" | "mqtt" | "logs" | "other"} Kind */
+/** @typedef {"webhook" | "queue" | "function" | "bus" | "retained" | "mqtt" | "logs" | "other"} Kind */
 
 const invoke = "events:InvokeApiDestination";
 
@@ -25,6 +27,7 @@ const kinds = {
   webhook: { label: "Webhook", mark: /:api-destination\//, action: invoke, load: listApiDestinations },
   function: { label: "Function", mark: /^arn:[^:]*:lambda:/, action: "lambda:InvokeFunction", load: listFunctions },
   bus: { label: "Bus", mark: /:event-bus\//, action: "events:PutEvents", load: listBuses },
+  retained: { label: "Retained bus", mark: /:event-busv2\//, action: "events:PutEvents", load: listRetainedBuses },
   mqtt: { label: "MQTT destination", mark: /:mqtt-destination\//, action: invoke, load: listMqttDestinations },
   logs: {
     label: "Log group",
@@ -74,7 +77,9 @@ export function grantFor(arn) {
  */
 export function targetPicker({ service, arn, role, letters, without = [], creators = {} }) {
   const first = arn ? kindOf(arn) : "queue";
-  const offered = allKinds.filter((name) => name === first || !without.includes(name));
+  // A pipe cannot send to a retained bus, and a schedule needs parameters that its form lacks.
+  const absent = service === "events" ? without : [...without, "retained"];
+  const offered = allKinds.filter((name) => name === first || !absent.includes(name));
   const labels = offered.map((name) => [name, kinds[name].label]);
   const menu = select("targetKind", Object.fromEntries(labels), first);
   const kind = () => /** @type {Kind} */ (menu.value);

@@ -1,0 +1,78 @@
+// Positions in a retained bus: how to choose one, and the state and lag of a subscriber.
+import { now } from "../api/session.js";
+import { h } from "./dom.js";
+import { count, duration } from "./format.js";
+import { field, select, variants } from "./forms.js";
+import { healthState } from "./health.js";
+import { timeInput } from "./period.js";
+import { badge } from "./widgets.js";
+
+/** @typedef {"latest" | "start" | number} Point A time is in seconds. */
+
+/**
+ * @param {string} label
+ * @param {Record<string, string>} options The labels of `latest`, `time` and `start`. The first is chosen.
+ */
+export function pointFields(label, options) {
+  const menu = select("point", options);
+  const time = timeInput("time", now() - 3600000);
+  time.required = true;
+  return [field(label, menu), variants(menu, { time: field("Time, on your clock", time) })];
+}
+
+/**
+ * @param {import("./forms.js").Values} values
+ * @returns {Point}
+ */
+export function pointOf({ point, time }) {
+  if (point !== "time") return point === "start" ? "start" : "latest";
+  const milliseconds = Date.parse(time);
+  if (!(milliseconds <= now())) throw new Error("The time must be in the past.");
+  return milliseconds / 1000;
+}
+
+/** @type {Record<string, [Tone, string]>} */
+const states = {
+  running: ["good", "Running"],
+  paused: ["plain", "Paused"],
+  waiting: ["warn", "Waiting"],
+  withdrawn: ["warn", "Not allowed"],
+  ended: ["plain", "Ended"],
+  revoked: ["bad", "Revoked"],
+};
+
+/**
+ * @param {Fields} status As the subscriber or the owner of its bus sees it.
+ * @returns {[Tone, string]}
+ */
+export const stateOf = ({ state, isReplaying }) =>
+  state === "running" && isReplaying ? ["info", "Reading the past"] : (states[state] ?? ["plain", state]);
+
+/** @param {Fields} status */
+export const lagTime = ({ lagEvents, lagMilliseconds }) =>
+  lagEvents && lagMilliseconds !== undefined ? duration(lagMilliseconds / 1000) : "–";
+
+/** @param {Fields} status */
+export function lagText(status) {
+  const { state, lagEvents, lagMilliseconds } = status;
+  if (lagEvents === undefined) return state === "revoked" ? "" : "Lag unknown";
+  if (lagEvents === 0) return "No lag";
+  return `${count(lagEvents, "event")}${lagMilliseconds === undefined ? "" : ` and ${lagTime(status)}`} behind`;
+}
+
+/**
+ * @param {Fields} status
+ * @returns {Health}
+ */
+export const healthOf = ({ health }) => ({ records: health ? [health] : [] });
+
+/**
+ * The state of an own subscriber in a list. The lag stands for the record's `waiting`, which includes it.
+ * @param {Fields} status
+ */
+export const subscriberState = (status) => [
+  healthState({ records: healthOf(status).records.map((one) => ({ ...one, waiting: 0 })) }, badge(...stateOf(status))),
+  status.gaps.length > 0 && badge("warn", count(status.gaps.length, "gap")),
+  h("small", "muted clamp", lagText(status)),
+  status.wait && h("small", "muted clamp", status.wait.message),
+];
