@@ -1,4 +1,4 @@
-"""Sends generated inputs to a node with 1 GB, and checks their steps and memory (docs/internals/development.md, "Tests of the limits").
+"""Sends generated inputs to a node with 1 GB, and checks their steps and memory (docs/internals/end-to-end-tests.md).
 
 Each episode follows from its seed. It creates one resource of each kind, makes costly calls, and deletes what it has made.
 """
