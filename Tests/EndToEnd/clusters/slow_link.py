@@ -3,64 +3,19 @@
 import base64
 import json
 import random
-import socket
-import threading
 
 import cluster
 import harness
 from harness import bus_arn, check, equal, part, queue_arn, until
+from slow_relay import SlowLink
 
 SHOP, BOOKS = "111122223333", "444455556666"
 BYTES_PER_SECOND = 400_000
 CALLS_AT_MOST = 100
 
-
-class SlowLink:
-    """A relay on loopback that passes on so many bytes a second of what a client sends, and answers at full speed."""
-
-    PIECE = 8_192
-
-    def __init__(self, port):
-        self.target = port
-        self.passed = 0
-        self.pause = threading.Event()
-        self.listener = socket.socket()
-        # What waits must wait at the sender, and not in buffers of this relay.
-        self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2 * self.PIECE)
-        self.listener.bind(("127.0.0.1", 0))
-        self.listener.listen()
-        self.port = self.listener.getsockname()[1]
-        self._run(self._accept)
-
-    def _run(self, body, *arguments):
-        threading.Thread(target=body, args=arguments, daemon=True).start()
-
-    def _accept(self):
-        while True:
-            client, _ = self.listener.accept()
-            server = socket.create_connection(("127.0.0.1", self.target))
-            self._run(self._relay, client, server, BYTES_PER_SECOND)
-            self._run(self._relay, server, client, None)
-
-    def _relay(self, source, sink, rate):
-        try:
-            while piece := source.recv(self.PIECE):
-                sink.sendall(piece)
-                if rate:
-                    self.passed += len(piece)
-                    self.pause.wait(len(piece) / rate)
-        except OSError:
-            pass
-        for end in (source, sink):
-            try:
-                end.shutdown(socket.SHUT_RDWR)
-            except OSError:
-                pass
-
-
 part("two nodes, with a relay between them that passes on 400 KB a second")
 books = cluster.Node("books", "books-1", [BOOKS]).start()
-link = SlowLink(books.ports["peers"])
+link = SlowLink(books.ports["peers"], upstream=BYTES_PER_SECOND)
 way = books.as_cell
 way["nodes"][0]["address"] = f"127.0.0.1:{link.port}"
 shop = cluster.Node("shop", "shop-1", [SHOP], cells=[way]).start()
