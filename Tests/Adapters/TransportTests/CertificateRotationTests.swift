@@ -7,7 +7,7 @@ import Testing
 import Transport
 
 /// A day of hourly rotations in a few seconds: leaf and authority change under load, in the order that
-/// docs/reference/own-ca.md gives, and nobody notices.
+/// docs/reference/certificates.md gives, and nobody notices.
 @Suite(.timeLimit(.minutes(10))) struct CertificateRotationTests {
     private static let rotations = 24
     private static let senders = 12

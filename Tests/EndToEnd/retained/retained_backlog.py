@@ -63,7 +63,7 @@ way["nodes"][0]["address"] = f"127.0.0.1:{link.port}"
 east.cells = [cell.members[0].as_cell]
 for member in cell.members:
     member.cells = [way]
-cluster.issue([*cell.members, east])
+cluster._certificates("make-cluster-certs", *(f"{node.cell}/{node.name}={node.accounts[0]}" for node in [*cell.members, east]))
 east.start()
 leader = cell.start().await_whole()
 teams = {A: Team(AtMember(cell.others(leader)[0]), A), B: Team(east, B)}

@@ -16,5 +16,6 @@ def test_a_stack_has_a_bus_and_a_subscriber(workspace):
 
 
 @pytest.mark.long
+@pytest.mark.deadline(3_600)
 def test_subscribers_read_a_million_events_through_failovers(workspace):
     workspace.script("retained_backlog.py", "1000000")
