@@ -285,6 +285,7 @@ import Testing
         let now = bench.scene.shard.now
         let role = "'RoleArn':'arn:aws:iam::#1:role/timer'"
         let plain = "'FlexibleTimeWindow':{'Mode':'OFF'},'Target':{'Arn':'arn:aws:sqs:#:ticks','Input':'plain',\(role)}"
+        try bench.run("sqs CreateQueue 'QueueName':'in'", as: StackScene.second)
         try bench.run(
             """
             sqs CreateQueue 'QueueName':'ticks'
@@ -300,7 +301,7 @@ import Testing
             scheduler CreateSchedule 'Name':'off','State':'DISABLED','ScheduleExpression':'rate(1 minute)',\(plain)
             scheduler CreateSchedule 'Name':'done','ScheduleExpression':'at(\(CivilTime(now).iso8601.dropLast()))',\(plain)
             scheduler CreateSchedule 'Name':'over','ScheduleExpression':'rate(1 hour)','EndDate':\(now.seconds + 60),\(plain)
-            pipes CreatePipe 'Name':'shared',\(role),'Source':'arn:aws:sqs:us-east-1:777788889999:in','Target':'arn:aws:sqs:#:ticks'
+            pipes CreatePipe 'Name':'shared',\(role),'Source':'arn:aws:sqs:us-east-1:\(StackScene.second):in','Target':'arn:aws:sqs:#:ticks'
             """
         )
         bench.scene.advance(by: .seconds(400))

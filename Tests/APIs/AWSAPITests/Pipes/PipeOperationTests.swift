@@ -28,6 +28,13 @@ import Testing
         #expect(scene.described("CurrentState") == "RUNNING" && scene.described("StateReason") == "")
     }
 
+    @Test func aStoppedPipeNeedsNoPermissionsYet() {
+        scene.base.deny("'Action':'sqs:*','Resource':'*'")
+        scene.create("'DesiredState':'STOPPED'")
+        scene.wait(11)
+        #expect(scene.described("CurrentState") == "STOPPED")
+    }
+
     @Test func aTransitionWaitsForPermissionsAndThenFails() {
         scene.base.deny("'Action':'sqs:DeleteMessage','Resource':'*'")
         scene.create()
