@@ -189,7 +189,8 @@ package final class PipeCatalog {
     {
         let again = { [self] in checkSource(of: version, at: key, after: Self.checkInterval, remaining: remaining) }
         // A source that is merely unreachable is left to the poller. A stopped pipe may get its permissions later.
-        let isExcused: Bool = failure?.isRetryable == true || (table[key]?.state == .stopped && failure?.code != "NO_RESOURCE")
+        let isExcused: Bool =
+            failure?.isRetryable == true || (table[key]?.state == .stopped && failure?.code != "NO_RESOURCE")
         let refusal = isExcused ? nil : failure
         guard refusal == nil || remaining <= 0 else { return again() }
         table.put(key) { [self] current throws(ResourceError) in
