@@ -30,6 +30,11 @@ package final class SubscriberCatalog {
             guard let self else { return true }
             return changing.contains(ResourceKey($0)) || pumps.isEnding($0)
         }
+        router.context.subscribers.mayExist = { [weak self] subscriber, bus in
+            guard let self else { return true }
+            return record(subscriber)?.bus == bus || changing.contains(ResourceKey(subscriber))
+                || table.hasUndecodableRow(of: subscriber.account, region: subscriber.region)
+        }
         host.onRevoked = { [weak self] in self?.noteRevoked($0) }
         router.durableServices.add(pumps.positions, table, detachments.table, pumps)
         router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }

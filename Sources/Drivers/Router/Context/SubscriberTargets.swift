@@ -12,6 +12,8 @@ package final class SubscriberTargets {
     package var position: ([DeliveryAttempt]) -> QueueSend.Row? = { _ in nil }
     /// How the subscriber with an ARN does; nil if there is none.
     package var standing: (String) -> SubscriberStanding? = { _ in nil }
+    /// False only if an active account of this cell certainly has no such subscriber on a bus.
+    package var mayExist: (SubscriberARN, RetainedBusARN) -> Bool = { _, _ in true }
 }
 
 /// What the health record of a subscriber needs to know of its position.

@@ -17,6 +17,7 @@ package final class BusReaders: OwnerFeed {
     private let roster: ReaderRoster
     private let requests: FeedRequests
     private let scanner: FeedScanner
+    private let silent: SilentReaders
     /// The buses whose review has not begun.
     private var unreviewed: Set<RetainedBusARN> = []
     private var reviewed: [RetainedBusARN: Timestamp] = [:]
@@ -28,9 +29,12 @@ package final class BusReaders: OwnerFeed {
         roster = ReaderRoster(router.context)
         requests = FeedRequests(roster, access: access, past: past)
         scanner = FeedScanner(roster, access: access, past: past)
+        silent = SilentReaders(router, roster: roster)
         router.durableServices.add(roster.revocations, roster.table)
         roster.onChange = { [weak self] in self?.noteChange(of: $0) }
+        roster.table.onChange = { [weak self] in self?.watch($0.account) }
         roster.table.onAccountChange = { [weak self] key in
+            self?.watch(key.account)
             if let bus = self?.roster.table[key]?.link.bus { self?.review(bus) }
         }
         buses.onAppend = { [weak scanner] bus, _ in scanner?.noteAppend(to: bus) }
@@ -45,6 +49,7 @@ package final class BusReaders: OwnerFeed {
     private var context: RouterContext { access.context }
 
     package func perform(_ request: FeedRequest, on link: FeedLink, completion: @escaping FeedCompletion<FeedStatus>) {
+        roster[link]?.hear()
         let account: AccountID? = [link.subscriber.account, link.bus.account].first(where: context.hosts)
         context.clock.yield(for: roster[link]?.payer ?? .account(account), as: "a request of a subscriber") {
             [weak self] in
@@ -53,6 +58,7 @@ package final class BusReaders: OwnerFeed {
     }
 
     package func read(_ read: FeedRead, completion: @escaping FeedCompletion<FeedPage>) {
+        roster[read.link]?.hear()
         scanner.begin(read, completion: completion)
     }
 
@@ -107,6 +113,8 @@ package final class BusReaders: OwnerFeed {
             completion: completion
         )
     }
+
+    private func watch(_ owner: AccountID) { if context.hosts(owner) { silent.watch(owner) } }
 
     private func noteChange(of link: FeedLink) {
         scanner.restart(link)

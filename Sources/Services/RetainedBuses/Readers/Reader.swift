@@ -6,7 +6,7 @@ import SansIO
 
 /// A subscriber as the owner of its bus has it in memory.
 final class Reader {
-    /// How long the log is held for a subscriber that the policies refuse.
+    /// How long the log is held for a subscriber that the policies refuse, or whose account no cell hosts.
     static let withdrawnHold: Duration = .seconds(14 * 86_400)
 
     /// As it is stored.
@@ -17,6 +17,10 @@ final class Reader {
     var progress: ReaderProgress
     private(set) var filter: ReaderFilter
     var isRevoked: Bool
+    /// Whether it has made a request since the last round of ``SilentReaders``.
+    var isHeard: Bool = false
+    /// Whether this cell has purged its account since its last request.
+    var isPurged: Bool = false
     /// How much its next read of the past asks the store for.
     var chunkBytes: Int = PastReads.chunkBytes.lowerBound
     /// The time of the event at the position that it has last asked about, so that a paused one causes no reads.
@@ -34,6 +38,9 @@ final class Reader {
     var payer: WorkOwner { .account(link.subscriber.account) }
 
     func hasSameFilter(as other: FeedAttachment) -> Bool { record.attachment.filter == other.filter }
+
+    /// Notes a request, which shows that it exists.
+    func hear() { (isHeard, isPurged, progress.unhosted) = (true, false, nil) }
 
     /// Moves its position back to a sequence that it needs.
     func hold(from sequence: UInt64, in log: BusLog) {

@@ -45,6 +45,7 @@ package struct ReaderRecord: ResourceRecord {
         object["metadata"] = attachment.filter.metadata.map(JSONValue.string)
         object["systemMetadata"] = attachment.filter.systemMetadata.map(JSONValue.string)
         object["withdrawn"] = progress.withdrawn.map { .integer($0.milliseconds) }
+        object["unhosted"] = progress.unhosted.map { .integer($0.milliseconds) }
         return object
     }
 }
@@ -82,7 +83,8 @@ extension ReaderRecord {
             epoch: attachedEpoch,
             progress: ReaderProgress(
                 position: BusPosition(epoch: epoch, next: next),
-                withdrawn: time("withdrawn")
+                withdrawn: time("withdrawn"),
+                unhosted: time("unhosted")
             ),
             created: created,
             modified: modified,
@@ -97,6 +99,8 @@ struct ReaderProgress: Equatable {
     var position: BusPosition
     /// Since when the policies refuse it, by the steady clock.
     var withdrawn: Timestamp?
+    /// Since when no cell hosts its account, by the steady clock.
+    var unhosted: Timestamp?
 }
 
 /// The owner of a bus has ended a subscriber for ever.

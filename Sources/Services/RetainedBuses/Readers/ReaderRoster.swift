@@ -149,6 +149,20 @@ final class ReaderRoster {
         }
     }
 
+    /// Deletes the rows of subscribers, unless they make a request first. `then` is called also after a failure.
+    func forget(_ readers: ArraySlice<Reader>, of owner: AccountID, then: @escaping () -> Void) {
+        guard !readers.isEmpty, context.isServing else { return then() }
+        let some: ArraySlice<Reader> = readers.prefix(Self.rowsPerWrite)
+        write(of: owner) { [self] () throws(ResourceError) in
+            try some.filter { self[$0.link] === $0 && !$0.isHeard }.map { reader throws(ResourceError) in
+                try table.prepare(nil, at: reader.record.key)
+            }
+        } completion: { [self] result in
+            guard case .success = result else { return then() }
+            forget(readers.dropFirst(some.count), of: owner, then: then)
+        }
+    }
+
     /// Writes what `prepare` makes of the state after all earlier changes. It is the turn of `maker`, or else of the owner.
     func write<Failure: ResourceFailure>(
         of owner: AccountID,

@@ -55,6 +55,21 @@ import Testing
         #expect(try scene.log.first == 4)
     }
 
+    @Test func anAccountThatNoCellHostsHoldsTheLogForTwoWeeksAfterItsLastRequest() throws {
+        let scene = try FeedScene()
+        let client = try scene.attach(scene.client(of: FeedScene.remote))
+        try scene.publish(1...3)
+        func hold(afterDays days: Int) throws -> UInt64? {
+            try scene.skip(days: days)
+            scene.clock.advance(by: SilentReaders.interval * 2 + .seconds(10))
+            return scene.hold()
+        }
+        #expect(try hold(afterDays: 0) == 1 && hold(afterDays: 13) == 1)
+        _ = try scene.perform(.report(client.position), by: client).get()
+        #expect(try hold(afterDays: 2) == 1 && hold(afterDays: 13) == 1)
+        #expect(try hold(afterDays: 2) == nil && scene.log.first == 4)
+    }
+
     @Test func aRewindIsDurableAndProgressIsStoredLazily() throws {
         let scene = try FeedScene()
         try scene.publish(1...5)
