@@ -49,11 +49,22 @@ extension RouterContext {
         let (region, account, name) = (resource.region, resource.account, resource.name)
         switch resource.kind {
         case .queue: return queues.size(of: QueueKey(region: region, account: account, name: name)) != nil
-        case .archive: return hasArchive(resource) || keys.serviceARN(resource) != nil
+        case .archive: return hasArchive(resource) || keys.serviceARN(resource) != nil || mayHaveSubscriberCopies(resource)
         case .bus:
             let letters: QueueKey = QueueKey(keeping: .bus(name), region: region, account: account)
             return (queues.size(of: letters)?.count ?? 0) > 0 || hasBusOrDeliveries(resource)
         }
+    }
+
+    /// Whether retries or kept letters may outlast a retained bus. Only the letters themselves tell which bus they are of.
+    private func mayHaveSubscriberCopies(_ resource: KeyedResource) -> Bool {
+        guard resource.name.utf8.starts(with: RetainedBusARN.keyedPrefix.utf8) else { return false }
+        let state: CatalogState = catalog.state
+        let hasLetters: Bool = queues.keptQueues(of: resource.account).contains { queue in
+            if case .subscriber? = queue.key.keptOrigin { queue.size.count > 0 } else { false }
+        }
+        return hasLetters
+            || state.index.revisions(of: resource.account).contains { state.revision($0)?.ownRetainedBus?.keyed == resource }
     }
 
     fileprivate func hasBusOrDeliveries(_ resource: KeyedResource) -> Bool {

@@ -64,9 +64,14 @@ extension EventRouter {
     }
 
     private func busKeys(of account: AccountID) -> [SourceKey] {
-        catalog.state.storedBuses(of: account).compactMap { bus in
+        let classic: [SourceKey] = catalog.state.storedBuses(of: account).compactMap { bus in
             keys.key(of: bus.keyed).map { SourceKey($0, of: bus.arn) }
         }
+        let retained: [SourceKey] = keys.keys.keys(of: account).flatMap { key in
+            keyRing.resources(boundTo: key.kmsARN).compactMap(keys.serviceARN)
+                .filter { RetainedBusARN($0) != nil }.map { SourceKey(key.kmsARN, of: $0) }
+        }
+        return classic + retained
     }
 }
 

@@ -12,6 +12,7 @@ extension RouterContext {
             return queues.key(of: number).map { KeyedResource($0) }
         case .target(let key):
             guard let revision = catalog.state.revision(key) else { return nil }
+            if let bus = revision.ownRetainedBus { return bus.keyed }
             // Schedules, invocations and subscribers are only counted on the default bus. They do not depend on its key.
             let isOnBus = revision.scheduleGroup == nil && !revision.isInvocation && revision.subscriberPath == nil
             return KeyedResource(

@@ -68,6 +68,8 @@ package final class RuleTarget {
     let scheduleKey: ScheduleKey?
     /// The bus whose key the deliveries need; nil for schedules and invocations, which only count in its book.
     let keyedBus: KeyedResource?
+    /// The same for a subscriber in the account of its retained bus, with the ARN of that bus.
+    let keyedLog: (resource: KeyedResource, bus: String)?
 
     package static func owner(ofQueueOrFunction text: String) -> AccountID? {
         guard let arn = ARN(text), arn.service == "sqs" || arn.service == "lambda" else { return nil }
@@ -115,6 +117,7 @@ package final class RuleTarget {
         isPiped = revision.pipe != nil || revision.sendingFunction != nil
         scheduleKey = isScheduled ? ScheduleKey(definition[ScheduleKey.field]) : nil
         keyedBus = revision.keyedBus
+        keyedLog = revision.ownRetainedBus.map { ($0.keyed, $0.description) }
         session =
             revision.scheduleGroup ?? revision.pipe ?? revision.sendingFunction ?? revision.subscriber?.name
             ?? revision.rule

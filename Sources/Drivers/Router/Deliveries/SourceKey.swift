@@ -2,6 +2,7 @@ import Delivery
 import Encryption
 import EventModel
 import KeyManagement
+import Queues
 import RuleCatalog
 import SansIO
 import StorePorts
@@ -31,6 +32,10 @@ package struct SourceKey: Equatable, Sendable {
             guard let key = ScheduleKey(revision.target.definition[ScheduleKey.field]) else { return nil }
             arn = key.arn
             source = key.schedule
+        } else if let bus = revision.ownRetainedBus {
+            guard let key = keys.key(of: bus.keyed) else { return nil }
+            arn = key
+            source = bus.description
         } else {
             guard let key = revision.keyedBus.flatMap(keys.key(of:)) else { return nil }
             arn = key
@@ -53,12 +58,15 @@ package struct SourceKey: Equatable, Sendable {
     package var hop: String { "\(Self.mark)\(arn) \(source)" }
 
     /// The encryption context.
-    package var scope: KeyScope { BusAddress(arn: source) == nil ? .schedule(source) : .bus(source) }
+    package var scope: KeyScope { busOwner == nil ? .schedule(source) : .bus(source) }
+
+    /// Nil for a schedule.
+    private var busOwner: AccountID? { BusAddress(arn: source)?.account ?? RetainedBusARN(source)?.account }
 
     /// Why the data cannot be used now, whoever asks.
     package func fault(in keys: KeyCatalog) -> KeyFault? {
-        guard let bus = BusAddress(arn: source) else { return keys.fault(of: arn) }
-        return keys.fault(of: arn, .send, for: scope, by: .events(for: source, of: bus.account))
+        guard let owner = busOwner else { return keys.fault(of: arn) }
+        return keys.fault(of: arn, .send, for: scope, by: .events(for: source, of: owner))
     }
 
     /// The outcome of a delivery that cannot use the key: it waits, or is dropped if the key was deleted. Nil if it can.
@@ -85,5 +93,15 @@ extension StoredLetter {
     package var sourceKey: SourceKey? {
         guard kind == .invocation, let account = AccountID(owning: rule) else { return nil }
         return SourceKey(hops: hops, of: account)
+    }
+
+    /// The same, or the present key of the bus of a subscriber's kept letter. One kept queue can have the letters of several buses.
+    package func governingKey(in keys: KeyCatalog) -> SourceKey? {
+        guard let subscriber = SubscriberARN(rule) else { return sourceKey }
+        // Only a kept letter has the bare event as its body. One in the queue of `OnFailureConfiguration` is that queue's copy.
+        guard let bus = attribute("BUS_ARN").flatMap({ RetainedBusARN($0) }), bus.account == subscriber.account,
+            let key = keys.key(of: bus.keyed), content.body == kept?.event.envelope
+        else { return nil }
+        return SourceKey(key, of: bus.description)
     }
 }

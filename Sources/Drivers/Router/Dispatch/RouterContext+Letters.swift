@@ -16,7 +16,7 @@ extension RouterContext: KeepingHost, PagingHost {
 
     package func noteFailure(_ error: StoreError) { notice(.storeFailed(error)) }
 
-    package func lacksKey(of letter: StoredLetter) -> Bool { letter.sourceKey?.fault(in: keys) != nil }
+    package func lacksKey(of letter: StoredLetter) -> Bool { letter.governingKey(in: keys)?.fault(in: keys) != nil }
 
     package func withdrawn(among partitions: Set<QueueKey>, of owner: AccountID) -> Set<QueueKey>? {
         let state: CatalogState = catalog.state

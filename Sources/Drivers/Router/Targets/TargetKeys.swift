@@ -29,7 +29,8 @@ extension KeyCatalog {
 
     /// Whether the payloads of a target are under a tenant's key.
     package func protects(_ target: RuleTarget) -> Bool {
-        target.isPipedUnderKey || target.scheduleKey != nil || target.keyedBus.flatMap(key(of:)) != nil
+        target.isPipedUnderKey || target.scheduleKey != nil
+            || (target.keyedBus ?? target.keyedLog?.resource).flatMap(key(of:)) != nil
     }
 
     /// The key under which the deliveries of a target wait: that of their bus or their schedule.
@@ -37,6 +38,9 @@ extension KeyCatalog {
         if let key = target.scheduleKey {
             let user = target.keyUser(isDeadLetter: false)
             return NeededKey(key.arn, fault: fault(of: key.arn, .receive, for: .schedule(key.schedule), by: user))
+        }
+        if let log = target.keyedLog {
+            return key(of: log.resource).map { NeededKey($0, fault: fault(of: log.resource, onBus: log.bus)) }
         }
         return target.keyedBus.flatMap { needed(by: $0, on: target.revision.bus) }
     }

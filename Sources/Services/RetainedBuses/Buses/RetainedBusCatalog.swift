@@ -76,7 +76,7 @@ package final class RetainedBusCatalog {
     package func log(of bus: RetainedBusARN) -> BusLog? { record(bus) == nil ? nil : logs[bus]?.log }
 
     /// The ARN of the tenant's key that a bus has; nil for its account's key.
-    package func keyARN(of bus: RetainedBusARN) -> String? { context.keys.key(of: LogRow.keyed(bus)) }
+    package func keyARN(of bus: RetainedBusARN) -> String? { context.keys.key(of: bus.keyed) }
 
     /// A bus as policies see it. One that does not exist has neither tags nor a policy.
     package func resource(_ bus: RetainedBusARN) -> PolicyResource {
@@ -275,7 +275,7 @@ package final class RetainedBusCatalog {
             }
         }
         context.keys.bind(
-            LogRow.keyed(bus),
+            bus.keyed,
             request,
             if: applies,
             failure: failure,

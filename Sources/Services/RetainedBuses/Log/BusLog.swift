@@ -58,7 +58,7 @@ package final class BusLog {
     package var storedBytes: Int { archive.bytes }
 
     /// Why the bus can neither take nor hand out events; nil if it can. Reads do not check this.
-    package var keyFault: KeyFault? { context.keys.fault(of: LogRow.keyed(bus), onBus: bus.description) }
+    package var keyFault: KeyFault? { context.keys.fault(of: bus.keyed, onBus: bus.description) }
 
     /// The position in the present epoch from which a reader misses nothing. It may be before ``first``.
     package func resolve(_ position: BusPosition) -> BusPosition {

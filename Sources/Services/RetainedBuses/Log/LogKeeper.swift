@@ -172,7 +172,7 @@ final class LogKeeper {
         }
         log.archive.expire(before: nil) { [self] result in
             guard case .success = result else { return endReview(result) }
-            context.keys.release(LogRow.keyed(log.bus)) { [self] in
+            context.keys.release(log.bus.keyed) { [self] in
                 log.host.rows.delete(LogRow.key(of: log.bus), if: { _ in true }) { [self] result in
                     needsReview = false
                     if case .failure(.store(let error)) = result {

@@ -25,7 +25,7 @@ final class LogExport: MoveState {
         let round: [ExportStep] = logs(in: store, account).map { log in
             .deferred { [self] completion in
                 // The other cell could not encrypt under a tenant's key, which comes later.
-                let hasKey: Bool = store.context.keys.key(of: LogRow.keyed(log.bus)) != nil
+                let hasKey: Bool = store.context.keys.key(of: log.bus.keyed) != nil
                 completion(.success(hasKey || log.first == log.next ? [] : steps(log, store)))
             }
         }

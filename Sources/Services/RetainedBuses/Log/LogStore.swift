@@ -33,7 +33,7 @@ final class LogStore: DurableService {
             context.storageOwners[.archive(keeper.log.archive.number)] = nil
         }
         guard let row else { return }
-        context.storageOwners[.archive(row.number)] = LogRow.keyed(row.bus)
+        context.storageOwners[.archive(row.number)] = row.bus.keyed
         keepers[key] = LogKeeper(row, host)
         accounts.insert(key.account)
         reviewLater()

@@ -1,6 +1,7 @@
 import Encryption
 import EventModel
 import RetainedModel
+import Router
 import SansIO
 import ServiceKit
 import StorePorts
@@ -18,8 +19,6 @@ struct LogRow: ResourceRecord, Equatable {
     static let restoration: Restoration = .goesBack
     static let pluralName: String = "logs of retained buses"
     static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
-    /// No archive has a colon in its name, so a log gets a data key of its own.
-    private static let keyedPrefix: String = "retained:"
 
     let bus: RetainedBusARN
     /// The archive that has the events.
@@ -96,15 +95,10 @@ struct LogRow: ResourceRecord, Equatable {
         ResourceKey(kind, region: bus.region, account: bus.account, name: bus.id)
     }
 
-    /// The resource whose data key encrypts the events of a bus.
-    static func keyed(_ bus: RetainedBusARN) -> KeyedResource {
-        KeyedResource(.archive, region: bus.region, account: bus.account, name: keyedPrefix + bus.id)
-    }
-
     /// The key of the row whose events a resource holds; nil for the resource of another service.
     static func key(of resource: KeyedResource) -> ResourceKey? {
-        guard resource.kind == .archive, resource.name.utf8.starts(with: keyedPrefix.utf8) else { return nil }
-        let id: String = String(decoding: resource.name.utf8.dropFirst(keyedPrefix.utf8.count), as: UTF8.self)
+        guard resource.kind == .archive, resource.name.utf8.starts(with: RetainedBusARN.keyedPrefix.utf8) else { return nil }
+        let id: String = String(decoding: resource.name.utf8.dropFirst(RetainedBusARN.keyedPrefix.utf8.count), as: UTF8.self)
         return ResourceKey(kind, region: resource.region, account: resource.account, name: id)
     }
 }
