@@ -130,7 +130,9 @@ final class LetterAccess {
     /// False for a kept letter whose schedule the caller could not read, or whose key it could not use.
     func reaches(_ letter: StoredLetter, needsKey: Bool) -> Bool {
         guard queue.isKept, queue.expiredFrom == nil else { return true }
-        if let key = letter.governingKey(in: caller.router.keys) { return mayUse(key.arn, for: key.scope, named: key.hop, needsKey: needsKey) }
+        if let key = letter.governingKey(in: caller.router.keys) {
+            return mayUse(key.arn, for: key.scope, named: key.hop, needsKey: needsKey)
+        }
         guard letter.kind == .schedule else { return true }
         if let key = caller.router.keys.key(of: KeyedResource(queue)),
             !mayUse(key, for: .schedule(letter.rule), named: letter.rule, needsKey: needsKey)

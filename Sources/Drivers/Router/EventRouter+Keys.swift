@@ -49,7 +49,8 @@ extension RouterContext {
         let (region, account, name) = (resource.region, resource.account, resource.name)
         switch resource.kind {
         case .queue: return queues.size(of: QueueKey(region: region, account: account, name: name)) != nil
-        case .archive: return hasArchive(resource) || keys.serviceARN(resource) != nil || mayHaveSubscriberCopies(resource)
+        case .archive:
+            return hasArchive(resource) || keys.serviceARN(resource) != nil || mayHaveSubscriberCopies(resource)
         case .bus:
             let letters: QueueKey = QueueKey(keeping: .bus(name), region: region, account: account)
             return (queues.size(of: letters)?.count ?? 0) > 0 || hasBusOrDeliveries(resource)
@@ -64,7 +65,9 @@ extension RouterContext {
             if case .subscriber? = queue.key.keptOrigin { queue.size.count > 0 } else { false }
         }
         return hasLetters
-            || state.index.revisions(of: resource.account).contains { state.revision($0)?.ownRetainedBus?.keyed == resource }
+            || state.index.revisions(of: resource.account).contains {
+                state.revision($0)?.ownRetainedBus?.keyed == resource
+            }
     }
 
     fileprivate func hasBusOrDeliveries(_ resource: KeyedResource) -> Bool {

@@ -67,7 +67,8 @@ import Testing
         var definition: JSONObject = ["Id": "t", "Arn": .string(arn)]
         if isExpression { definition["InputTransformer"] = .object(["InputTemplate": "{% 1 + 1 %}"]) }
         scene.putRule("r", pattern: pattern, on: scene.bus(), targets: [])
-        expectGate(isStored: { scene.router.catalog.state.rule("r", on: scene.bus())?.targets.isEmpty == false }) { done in
+        expectGate(isStored: { scene.router.catalog.state.rule("r", on: scene.bus())?.targets.isEmpty == false }) {
+            done in
             scene.router.putTargets([("t", arn, definition)], rule: "r", on: scene.bus()) {
                 done(Self.failure(of: $0))
             }

@@ -12,10 +12,10 @@ HORIZON = {"StartingPosition": "POINT_IN_TIME", "PointInTimeConfiguration": {"Po
 class Team:
     """An account with its clients, and a role for its subscribers."""
 
-    def __init__(self, node, account):
+    def __init__(self, node, account, role=None):
         self.node, self.account = node, account
         self.events, self.sqs = node.client("eventbridgev2", account), node.client("sqs", account)
-        self.role = tools.make_role(node.client("iam", account), "subscribers", {"Principal": {"Service": "events.amazonaws.com"}})
+        self.role = role or tools.make_role(node.client("iam", account), "subscribers", {"Principal": {"Service": "events.amazonaws.com"}})
 
     def subscribe(self, name, bus, is_fifo=False, **fields):
         """Makes a queue and a subscriber that fills it. Returns the subscriber's ARN and the queue's URL."""

@@ -1,5 +1,5 @@
-import Accounting
 import AccountMigration
+import Accounting
 import Assembly
 import BusFeeds
 import EventModel
@@ -81,8 +81,10 @@ import Testing
         let paused = try scene.subscribe("paused") { $0.isRunning = false }
         let lost = scene.record("lost", to: Script.arn)
         let readers = scene.node.parts.busReaders
-        _ = try scene.result { readers.perform(.attach(lost.attachment, .point(.horizon)), on: lost.link, completion: $0) }
-            .get()
+        _ = try scene.result {
+            readers.perform(.attach(lost.attachment, .point(.horizon)), on: lost.link, completion: $0)
+        }
+        .get()
         try scene.publish(3)
         scene.node.restart()
         passRounds()

@@ -97,8 +97,13 @@ struct LogRow: ResourceRecord, Equatable {
 
     /// The key of the row whose events a resource holds; nil for the resource of another service.
     static func key(of resource: KeyedResource) -> ResourceKey? {
-        guard resource.kind == .archive, resource.name.utf8.starts(with: RetainedBusARN.keyedPrefix.utf8) else { return nil }
-        let id: String = String(decoding: resource.name.utf8.dropFirst(RetainedBusARN.keyedPrefix.utf8.count), as: UTF8.self)
+        guard resource.kind == .archive, resource.name.utf8.starts(with: RetainedBusARN.keyedPrefix.utf8) else {
+            return nil
+        }
+        let id: String = String(
+            decoding: resource.name.utf8.dropFirst(RetainedBusARN.keyedPrefix.utf8.count),
+            as: UTF8.self
+        )
         return ResourceKey(kind, region: resource.region, account: resource.account, name: id)
     }
 }

@@ -78,7 +78,8 @@ import Testing
         let (own, other) = index == 0 ? ("first", "second") : ("second", "first")
         let foreign = scene.arn("sqs", "kept:subscriber/\(other)", of: "\(scene.api.accounts[1 - index])")
         for name in LetterScene.operations {
-            let to = name == "SendDeadLetters" ? ",'to':'\(scene.arn("sqs", "K", of: "\(scene.api.accounts[index])"))'" : ""
+            let to =
+                name == "SendDeadLetters" ? ",'to':'\(scene.arn("sqs", "K", of: "\(scene.api.accounts[index])"))'" : ""
             let text = answer(name, "'queue':'\(foreign)'\(to)", to: index)
             #expect(text.hasPrefix("refused") && text.contains("your account"), "\(name): \(text)")
         }
