@@ -163,11 +163,12 @@ function subscriberBranch(status, health) {
   const [place, target] = [describe(status.subscriber), describe(status.target)];
   const [tone, label] = stateOf(status);
   const record = worst(narrow(health, ({ rule }) => rule === status.subscriber));
-  const notes = [place.account !== tenant().account && place.account, label, lagText(status)];
+  const notes = [label, lagText(status)];
   // A subscriber also fails while it waits for the owner, which is no fault of its target.
   const isBroken = record?.state === "failing" && (status.wait?.cause ?? "target") === "target" && tone !== "bad";
   const faults = [
     isBroken ? (record.failure?.code ?? "Failing") : target.kind,
+    place.account !== tenant().account && place.account,
     record && amounts([{ ...record, waiting: 0 }]),
   ];
   const style = tone === "plain" ? "off" : (tone === "warn" || tone === "bad") && tone;

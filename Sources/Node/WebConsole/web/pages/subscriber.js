@@ -36,7 +36,7 @@ const causes = {
 const stops = {
   paused: ["info", "It is paused", "Its events wait in the bus, within the retention. Its retries wait too."],
   ended: ["info", "It has reached its end point", "It reads no later events. You can rewind it."],
-  revoked: ["bad", "The owner of the bus has revoked it", "It gets no more events, and can only be deleted."],
+  revoked: ["bad", "The owner has revoked it", "It gets no more events, and can only be deleted."],
 };
 
 /** @type {Record<string, string>} */
@@ -61,14 +61,15 @@ function stateNotices({ state, wait, expiry }) {
  */
 function figures(status, letters) {
   const { state, nextSequence, lagEvents, retrying, expiry, health } = status;
-  const [tone, label] = stateOf(status);
+  const [tone, label] = stateOf({ state });
+  const place = state === "running" && status.isReplaying ? "Reads the past, at" : "At";
   const unknown = lagEvents === undefined && state !== "revoked" && "The owner has not told it";
   const dead = health ? letterCount(health) : 0;
   const age = expiry ? ["Its next event expires ", relative(expiry)] : "The age of its next event";
   return h(
     "div",
     "stats",
-    stat("State", label, `At sequence ${nextSequence}`, (tone === "warn" || tone === "bad") && tone),
+    stat("State", label, `${place} sequence ${nextSequence}`, (tone === "warn" || tone === "bad") && tone),
     stat("Lag in events", number(lagEvents), unknown || "Matching or not"),
     stat("Lag in time", lagEvents === 0 ? "0 s" : lagTime(status), unknown || age),
     stat("Retrying", number(retrying), "Events that have failed", retrying > 0 && "warn"),
@@ -99,11 +100,12 @@ function detailsCard(subscriber) {
   const [letters, end] = [subscriber.OnFailureConfiguration?.Arn, subscriber.PointInTimeConfiguration?.EndPoint];
   const expression = Transformer?.JsonataConfiguration?.Expression;
   const batch = subscriber.BatchConfiguration?.MaxBatchSize;
+  const getsArrays = /:(lambda|states):|:api-destination\//.test(invoke.TargetArn);
   const details = facts({
     Bus: describe(bus).url ? resource(bus) : h("code", "", bus),
     "Delivers to": [resource(invoke.TargetArn), " ", muted(describe(invoke.TargetArn).kind)],
     Sends: expression ? h("code", "", expression) : bodies[Transformer?.Type ?? "RAW"],
-    Batches: batch > 1 && `Up to ${count(batch, "event")}`,
+    Batches: batch > 1 && getsArrays && `Up to ${count(batch, "event")}`,
     Order: subscriber.Type === "FIFO" ? "Kept within each group" : "Not kept",
     "First start": startOf(subscriber),
     End: end && date(end * 1000),

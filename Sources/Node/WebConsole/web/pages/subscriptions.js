@@ -136,7 +136,7 @@ const urlOf = ({ rule, subscriber }) => (subscriber && describe(rule).url) || su
  * @param {() => void} done
  */
 function rowControls(subscription, done) {
-  if (subscription.subscriber) return link(urlOf(subscription), "Manage", "button");
+  if (subscription.subscriber) return actions(link(urlOf(subscription), "Manage", "button"));
   return subscription.parts ? controls(subscription.parts, done) : muted("Made by hand");
 }
 

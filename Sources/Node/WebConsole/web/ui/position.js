@@ -71,8 +71,15 @@ export const healthOf = ({ health }) => ({ records: health ? [health] : [] });
  * @param {Fields} status
  */
 export const subscriberState = (status) => [
-  healthState({ records: healthOf(status).records.map((one) => ({ ...one, waiting: 0 })) }, badge(...stateOf(status))),
+  healthState(
+    { records: healthOf(status).records.map((one) => ({ ...one, waiting: 0, failure: undefined })) },
+    badge(...stateOf(status)),
+  ),
   status.gaps.length > 0 && badge("warn", count(status.gaps.length, "gap")),
   h("small", "muted clamp", lagText(status)),
-  status.wait && h("small", "muted clamp", status.wait.message),
+  h(
+    "small",
+    "muted clamp",
+    status.wait?.message ?? (status.health?.state === "failing" && status.health.failure?.message),
+  ),
 ];
