@@ -1,5 +1,6 @@
 import AccessPolicy
 import EventModel
+import Foundation
 import Testing
 
 @testable import Offsite
@@ -55,7 +56,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["queue attributes.Policy", "bus policy", "log-delivery policy"])
+    @Test(arguments: ["queue attributes.Policy", "bus policy", "log-delivery policy", "retained-bus policy"])
     func aResourceKeepsItsLaterDeniesButNotItsLaterAllows(table: String) throws {
         let words = table.split(separator: " ").map(String.init)
         let key = "\(words[0])/\(place)/r"
@@ -70,7 +71,7 @@ import Testing
         #expect(try statements(words[1], of: rows[key]) == expected)
     }
 
-    @Test(arguments: ["queue attributes.Policy", "bus policy", "log-delivery policy", "function policies.live"])
+    @Test(arguments: ["queue attributes.Policy", "bus policy", "log-delivery policy", "function policies.live", "retained-bus policy"])
     func aWithdrawnAllowStaysWithdrawn(table: String) throws {
         let words = table.split(separator: " ").map(String.init)
         let (partly, wholly, replaced) = ("\(words[0])/\(place)/p", "\(words[0])/\(place)/w", "\(words[0])/\(place)/r")
@@ -90,6 +91,55 @@ import Testing
         } else {
             #expect(try field(words[1], of: rows[replaced]) == nil)
         }
+    }
+
+    private func retainedBus(id: String = "1", _ policy: String? = nil, revision: String = "a") -> String {
+        let fields = policy.map { #","policy":\#($0),"policyRevision":"\#(revision)""# } ?? ""
+        return #"{"arn":"event-busv2/b/\#(id)"\#(fields)}"#
+    }
+
+    @Test func aRetainedBusHasARevisionOnlyWithAPolicy() throws {
+        let (emptied, denying) = ("retained-bus/\(place)/e", "retained-bus/\(place)/d")
+        let rows = try goBack(
+            from: [emptied: retainedBus(policy("Allow A")), denying: retainedBus()],
+            over: [emptied: retainedBus(), denying: retainedBus(policy("Allow A", "Deny B"), revision: "b")]
+        )
+        #expect(rows[emptied]?.contains("policy") == false)
+        #expect(try statements("policy", of: rows[denying]) == ["BusbarRestored1 Deny sqs:B"])
+        #expect(try field("policyRevision", of: rows[denying]) == "b-r")
+    }
+
+    @Test func aRetainedBusThatWasDeletedReturnsWithoutItsAllows() throws {
+        let (deleted, again, new) = ("retained-bus/\(place)/d", "retained-bus/\(place)/a", "retained-bus/\(place)/n")
+        let earlier = retainedBus(policy("Allow A", "Deny B"))
+        let later = retainedBus(id: "2", policy("Allow A"))
+        let rows = try goBack(from: [deleted: earlier, again: earlier], over: [deleted: nil, again: later, new: later])
+        for key in [deleted, again] {
+            #expect(try statements("policy", of: rows[key]) == ["Deny sqs:B"])
+            #expect(try field("arn", of: rows[key]) == "event-busv2/b/1")
+        }
+        #expect(rows[new] == nil)
+    }
+
+    /// Finds the records that go back in time and have a field for a policy, by their source files.
+    @Test func everyRecordWithAPolicyIsAmended() throws {
+        let root = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+        var found: Set<String> = []
+        for folder in ["Drivers", "Services"].map({ "\(root.path)/Sources/\($0)" }) {
+            for file in try FileManager.default.subpathsOfDirectory(atPath: folder) where file.hasSuffix(".swift") {
+                let text = try String(contentsOfFile: "\(folder)/\(file)", encoding: .utf8)
+                guard text.contains("Restoration = .goesBack"),
+                    text.contains(#"object["polic"#) || text.contains(#"object["document"]"#)
+                else { continue }
+                for rest in text.components(separatedBy: #"ResourceKey.Kind(""#).dropFirst() {
+                    found.insert(String(rest.prefix { $0 != "\"" }) + "/")
+                }
+            }
+        }
+        #expect(found.contains("retained-bus/"))
+        // The policy of a deleted bus only hides fields.
+        let known = LaterResourcePolicies().prefixes + LaterLogPolicies().prefixes + ["deleted-bus-policy/"]
+        #expect(found.subtracting(known).isEmpty)
     }
 
     @Test func aQueueThatGotItsFirstPolicyLaterAdmitsOnlyTheServicesOfThat() throws {

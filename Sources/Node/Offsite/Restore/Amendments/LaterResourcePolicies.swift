@@ -3,6 +3,7 @@ import Backups
 import EventModel
 import Logs
 import Queues
+import RetainedBuses
 import RuleCatalog
 import ServiceKit
 import StorePorts
@@ -18,6 +19,10 @@ struct LaterResourcePolicies: RestoreAmendment {
         var openService: String?
         /// Given the key and the latest row, the row without a policy of something that needed none at the earlier time.
         var blank: (String, JSONObject) -> JSONObject? = { _, _ in nil }
+        /// The field that tells a resource from a later one of its name. Once such a resource is deleted, it keeps no Allow.
+        var identity: String?
+        /// The field that changes with the policy, and is absent without one.
+        var revision: String?
     }
 
     /// The names of the resources, for the operator.
@@ -50,6 +55,13 @@ struct LaterResourcePolicies: RestoreAmendment {
             }
         ),
         Table(prefix: StoredTable(DeliveryPart.self).prefix, noun: "log destination", paths: { _ in [["policy"]] }),
+        Table(
+            prefix: StoredTable(RetainedBusRecord.self).prefix,
+            noun: "retained bus",
+            paths: { _ in [["policy"]] },
+            identity: "arn",
+            revision: "policyRevision"
+        ),
     ]
 
     /// What the absence of a policy allows at most.
@@ -74,16 +86,17 @@ struct LaterResourcePolicies: RestoreAmendment {
         throws(StoreError)
     {
         let name: String = "\(table.noun) \(key.dropFirst(table.prefix.count))"
-        guard rows.exists(key, at: .latest) else {
+        guard rows.exists(key, at: .latest) || table.identity != nil && !rows.hasLeft(ownerOf: key) else {
             guard rows.canRead, let row = try rows.object(key, at: .earlier) else { return }
             if table.paths(row).contains(where: { Self.text(at: $0, in: row) != nil }) { findings.deleted.append(name) }
             return
         }
         guard rows.exists(key, at: .earlier) || table.blank(key, [:]) != nil,
-            let latest = try rows.object(key, at: .latest),
+            let latest = try rows.exists(key, at: .latest) ? rows.object(key, at: .latest) : JSONObject([]),
             var row = (try rows.object(key, at: .earlier)) ?? table.blank(key, latest)
         else { return }
         var (isNarrowed, isDenying) = (false, false)
+        let isSame: Bool = table.identity.map { row[$0]?.string == latest[$0]?.string } ?? true
         let own: [[String]] = table.paths(row)
         for path in own + table.paths(latest).filter({ !own.contains($0) }) {
             let later: String? = Self.text(at: path, in: latest)
@@ -91,12 +104,18 @@ struct LaterResourcePolicies: RestoreAmendment {
             let missing: DenySet = DenySet(in: later, attachment: .resource)
                 .subtracting(DenySet(in: text, attachment: .resource))
             let effective: String? = text ?? (table.openService != nil && later != nil ? Self.open : nil)
-            let narrowed: [JSONValue]? = effective.flatMap(AllowSet(in: later.map { [$0] } ?? []).narrowing)
+            let allowed: AllowSet = AllowSet(in: isSame ? later.map { [$0] } ?? [] : [])
+            let narrowed: [JSONValue]? = effective.flatMap(allowed.narrowing)
             guard narrowed != nil || !missing.isEmpty else { continue }
             if let narrowed { text = narrowed.isEmpty ? nil : DenySet.policy(text, with: narrowed) }
             if !missing.isEmpty { text = missing.added(to: text) }
             if text == nil, later != nil, let service = table.openService { text = Self.closed(service) }
             row = Self.setting(path[...], to: text, in: row)
+            if let field = table.revision {
+                // The text may be that of neither time, so a revision that a client has read must not match.
+                let last: String = latest[field]?.string ?? row[field]?.string ?? ""
+                row[field] = text == nil ? nil : JSONValue.string(last + "-r")
+            }
             isNarrowed = isNarrowed || narrowed != nil
             isDenying = isDenying || !missing.isEmpty
         }
