@@ -7,7 +7,7 @@ package struct WrappedStoreKey: Equatable, Sendable {
     package static let row: String = "encryption/root"
 
     /// The ``StoreKey/id``, which is also the associated data of the ciphertext.
-    let keyID: String
+    package let keyID: String
     /// The ``RootKeySource/kind``.
     let holder: String
     /// The root key, for operators.

@@ -75,6 +75,11 @@ struct LaterAccess {
         let stores: [ReplacedStore] = places.compactMap { place in
             attempt(place) { try ReplacedStore(at: place, continuing: store, reader: reader) }
         }
+        if stores.isEmpty, !places.isEmpty {
+            StandardStreams.say(
+                "No revocations are taken from \(places.joined(separator: ", ")), which is not known to continue the restored store."
+            )
+        }
         // A log tells its time only to the second.
         guard let latest = stores.max(by: { $0.time < $1.time }), latest.time + .seconds(1) > time else { return nil }
         return attempt(latest.path) {
@@ -149,6 +154,9 @@ struct LaterAccess {
 
     /// Gives a single node's identity file the identities of the later state. Returns what there is to say.
     func updateIdentityFile(from stored: StoredIdentities, after found: Found) throws -> [String] {
+        if config == nil, node == nil, !stored.isOfCell {
+            return ["Without --config, no identity file is updated: take that of \(found.place) if it has one."]
+        }
         guard node?.cellMembers == nil, let file = node?.identities?.file else { return [] }
         // Without an offsite backup, only the file has them.
         let former: String = found.place + file.dropFirst(data.count)

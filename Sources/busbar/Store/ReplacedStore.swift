@@ -5,6 +5,7 @@ import Encryption
 import EventModel
 import Foundation
 import Offsite
+import RootKeys
 import SansIO
 import ServiceKit
 import StorePorts
@@ -33,7 +34,12 @@ struct ReplacedStore {
         }
         let origin: [UInt8]? = try row(StoreOrigins.initialKey)
         let state: [UInt8]? = try row(EncryptedStore.stateKey)
-        let hasSameKey: Bool = state.flatMap { reader?.open($0, at: .configuration(EncryptedStore.stateKey)) } != nil
+        var hasSameKey: Bool = state.flatMap { reader?.open($0, at: .configuration(EncryptedStore.stateKey)) } != nil
+        // Without the root key, the ID of the store key tells.
+        if reader == nil, let theirs = try row(WrappedStoreKey.row), let own = try store.value(at: WrappedStoreKey.row)
+        {
+            hasSameKey = try WrappedStoreKey(decoding: theirs).keyID == WrappedStoreKey(decoding: own).keyID
+        }
         guard try hasSameKey || origin != nil && origin == store.value(at: StoreOrigins.initialKey) else { return nil }
         self.path = path
         time = try CellDirectory.exists(in: path) ? CellHistory(at: path).endTime() ?? .zero : Self.lastWrite(in: path)

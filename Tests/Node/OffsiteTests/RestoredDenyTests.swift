@@ -71,7 +71,9 @@ import Testing
         #expect(try statements(words[1], of: rows[key]) == expected)
     }
 
-    @Test(arguments: ["queue attributes.Policy", "bus policy", "log-delivery policy", "function policies.live", "retained-bus policy"])
+    @Test(arguments: [
+        "queue attributes.Policy", "bus policy", "log-delivery policy", "function policies.live", "retained-bus policy",
+    ])
     func aWithdrawnAllowStaysWithdrawn(table: String) throws {
         let words = table.split(separator: " ").map(String.init)
         let (partly, wholly, replaced) = ("\(words[0])/\(place)/p", "\(words[0])/\(place)/w", "\(words[0])/\(place)/r")
@@ -113,7 +115,10 @@ import Testing
         let (deleted, again, new) = ("retained-bus/\(place)/d", "retained-bus/\(place)/a", "retained-bus/\(place)/n")
         let earlier = retainedBus(policy("Allow A", "Deny B"))
         let later = retainedBus(id: "2", policy("Allow A"))
-        let rows = try goBack(from: [deleted: earlier, again: earlier], over: [deleted: nil, again: later, new: later])
+        let rows = try goBack(
+            from: [deleted: earlier, again: earlier],
+            over: [deleted: nil, again: later, new: later]
+        )
         for key in [deleted, again] {
             #expect(try statements("policy", of: rows[key]) == ["Deny sqs:B"])
             #expect(try field("arn", of: rows[key]) == "event-busv2/b/1")
