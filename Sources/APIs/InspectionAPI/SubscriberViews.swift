@@ -84,8 +84,10 @@ struct SubscriberViews {
         output["wait"] = wait
         output["health"] = health.map { .object($0.json(for: viewer)) }
         guard status.wait != .revoked else { return output }
-        output["lagEvents"] = status.lagEvents.map { .integer($0) }
-        output["lagMilliseconds"] = status.lag.map { .integer(Int64($0 / .milliseconds(1))) }
+        if status.isLagCurrent {
+            output["lagEvents"] = status.lagEvents.map { .integer($0) }
+            output["lagMilliseconds"] = status.lag.map { .integer(Int64($0 / .milliseconds(1))) }
+        }
         if status.lagEvents != 0 { output["expiry"] = status.feed?.expiry.map { .integer($0.milliseconds) } }
         return output
     }

@@ -60,6 +60,8 @@ final class SubscriberPumps: DurableService {
             pumps[key] = nil
             host.router.context.subscribers.existing.remove(pump.record.rule)
             pump.close()
+            // Its retries become letters without waiting for their backoff.
+            if host.isActive(key.account) { host.driver.retryNow(pump.revisions.all) }
             if !pump.isAtRest { ending[pump.record.arn] = pump }
         }
         guard let record else { return }
@@ -83,6 +85,7 @@ final class SubscriberPumps: DurableService {
             feed: feed,
             lagEvents: events,
             lag: events.map { $0 == 0 ? .zero : age ?? .zero },
+            isLagCurrent: pump.owner.refusal == nil || progress.hasEnded,
             wait: wait(of: pump),
             isReplaying: !progress.hasEnded && progress.position.epoch == record.run.head.epoch
                 && progress.position.next < record.run.head.next,

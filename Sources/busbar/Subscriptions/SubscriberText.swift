@@ -75,7 +75,8 @@ enum SubscriberText {
         let age: String? = subscriber["lagMilliseconds"]?.integer.map {
             ShortText.age(0, now: Timestamp(milliseconds: Int64($0)))
         }
-        return [subscriber["lagEvents"]?.integer.map { "\($0)" } ?? "-", age ?? "-"]
+        let missing: String = subscriber["state"] == "revoked" ? "-" : "unknown"
+        return [subscriber["lagEvents"]?.integer.map { "\($0)" } ?? missing, age ?? "-"]
     }
 
     private static func name(of subscriber: JSONObject) -> String {

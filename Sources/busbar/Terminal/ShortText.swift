@@ -14,6 +14,10 @@ enum ShortText {
         }
         let place = account == nil || arn.account == account ? "" : "\(arn.account):"
         if resource.hasPrefix("rule/") { return place + resource.dropFirst("rule/".count) }
+        // A subscriber has an ID behind its name.
+        if arn.service == "events", resource.hasPrefix("subscriber/") {
+            return place + resource.split(separator: "/").dropFirst().prefix(1).joined()
+        }
         for kind in ["function:", "schedule/"] where resource.hasPrefix(kind) { resource.removeFirst(kind.count) }
         return "\(arn.service):\(place)\(resource)"
     }

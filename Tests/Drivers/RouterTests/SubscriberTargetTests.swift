@@ -143,6 +143,21 @@ struct SubscriberTargetTests {
         #expect(scene.bodies("work") == ["1"])
     }
 
+    @Test(arguments: ["dead", "kept:subscriber/s"]) func aFailedExpressionHasOneCode(in queue: String) {
+        var more: JSONObject = ["Transformer": .object(transformer("$events.Data.misspelt"))]
+        if queue == "dead" { more["OnFailureConfiguration"] = .object(["Arn": .string(scene.createQueue(queue))]) }
+        bus.subscribe(work, "{}", JSONValue.object(more).text)
+        bus.publish([#"{"n":1}"#])
+        scene.shard.advance(by: .seconds(2))
+        #expect(scene.drain(queue).map { $0.attribute("ERROR_CODE") } == ["INPUT_TRANSFORMATION_FAILURE"])
+    }
+
+    @Test func theBase64OfALargeEventFitsAQueueWithoutALimitOfItsOwn() {
+        bus.subscribe(work)
+        bus.publish(["\"\(String(repeating: "A", count: 1_333_336))\""], type: "application/octet-stream")
+        #expect(scene.drain("work").map { $0.content.body.count } == [1_333_336])
+    }
+
     @Test func eventsWaitForAMissingQueue() {
         bus.subscribe(scene.queueKey("late").description)
         bus.publish(["1", "2", "3"])

@@ -18,6 +18,12 @@ import Testing
         Set(text.unicodeScalars).isDisjoint(with: Self.controls)
     }
 
+    @Test func aSubscriberIsShownByItsName() {
+        let arn = "arn:aws:events:us-east-1:111111111111:subscriber/ledger/\(String(repeating: "a", count: 25))"
+        #expect(ShortText.name(arn, in: "111111111111") == "ledger")
+        #expect(ShortText.name(arn, in: "222222222222") == "111111111111:ledger")
+    }
+
     @Test func onlyControlsAreEscaped() {
         #expect(isSafe(TerminalText.escaped(text)) && isSafe(ShortText.cut(text, to: .max)))
         #expect(TerminalText.escaped("a\u{1B}[2J\n\u{202E}") == #"a\u001b[2J\n\u202e"#)

@@ -3,6 +3,7 @@ import BusFeeds
 import Delivery
 import EventModel
 import MemoryPorts
+import Queues
 import Router
 import SansIO
 import ServiceKit
@@ -132,6 +133,35 @@ import Testing
         scene.wait(600)
         #expect(try scene.parked() == 0 && scene.script.delivered == [])
         #expect(scene.node.book(scene.node.bus(of: RouterScene.b)).kept == 1)
+    }
+
+    @Test(arguments: ["running", "stopped", "changed", "restarted"], [true, false])
+    func aDeletedSubscriberAttemptsNothingAndKeepsItsLettersInOrder(history: String, takesChains: Bool) throws {
+        let scene = try SubscriberScene()
+        scene.script.takesChains = takesChains
+        let arn = try scene.subscribe { $0.isOrdered = true }
+        scene.script.failure = { $0 == 2 ? Script.ofEvent : nil }
+        try scene.publish(4, groups: 2)
+        scene.wait(60)
+        if history == "changed" {
+            try scene.update(arn) { $0.configuration["BatchConfiguration"] = .object(["MaxBatchSize": 2]) }
+        }
+        try scene.publish(4, groups: 2)
+        scene.wait(60)
+        #expect(try scene.parked() == 4 && scene.script.delivered == [1, 3, 5, 7])
+        if history == "stopped" { try scene.update(arn) { $0.isRunning = false } }
+        _ = try scene.result { scene.subscribers.delete(arn, completion: $0) }.get()
+        let calls = scene.script.calls.count
+        if history == "restarted" { scene.node.restart() }
+        scene.wait(600)
+        #expect(try scene.parked() == 0 && scene.script.calls.count == calls)
+        let letters = scene.node.drain("kept:subscriber/s", of: RouterScene.b)
+        let numbers = letters.map { letter -> Int in
+            let data = (try? JSONValue(parsing: letter.content.body))?.object?["Data"]
+            return data?.object?["n"]?.integer ?? -1
+        }
+        #expect(numbers == [2, 4, 6, 8])
+        #expect(letters.allSatisfy { $0.attribute("ERROR_CODE") == "RESOURCE_NOT_FOUND" })
     }
 
     /// Outages, bad events, pauses and changes of the target, in any order.

@@ -202,6 +202,20 @@ import Testing
         #expect(try scene.script.delivered == [1, 2, 3] && scene.notices() == ["Target Recovered"])
     }
 
+    @Test(arguments: [true, false]) func aWithdrawnSubscriberDoesNotKnowItsLag(isRunning: Bool) throws {
+        let scene = try SubscriberScene()
+        let arn = try scene.subscribe { $0.isRunning = isRunning }
+        scene.wait(5)
+        try scene.allow(false)
+        try scene.publish(3)
+        scene.wait(120)
+        #expect(try !scene.status(arn).isLagCurrent)
+        try scene.allow(true)
+        scene.wait(120)
+        let status = try scene.status(arn)
+        #expect(status.isLagCurrent && status.lagEvents == (isRunning ? 0 : 3))
+    }
+
     @Test func aRefusedOrDeletedSubscriberLeavesNothing() throws {
         let scene = try SubscriberScene()
         let arn = try scene.subscribe(to: scene.queue())

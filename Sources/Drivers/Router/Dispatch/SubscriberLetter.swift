@@ -34,18 +34,15 @@ struct SubscriberLetter {
 
     /// The message for the kept letters, whose body is the event.
     func kept(after refusal: String?) -> QueueDelivery {
-        var message: QueueDelivery = message(
-            delivery?.event.envelope ?? letter.attempt.event,
-            code: letter.failure.code
-        )
+        var message: QueueDelivery = message(delivery?.event.envelope ?? letter.attempt.event)
         if let refusal { message.attributes.append(("DEAD_LETTER_QUEUE_ERROR", refusal)) }
         return message
     }
 
     /// The message for the queue of `OnFailureConfiguration`, in AWS's form. It also has the event, if that fits the limit.
     func message(limit: Int?) -> QueueDelivery {
-        let whole: QueueDelivery = message(description(withEvent: true), code: code)
-        return whole.byteCount <= limit ?? .max ? whole : message(description(withEvent: false), code: code)
+        let whole: QueueDelivery = message(description(withEvent: true))
+        return whole.byteCount <= limit ?? .max ? whole : message(description(withEvent: false))
     }
 
     private var code: String {
@@ -62,7 +59,7 @@ struct SubscriberLetter {
         )
     }
 
-    private func message(_ body: [UInt8], code: String) -> QueueDelivery {
+    private func message(_ body: [UInt8]) -> QueueDelivery {
         var attributes: [(name: String, value: String)] = [
             ("BUS_ARN", form.bus), ("SUBSCRIBER_ARN", target.rule), ("TARGET_ARN", target.revision.target.arn),
             ("ERROR_CODE", code), ("ERROR_MESSAGE", reason), ("RETRY_ATTEMPTS", String(letter.retries)),

@@ -134,7 +134,8 @@ extension TargetDispatcher: DeliveryDispatcher {
 
     package func isPaused(_ key: UInt64) -> Bool {
         if waitsForRule(key) { return true }
-        guard pause(of: key) != nil || target(key)?.isResting == true else { return awaitsEarlierRevision(key) }
+        let isResting: Bool = target(key).map { $0.isResting && !isOfDeletedSubscriber($0.target) } ?? false
+        guard pause(of: key) != nil || isResting else { return awaitsEarlierRevision(key) }
         if let revision = context.catalog.state.revision(key) { context.observer?.notePause(of: revision) }
         return true
     }

@@ -47,6 +47,8 @@ package struct SubscriberStatus: Equatable {
     package var lagEvents: UInt64?
     /// The age of the event at the position; zero at the head.
     package var lag: Duration?
+    /// False while the owner refuses or does not answer. The lag is then only what it has told last.
+    package var isLagCurrent: Bool
     package var wait: Wait?
     /// Whether it reads events from before its creation or its latest rewind.
     package var isReplaying: Bool
