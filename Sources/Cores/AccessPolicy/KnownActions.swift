@@ -8,13 +8,17 @@ enum KnownActions {
 
     static let events: [Action] = {
         let groups: [(names: String, resources: [String])] = [
-            ("CreateEventBus", ["event-bus/", "event-source/"]),
-            ("PutEvents DescribeEventBus UpdateEventBus DeleteEventBus", ["event-bus/"]),
+            ("CreateEventBus", ["event-bus/", "event-busv2/", "event-source/"]),
+            ("PutEvents DescribeEventBus UpdateEventBus DeleteEventBus", ["event-bus/", "event-busv2/"]),
+            ("PutRawEvents ListSubscribers", ["event-busv2/"]),
+            ("PutResourcePolicy GetResourcePolicy DeleteResourcePolicy ListResourcePolicies", ["event-busv2/"]),
+            ("CreateSubscriber UpdateSubscriber RevokeResource", ["event-busv2/", "subscriber/"]),
+            ("DescribeSubscriber DeleteSubscriber", ["subscriber/"]),
             (
                 "PutRule DescribeRule DeleteRule EnableRule DisableRule PutTargets RemoveTargets ListTargetsByRule",
                 ["rule/"]
             ),
-            ("TagResource UntagResource ListTagsForResource", ["rule/", "event-bus/"]),
+            ("TagResource UntagResource ListTagsForResource", ["rule/", "event-bus/", "event-busv2/", "subscriber/"]),
             ("CreateArchive", ["event-bus/", "archive/"]),
             ("DescribeArchive UpdateArchive DeleteArchive", ["archive/"]),
             ("StartReplay", ["replay/", "archive/", "event-bus/"]),

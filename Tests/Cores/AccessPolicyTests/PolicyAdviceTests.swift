@@ -32,6 +32,17 @@ import Testing
         )
     }
 
+    @Test(arguments: [
+        ("DescribeEventBus", "event-busv2", true), ("PutEvents", "event-busv2", true),
+        ("CreateEventBus", "event-busv2", true), ("CreateSubscriber", "event-busv2", true),
+        ("*Subscriber", "subscriber", true), ("Describe*", "subscriber", true), ("TagResource", "subscriber", true),
+        ("PutRule", "event-busv2", false), ("CreateSubscriber", "event-bus", false),
+    ])
+    func retainedBusesAndSubscribersHaveTheirActions(action: String, type: String, fits: Bool) throws {
+        let text = #"{"Action":"events:\#(action)","Resource":"arn:aws:events:eu-west-1:111111111111:\#(type)/a/*"}"#
+        #expect(try advice(text).contains(.noActionForResource) != fits)
+    }
+
     /// The documented policies must not be warned about (spec: control §7.6, §10.2).
     @Test(arguments: [
         "{}", #"{"Principal":"*","Condition":{"StringEquals":{"aws:PrincipalOrgID":"o-a1b2c3"}}}"#,
