@@ -143,13 +143,16 @@ struct SubscriberTargetTests {
         #expect(scene.bodies("work") == ["1"])
     }
 
-    @Test(arguments: ["dead", "kept:subscriber/s"]) func aFailedExpressionHasOneCode(in queue: String) {
+    @Test(arguments: ["dead", "kept:subscriber/s"]) func aFailedExpressionHasOneCode(in queue: String) throws {
         var more: JSONObject = ["Transformer": .object(transformer("$events.Data.misspelt"))]
         if queue == "dead" { more["OnFailureConfiguration"] = .object(["Arn": .string(scene.createQueue(queue))]) }
         bus.subscribe(work, "{}", JSONValue.object(more).text)
         bus.publish([#"{"n":1}"#])
         scene.shard.advance(by: .seconds(2))
-        #expect(scene.drain(queue).map { $0.attribute("ERROR_CODE") } == ["INPUT_TRANSFORMATION_FAILURE"])
+        var result: Result<LetterPage, LetterFault>?
+        scene.router.deadLetters.page(LetterRequest(.peek, of: scene.queueKey(queue))) { result = $0 }
+        scene.shard.advance(by: .seconds(2))
+        #expect(try #require(result).get().letters.map(\.code) == ["INPUT_TRANSFORMATION_FAILURE"])
     }
 
     @Test func theBase64OfALargeEventFitsAQueueWithoutALimitOfItsOwn() {

@@ -155,13 +155,10 @@ import Testing
         if history == "restarted" { scene.node.restart() }
         scene.wait(600)
         #expect(try scene.parked() == 0 && scene.script.calls.count == calls)
-        let letters = scene.node.drain("kept:subscriber/s", of: RouterScene.b)
-        let numbers = letters.map { letter -> Int in
-            let data = (try? JSONValue(parsing: letter.content.body))?.object?["Data"]
-            return data?.object?["n"]?.integer ?? -1
-        }
-        #expect(numbers == [2, 4, 6, 8])
-        #expect(letters.allSatisfy { $0.attribute("ERROR_CODE") == "RESOURCE_NOT_FOUND" })
+        let request = LetterRequest(.peek, of: scene.node.queueKey("kept:subscriber/s", of: RouterScene.b))
+        let letters = try scene.result { scene.node.router.deadLetters.page(request, completion: $0) }.get().letters
+        #expect(letters.map { SubscriberScene.number(in: RetainedDocument($0.body[...])?.data ?? []) } == [2, 4, 6, 8])
+        #expect(letters.allSatisfy { $0.code == "RESOURCE_NOT_FOUND" })
     }
 
     /// Outages, bad events, pauses and changes of the target, in any order.
