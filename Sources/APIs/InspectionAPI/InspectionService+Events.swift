@@ -13,8 +13,8 @@ extension InspectionService {
 
     var eventOperations: [DeclaredOperation] {
         let readers: [DeclaredAction] = [
-            .init("busbar:ExplainEvent", on: ["event-bus"]), .listRules, .listTargets,
-            .init("events:DescribeRule", on: ["event-bus"]), .queue("GetQueueAttributes"),
+            .init("busbar:ExplainEvent", on: ["event-bus", "subscriber"]), .listRules, .listTargets,
+            .init("events:DescribeRule", on: ["event-bus"]), .queue("GetQueueAttributes"), .describeSubscriber,
         ]
         return [
             operation("ExplainEvent", .data, on: .account, fields: ["id"], asking: readers)

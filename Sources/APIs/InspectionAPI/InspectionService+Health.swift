@@ -14,6 +14,7 @@ extension InspectionService {
         [
             .listRules, .listTargets, .init("scheduler:ListSchedules", on: []), .queue("GetQueueAttributes"),
             .init("lambda:GetFunction", on: ["function"]), .init("events:DescribeRule", on: ["rule"]),
+            .describeSubscriber,
         ] + pollerReaders
 
     /// The records that one call checks against the policies.

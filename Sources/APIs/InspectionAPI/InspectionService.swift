@@ -104,6 +104,7 @@ package final class InspectionService: APIService {
 
 extension DeclaredAction {
     static let listRules: Self = Self("events:ListRules", on: ["event-bus"])
+    static let describeSubscriber: Self = Self("events:DescribeSubscriber", on: ["subscriber"])
     static let listTargets: Self = Self("events:ListTargetsByRule", on: ["rule"])
     static let describeBus: Self = Self("events:DescribeEventBus", on: ["event-bus"])
     static let describeArchive: Self = Self("events:DescribeArchive", on: ["archive"])

@@ -29,7 +29,7 @@ final class LetterAccess {
         .init("events:CreateEventBus", on: ["event-bus"]),
         .init("scheduler:CreateScheduleGroup", on: ["schedule-group"]),
         .init("lambda:CreateFunction", on: ["function"]),
-        .init("events:DescribeSubscriber", on: ["subscriber"]), .init("events:CreateSubscriber", on: ["subscriber"]),
+        .describeSubscriber, .init("events:CreateSubscriber", on: ["subscriber"]),
     ]
 
     private let queue: QueueKey

@@ -24,10 +24,13 @@ final class RetainedAPIScene {
         }
     }
 
-    let scene = DenyScene()
+    let scene: DenyScene
     private(set) var bus = ""
 
-    init() { bus = call("CreateEventBus", "'Name':'log'").body["EventBusArn"]?.string ?? "" }
+    init(_ scene: DenyScene = DenyScene()) {
+        self.scene = scene
+        bus = call("CreateEventBus", "'Name':'log'").body["EventBusArn"]?.string ?? ""
+    }
 
     /// Calls as the root (`a`) or as alice (`b`).
     @discardableResult
