@@ -1,8 +1,12 @@
+import Assembly
 import EventModel
 import MemoryPorts
+import RetainedBuses
+import Router
 import SansIO
 import Testing
 
+@testable import Explain
 @testable import HTTPTargets
 @testable import RouterTestSupport
 
@@ -29,6 +33,38 @@ struct SubscriberCallTests {
         bus.publish([#""AAEC""#], type: "application/octet-stream")
         #expect(scene.requests.map(Self.text) == bodies)
         #expect(scene.requests.allSatisfy { $0.headers.contains(HTTPField("x-a", "$.b")) && $0.target == "/in?q=1" })
+    }
+
+    @Test func anEventThatWasHandedBackIsNotLost() throws {
+        var status = 500
+        let scene = EndpointScene { _ in .response(HTTPResponse(status: status)) }
+        scene.connect()
+        let arn = scene.endpoints.destination(EndpointScene.destination)?.arn(EndpointScene.destination) ?? ""
+        let (node, bus) = (scene.scene, SubscribedBus(scene.scene))
+        bus.subscribe(arn)
+        var id = ""
+        let entry = PublishedEntry(data: Array("1".utf8)[...], contentType: "application/json")
+        node.parts.retainedBuses.publish([entry], to: bus.arn, by: RouterScene.a, contentBased: false) {
+            id = (try? $0.get())?.first?.id ?? ""
+        }
+
+        func deliveries(after seconds: Int) throws -> [EventStory.TargetPart] {
+            node.shard.advance(by: .seconds(seconds))
+            var story: EventStory?
+            let root = "arn:aws:iam::\(RouterScene.a):root"
+            let reader = StoryReader(account: RouterScene.a, principal: root, viewer: node.router.operatorViewer) { _ in
+                true
+            }
+            node.parts.explainer.story(of: id, for: reader) { story = $0 }
+            node.shard.advance(by: .seconds(5))
+            return try #require(story).arrivals.flatMap(\.rules).flatMap(\.targets)
+        }
+        #expect(try deliveries(after: 5).map(\.outcome) == [.waiting])
+        status = 200
+        let parts = try deliveries(after: 600)
+        #expect(parts.map(\.outcome) == [.delivered])
+        let attempts = try #require(parts.first).attempts
+        #expect(attempts.first?.error != nil && attempts.last?.error == nil)
     }
 
     @Test(arguments: [400, 500]) func aBadEventDoesNotTakeItsBatchWithIt(status: Int) {

@@ -191,8 +191,37 @@ final class StoryWriter {
         return nil
     }
 
+    /// A subscriber reads an event again that it has handed back to the log. That is one delivery, whose last outcome counts.
+    private func joinReadings() {
+        var readings: [(sequence: UInt64, index: Int)] = []
+        for (index, arrival) in story.arrivals.enumerated() where arrival.subscriber != nil {
+            guard arrival.rules.count == 1, arrival.rules[0].targets.count == 1 else { continue }
+            readings.append((arrival.rules[0].targets[0].deliveries[0].sequence, index))
+        }
+        var latest: [String: Int] = [:]
+        var joined: Set<Int> = []
+        for (_, index) in readings.sorted(by: { $0 < $1 }) {
+            guard let before = latest.updateValue(index, forKey: story.arrivals[index].bus) else { continue }
+            let former: EventStory.TargetPart = story.arrivals[before].rules[0].targets[0]
+            var part: EventStory.TargetPart = story.arrivals[index].rules[0].targets[0]
+            if part.deliveries[0] == former.deliveries.last {
+                part = former
+            } else if former.outcome == .waiting || former.outcome == .unknown {
+                part.deliveries = former.deliveries + part.deliveries
+                part.attempts = former.attempts + part.attempts
+            } else {
+                continue
+            }
+            story.arrivals[index].rules[0].targets[0] = part
+            story.arrivals[index].at = story.arrivals[before].at
+            joined.insert(before)
+        }
+        story.arrivals = story.arrivals.enumerated().filter { !joined.contains($0.offset) }.map { $0.element }
+    }
+
     private func finish() {
         addRepetitions()
+        joinReadings()
         story.arrivals += facts.renamings.map { one in
             var arrival = EventStory.Arrival(bus: one.bus, at: one.at, sender: one.sender)
             arrival.newID = one.id
@@ -267,12 +296,26 @@ extension StoryWriter {
                     "last trouble of the target, at \(EventStory.text(last.at)): \(last.code): \(message)"
                 )
             }
+        } else if let subscriber = SubscriberARN(place?.rule ?? "") {
+            if waitsInLog(delivery, for: subscriber) { part.outcome = .waiting }
         } else if !part.attempts.isEmpty {
             part.outcome = .dropped
             part.notes.append(EventStory.TargetPart.presumedExpiry)
         }
         part.follow(consumed)
         return part
+    }
+
+    /// Whether a subscriber will read an event again whose attempt has failed without an end.
+    private func waitsInLog(_ delivery: HistoryFact.Delivery, for subscriber: SubscriberARN) -> Bool {
+        // The history keeps failures longer than the readings that followed them.
+        guard facts.events.contains(where: { $0.sequence == delivery.sequence }) else { return false }
+        let present: TargetRevision? = state.revision(
+            ofSubscriber: subscriber.name,
+            region: subscriber.region,
+            account: subscriber.account
+        )
+        return present?.ruleARN == subscriber.description
     }
 
     /// Why a destination is paused. The history cannot tell, because waiting deliveries may have no attempt.
