@@ -84,7 +84,7 @@ package struct CloudEventCall {
         let body = request.body
         event.origin.contentType = request.header("content-type")
         if !body.isEmpty {
-            if JSONReader.firstError(in: body) == nil {
+            if type.isJSON || event.origin.contentType == nil, JSONReader.firstError(in: body) == nil {
                 event.data = body
                 event.origin.note(jsonBody: body)
             } else if type.isJSON {

@@ -18,12 +18,11 @@ package struct CloudEventOrigin: Equatable, Sendable {
 
     /// Its name among the kept attributes. No attribute has it, so earlier releases skip it.
     static let key: String = "_origin"
-    /// The limit for ``body``, which makes the stored event larger.
-    private static let maximumBodyBytes: Int = 16 << 10
 
     package var shape: Shape = .absent
     package var contentType: String?
-    /// Whether the data came as a body that reads as JSON, although its content type is another.
+    /// Whether the data came as a body that reads as JSON, although its content type is another. Only events that 0.5.0 or an
+    /// earlier release has stored are such.
     private var isText: Bool = false
     /// Such a body, if the detail does not have it byte for byte.
     private var body: String?
@@ -34,12 +33,9 @@ package struct CloudEventOrigin: Equatable, Sendable {
         contentType == nil || MediaType(contentType).isJSON
     }
 
-    /// Notes the body of the binary form, which is valid JSON. Set ``contentType`` first.
+    /// Notes the body of the binary form, which is valid JSON.
     package mutating func note(jsonBody bytes: [UInt8]) {
         shape = bytes.first { $0 > 0x20 } == UInt8(ascii: "{") ? .object : .value
-        isText = !Self.isJSON(contentType: contentType)
-        let mayChange: Bool = bytes.contains { $0 <= 0x20 || $0 == UInt8(ascii: "\\") }
-        if isText, mayChange, bytes.count <= Self.maximumBodyBytes { body = String(decoding: bytes, as: UTF8.self) }
     }
 
     fileprivate init?(_ object: JSONObject) {

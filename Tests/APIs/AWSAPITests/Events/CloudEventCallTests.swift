@@ -168,13 +168,27 @@ import Testing
         #expect(answer.status == 200 && answer.body["FailedEntryCount"] == 0)
     }
 
+    @Test func dataWithoutATypeMayBeJSON() throws {
+        let headers = [("specversion", "1.0"), ("id", "1"), ("source", "s"), ("type", "t")].map {
+            HTTPField("ce-\($0)", $1)
+        }
+        for (body, detail) in [("123", #"{"data":123}"#), ("hi!", #"{"data_base64":"aGkh"}"#)] {
+            var untyped = request("/cloudevents/b", "", body, headers)
+            untyped.headers.removeAll { $0.name == "content-type" }
+            let input = try CloudEventCall(untyped).input()
+            #expect(input["Entries"]?.array?.first?.object?["Detail"]?.string == detail)
+        }
+    }
+
     @Test func dataThatIsNoObjectIsWrapped() throws {
         let headers = ["specversion": "1.0", "id": "1", "source": "s", "type": "t"].map {
             HTTPField("ce-\($0.key)", $0.value)
         }
         for (type, body, detail) in [
             ("application/json", "[1]", #"{"data":[1]}"#), ("text/plain", "hi!", #"{"data_base64":"aGkh"}"#),
-            ("application/json", "", "{}"),
+            ("application/json", "", "{}"), ("text/plain", "123", #"{"data_base64":"MTIz"}"#),
+            ("application/x-ndjson", "{}\n", #"{"data_base64":"e30K"}"#), ("application/a+json", "{}", "{}"),
+            ("application/octet-stream", "[1]", #"{"data_base64":"WzFd"}"#),
         ] {
             let call = try CloudEventCall(request("/cloudevents/b", type, body, headers))
             let input = try call.input()
