@@ -74,6 +74,7 @@ import Testing
     @Test(arguments: [
         ("'ApiKeyAuthParameters':{'ApiKeyName':'Api Key','ApiKeyValue':'v'}", "not the name of an HTTP header"),
         ("'ApiKeyAuthParameters':{'ApiKeyName':'Host','ApiKeyValue':'v'}", "cannot contain an API key"),
+        (#"'ApiKeyAuthParameters':{'ApiKeyName':'k','ApiKeyValue':'a\nb'}"#, "control character"),
         (
             "'ApiKeyAuthParameters':{'ApiKeyName':'k','ApiKeyValue':'v'},"
                 + "'InvocationHttpParameters':{'HeaderParameters':[{'Key':'a b','Value':'v'}]}",
@@ -93,6 +94,30 @@ import Testing
         let resources =
             "R Events::Rule \(Self.pattern),'Targets':[{\(fields),'Arn':'arn:aws:sqs:us-east-1:111122223333:q'}]"
         #expect(bench.failure { _ = try bench.changes(resources) }.contains(reason))
+    }
+
+    @Test(arguments: [
+        ("'Arn':'arn:aws:sqs:us-east-1:111122223333:q.fifo'", "needs SqsParameters"),
+        ("'Arn':'arn:aws:sqs:us-east-1:111122223333:q.fifo','SqsParameters':{}", "needs SqsParameters"),
+        ("'Arn':'arn:aws:events:us-east-1:111122223333:event-bus/b','Input':'1'", "takes no input form"),
+        ("'Arn':'arn:aws:events:us-east-1:111122223333:event-bus/b','InputPath':'$.detail'", "takes no input form"),
+    ])
+    func aTargetThatDoesNotFitItsKindHasNoPlan(fields: String, reason: String) {
+        let resources = "R Events::Rule \(Self.pattern),'Targets':[{'Id':'t',\(fields)}]"
+        #expect(bench.failure { _ = try bench.changes(resources) }.contains(reason))
+    }
+
+    @Test(arguments: [
+        ("lambda:us-east-1:111122223333:function:f", "hi", true),
+        ("lambda:us-east-1:111122223333:function:f", "[<aws.scheduler.attempt-number>]", false),
+        ("scheduler:::aws-sdk:sqs:sendMessage", "[1]", true), ("sqs:us-east-1:111122223333:q", "hi", false),
+    ])
+    func theInputOfAScheduleMustFitItsTarget(target: String, input: String, isRefused: Bool) {
+        let resources =
+            "S Scheduler::Schedule 'ScheduleExpression':'rate(1 day)','FlexibleTimeWindow':{'Mode':'OFF'},"
+            + "'Target':{'Arn':'arn:aws:\(target)','RoleArn':'arn:aws:iam::111122223333:role/r','Input':'\(input)'}"
+        let failure = bench.failure { _ = try bench.changes(resources) }
+        #expect(isRefused ? failure.contains("the Input for this target must be") : failure.isEmpty, "\(failure)")
     }
 
     @Test func adviceIsAboutThePolicyAsItIsStored() throws {

@@ -109,6 +109,14 @@ struct ConnectionType: TableDrivenType {
         for case let name? in names where name.publicText?.utf8.contains(UInt8(ascii: ":")) == true {
             errors.append(name.error("a Username or ClientID cannot have a colon"))
         }
+        let secrets: [StackValue?] = [
+            parameters["BasicAuthParameters"]?["Password"], oauth?["ClientParameters"]?["ClientSecret"],
+            parameters["ApiKeyAuthParameters"]?["ApiKeyValue"],
+        ]
+        for case let value? in names + secrets {
+            guard value.text?.utf8.contains(where: { $0 < 0x20 && $0 != 0x09 || $0 == 0x7F }) == true else { continue }
+            errors.append(value.error("a credential cannot have a line break or another control character"))
+        }
         for case let lists? in [parameters["InvocationHttpParameters"], oauth?["OAuthHttpParameters"]] {
             for case let key? in (lists["HeaderParameters"]?.list ?? []).map({ $0["Key"] }) {
                 errors += TargetChecks.errors(inHeaderName: key.publicText, at: key)

@@ -106,9 +106,22 @@ struct RuleTargets {
                 errors += settings.filter { $0.json?.isBlank == false }.map {
                     $0.error("a retained bus as a target takes no input form and no RetryPolicy")
                 }
+            } else if arn?.service == "events", arn?.resource.hasBytePrefix("event-bus/") == true {
+                errors += inputs.filter { $0.json?.isBlank == false }.map {
+                    $0.error("a bus as a target gets the event unchanged, and takes no input form")
+                }
             }
+            errors += Self.errors(inGroupOf: target, arn: arn)
         }
         return errors
+    }
+
+    private static func errors(inGroupOf target: StackValue, arn: ARN?) -> [TemplateError] {
+        guard let arn, arn.service == "sqs", arn.resource.hasSuffix(".fifo") else { return [] }
+        let parameters: StackValue? = target["SqsParameters"]
+        let group: StackValue? = parameters?["MessageGroupId"]
+        guard parameters?.content != .unknown, group == nil || group?.text == "" else { return [] }
+        return [target.error("a FIFO queue as a target needs SqsParameters with a MessageGroupId")]
     }
 
     private static func errors(inExpressionOf transformer: StackValue) -> [TemplateError] {

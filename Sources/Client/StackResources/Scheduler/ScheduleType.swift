@@ -126,6 +126,23 @@ struct ScheduleType: TableDrivenType {
         target["Arn"]?.string.flatMap { ARN($0) }?.retainedBusName != nil
     }
 
+    private static func errors(inInput input: StackValue, for arn: ARN) -> [TemplateError] {
+        guard ["events", "lambda", "scheduler", "states"].contains(arn.service) || arn.retainedBusName != nil,
+            let text = input.text, !text.isEmpty
+        else { return [] }
+        // The node fills in the attributes before it reads the input.
+        let example: String = ["schedule-arn", "scheduled-time", "execution-id", "attempt-number"].reduce(text) {
+            $0.replacing("<aws.scheduler.\($1)>", with: "1")
+        }
+        let needsObject: Bool = ["events", "scheduler"].contains(arn.service) && arn.retainedBusName == nil
+        do {
+            guard try JSONValue(parsing: example).object == nil, needsObject else { return [] }
+            return [input.error("the Input for this target must be a JSON object")]
+        } catch {
+            return [input.error("the Input for this target must be JSON")]
+        }
+    }
+
     private static func errors(inTarget target: StackValue?) -> [TemplateError] {
         guard let value = target?["Arn"] else { return [] }
         let arn: ARN? = TargetChecks.arn(value)
@@ -149,6 +166,7 @@ struct ScheduleType: TableDrivenType {
                 value.error("a retained bus, and no other target, needs either \(classicEntry) or \(rawEntry)")
             )
         }
+        if let arn, let input = target?["Input"] { errors += Self.errors(inInput: input, for: arn) }
         let parts: [Substring] = arn?.resource.split(separator: ":") ?? []
         if parts.count > 1, parts[0] == "aws-sdk", !universalServices.contains(String(parts[1])) {
             let list: String = universalServices.joined(separator: ", ")
