@@ -1,5 +1,6 @@
 import AWSWire
 import EventModel
+import Router
 import SansIO
 
 /// The patterns of the service's model.
@@ -42,7 +43,7 @@ extension TextPattern {
     }
 
     static let expression: TextPattern = TextPattern(#"\{%[\s\S]+?%\}"#) { value in
-        value.utf8.count > 4 && value.utf8.starts(with: "{%".utf8) && value.utf8.suffix(2).elementsEqual("%}".utf8)
+        value.utf8.count > 4 && SubscriberTarget.isExpression(value)
     }
 }
 

@@ -13,16 +13,26 @@ public struct Expression: Sendable, Hashable {
     public let template: String
     private let program: Program
 
-    /// Whether a whole string is in `{% … %}`.
-    public static func isExpression(_ text: String) -> Bool {
-        text.utf8.count >= 4 && text.utf8.starts(with: "{%".utf8) && text.utf8.reversed().starts(with: "}%".utf8)
+    /// Whether a whole string is in `{% … %}`, apart from white space around it.
+    public static func isExpression(_ text: String) -> Bool { source(in: text) != nil }
+
+    /// What stands between `{%` and `%}`.
+    private static func source(in template: String) -> Substring.UTF8View? {
+        func isSpace(_ byte: UInt8?) -> Bool { byte == 0x20 || byte == 0x09 || byte == 0x0A || byte == 0x0D }
+        var bytes: Substring.UTF8View = template[...].utf8
+        while isSpace(bytes.first) { bytes = bytes.dropFirst() }
+        while isSpace(bytes.last) { bytes = bytes.dropLast() }
+        guard bytes.count >= 4, bytes.starts(with: "{%".utf8), bytes.reversed().starts(with: "}%".utf8) else {
+            return nil
+        }
+        return bytes.dropFirst(2).dropLast(2)
     }
 
     /// Compiles a template of the form `{% … %}`.
     ///
     /// - Throws: a syntax error, or that a function does not exist, with the position in the template.
     public init(template: String) throws(ExpressionError) {
-        guard Self.isExpression(template) else {
+        guard let source = Self.source(in: template) else {
             throw ExpressionError("S0201", "An expression must begin with {% and end with %}", kind: .syntax, at: 1)
         }
         guard template.unicodeScalars.count <= Self.maximumLength else {
@@ -33,7 +43,8 @@ public struct Expression: Sendable, Hashable {
             )
         }
         self.template = template
-        program = try Program(template.utf8.dropFirst(2).dropLast(2), firstPosition: 3)
+        let skipped: Int = template.utf8.distance(from: template.startIndex, to: source.startIndex)
+        program = try Program(source, firstPosition: skipped + 1)
     }
 
     /// The fields of an event that the expression can read, such as `["Data", "detail", "id"]`, in order.

@@ -4,8 +4,11 @@ import Testing
 
 @Suite struct ExpressionTests {
     @Test func onlyAWholeStringIsAnExpression() {
-        #expect(["{% 1 %}", "{%1%}", "{%%}"].allSatisfy(Expression.isExpression))
-        #expect(!["{%}", " {% 1 %}", "{% 1 %} ", "1", ""].contains(where: Expression.isExpression))
+        #expect(["{% 1 %}", "{%1%}", "{%%}", " {% 1 %}", "\t{% 1 %}\r\n"].allSatisfy(Expression.isExpression))
+        #expect(!["{%}", " {%} ", "a {% 1 %}", "{% 1 %} a", "1", "", " "].contains(where: Expression.isExpression))
+        #expect(throws: Never.self) { try Expression(template: "\n {% 1 %}\n") }
+        let error = #expect(throws: ExpressionError.self) { try Expression(template: "  {% 1 + $nope(2) %}\n") }
+        #expect(error?.position == 10)
         #expect(throws: ExpressionError.self) { try Expression(template: "1") }
     }
 

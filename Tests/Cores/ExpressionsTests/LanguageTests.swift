@@ -147,6 +147,24 @@ import Testing
         )
     }
 
+    @Test func largeIntegersAreComparedExactly() {
+        check(
+            #"""
+            [id > 9007199254740992, id <= 9007199254740992, id >= id, -id < -9007199254740992]  =>  [true,false,true,true]
+            [id in [9007199254740992], -id = -9007199254740992, -(-id) = id]  =>  [false,false,true]
+            99999999999999999999 < 100000000000000000000  =>  true
+            $sort([id, 9007199254740992, 1])  =>  [1,9007199254740992,9007199254740993]
+            [{"n": 9007199254740992}, {"n": id}]^(>n).n  =>  [9007199254740993,9007199254740992]
+            $distinct([id, 9007199254740992, id])  =>  [9007199254740993,9007199254740992]
+            [$max([9007199254740992, id]), $min([-9007199254740992, -id]), $max([price, 1])]  =>  [9007199254740993,-9007199254740993,1.5]
+            """#
+        )
+    }
+
+    @Test func aSigmaAtTheEndOfAWordIsFinal() {
+        #expect(answer("$lowercase('ΟΔΟΣ ΣΟΣ. Σ ΑΣ.Α')") == "οδος σος. σ ασ.α")
+    }
+
     @Test func untouchedValuesKeepTheirBytes() {
         check(
             #"""

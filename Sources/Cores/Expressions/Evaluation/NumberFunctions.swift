@@ -20,8 +20,8 @@ enum NumberFunctions {
             Builtin("power", "n-n", power),
             aggregate("sum", ifEmpty: .number(0)) { $0.reduce(0, +) },
             aggregate("average") { $0.reduce(0, +) / Double($0.count) },
-            aggregate("max") { $0.reduce(-.infinity, max) },
-            aggregate("min") { $0.reduce(.infinity, min) },
+            extreme("max", order: 1),
+            extreme("min", order: -1),
             Builtin("formatBase", "n-n?", formatBase),
             Builtin("formatNumber", "n-so?", formatNumber),
             Builtin("formatInteger", "n-s") { call in
@@ -52,6 +52,20 @@ enum NumberFunctions {
             let items: Run<Value> = try call.items(0)
             return !call[0].exists
                 ? .nothing : items.isEmpty ? ifEmpty : .number(body(items.lazy.map { $0.double ?? 0 }))
+        }
+    }
+
+    /// A function that gives the item that has this order to all others. A large integer keeps its digits.
+    private static func extreme(_ name: String, order: Int) -> Builtin {
+        Builtin(name, "a<n>") { call in
+            let items: Run<Value> = try call.items(0)
+            guard var best = items.first else { return .nothing }
+            for item in items where try item.order(to: best, in: call.heap) == order { best = item }
+            guard let number = best.double else { return .nothing }
+            if case .numeral(let numeral) = best, number.magnitude > 9e15 {
+                try call.heap.charge(characters: numeral.pointee.text.count)
+            }
+            return best.largeInteger == nil ? .number(number) : best
         }
     }
 

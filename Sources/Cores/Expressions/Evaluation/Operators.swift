@@ -10,7 +10,11 @@ struct Operators {
     func negate(_ value: Value) throws -> Value {
         guard value.exists else { return value }
         guard let number = value.double else { throw ExpressionError("D1002", "Only a number can be negated") }
-        return .number(-number)
+        guard case .numeral(let numeral) = value, number.magnitude > 9e15 else { return .number(-number) }
+        try heap.charge(characters: numeral.pointee.text.count)
+        guard let digits = value.largeInteger else { return .number(-number) }
+        let bytes: [UInt8] = number < 0 ? Array(digits.dropFirst()) : [UInt8(ascii: "-")] + Array(digits)
+        return .numeral(try heap.store(Numeral(value: -number, text: try Text(copying: bytes, in: heap))))
     }
 
     func apply(_ operation: Operator, _ leftPart: Node, _ rightPart: Node, _ context: Value, _ scope: Scope) throws

@@ -14,7 +14,7 @@ enum StringFunctions {
                     ?? call[0]
             },
             Builtin("uppercase", "s-") { try changeCase($0, from: "a") { $0.uppercased() } },
-            Builtin("lowercase", "s-") { try changeCase($0, from: "A") { $0.lowercased() } },
+            Builtin("lowercase", "s-") { try changeCase($0, from: "A") { lowercased($0) } },
             Builtin("trim", "s-", trim),
             Builtin("pad", "s-ns?", pad),
             Builtin("join", "a<s>s?", join),
@@ -44,6 +44,22 @@ enum StringFunctions {
             bytes[index] = byte &- UInt8(ascii: letterA) < 26 ? byte ^ 0x20 : byte
         }
         return .string(Text(bytes, count: text.count))
+    }
+
+    /// Unlike `String.lowercased()`, this gives a sigma at the end of a word its final form (Unicode §3.13).
+    private static func lowercased(_ text: String) -> String {
+        let sigma: Unicode.Scalar = "\u{3A3}"
+        guard text.unicodeScalars.contains(sigma) else { return text.lowercased() }
+        var scalars: [Unicode.Scalar] = Array(text.unicodeScalars)
+        var followsLetter: Bool = false
+        for index in scalars.indices where !scalars[index].properties.isCaseIgnorable {
+            if scalars[index] == sigma, followsLetter {
+                let next: Unicode.Scalar? = scalars[(index + 1)...].first { !$0.properties.isCaseIgnorable }
+                if next?.properties.isCased != true { scalars[index] = "\u{3C2}" }
+            }
+            followsLetter = scalars[index].properties.isCased
+        }
+        return String(String.UnicodeScalarView(scalars)).lowercased()
     }
 
     private static func trim(_ call: Invocation) throws -> Value {

@@ -29,11 +29,6 @@ extension Value {
         case (.string(let left), .string(let right)):
             if left.count == right.count { try heap.charge(bytes: left.count) }
             return left == right
-        case (.numeral(let left), .numeral(let right)) where left.pointee.value.magnitude > 9e15:
-            // Identifiers that differ in their last digits are the same as floating-point numbers.
-            try heap.charge(characters: left.pointee.text.count + right.pointee.text.count)
-            guard left.pointee.isInteger, right.pointee.isInteger else { return double == other.double }
-            return left.pointee.text == right.pointee.text
         case (.array(let left), .array(let right)):
             let (ours, theirs): (Run<Value>, Run<Value>) = (try left.items(in: heap), try right.items(in: heap))
             return try ours.count == theirs.count && zip(ours, theirs).allSatisfy { try $0.equals($1, in: heap) }
@@ -44,7 +39,7 @@ extension Value {
                 try left.value(at: $0, in: heap).equals(try right.value(for: left.key(at: $0), in: heap), in: heap)
             }
         default:
-            return double != nil && double == other.double
+            return try double != nil && double == other.double && orderOfDigits(to: other, in: heap) == 0
         }
     }
 
@@ -52,13 +47,33 @@ extension Value {
 
     /// -1, 0 or 1 for two numbers or two strings; nil for other values.
     func order(to other: Value, in heap: Heap) throws -> Int? {
-        if let left = double, let right = other.double { return left < right ? -1 : left > right ? 1 : 0 }
+        if let left = double, let right = other.double {
+            return try left == right ? orderOfDigits(to: other, in: heap) : left < right ? -1 : left > right ? 1 : 0
+        }
         guard let left = text, let right = other.text else { return nil }
         let shared: Int = min(left.count, right.count)
         var offset: Int = 0
         while offset < shared, left[offset] == right[offset] { offset += 1 }
         try heap.charge(bytes: offset * 2)
         return (offset < shared ? Int(left[offset]) - Int(right[offset]) : left.count - right.count).signum()
+    }
+
+    /// The digits of an integer that floating point may not hold exactly, with its sign; nil for other values.
+    var largeInteger: Text? {
+        guard case .numeral(let numeral) = self, numeral.pointee.value.magnitude > 9e15, numeral.pointee.isInteger
+        else { return nil }
+        return numeral.pointee.text
+    }
+
+    /// The order of two numbers that are the same in floating point, as large integers are that differ in their last digits.
+    private func orderOfDigits(to other: Value, in heap: Heap) throws -> Int {
+        guard case .numeral(let ours) = self, case .numeral(let theirs) = other, ours.pointee.value.magnitude > 9e15
+        else { return 0 }
+        try heap.charge(characters: ours.pointee.text.count + theirs.pointee.text.count)
+        guard let left = largeInteger, let right = other.largeInteger, left != right else { return 0 }
+        let isShorterOrLower: Bool =
+            left.count == right.count ? left.lexicographicallyPrecedes(right) : left.count < right.count
+        return isShorterOrLower == (ours.pointee.value > 0) ? -1 : 1
     }
 }
 

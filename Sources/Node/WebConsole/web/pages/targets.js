@@ -30,7 +30,7 @@ const exampleEvent = '{"id":"example","source":"shop","detail-type":"Example","d
 
 /** @param {Fields} target */
 function inputKind(target) {
-  if (/^\{%.*%\}$/s.test(target.InputTransformer?.InputTemplate ?? "")) return "Expression";
+  if (/^\s*\{%.*%\}\s*$/s.test(target.InputTransformer?.InputTemplate ?? "")) return "Expression";
   return Object.keys(inputKinds).find((kind) => kind in target) ?? "Event";
 }
 
