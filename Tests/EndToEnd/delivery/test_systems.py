@@ -8,10 +8,11 @@ import unit_restrictions
 from prerequisites import ROOT
 
 pytestmark = pytest.mark.long
+TESTS_OF_TARGETS = ["delivery/test_delivery.py", "delivery/test_destination_settings.py", "mqtt", "functions"]
 
 
 @pytest.mark.deadline(900)
-@pytest.mark.parametrize("tests", ["delivery/test_delivery.py", "delivery/test_destination_settings.py", "mqtt", "functions"])
+@pytest.mark.parametrize("tests", TESTS_OF_TARGETS)
 def test_targets_work_under_the_restrictions_of_the_unit(workspace, tests):
     command = [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "-m", "not long", ROOT / "Tests/EndToEnd" / tests]
     run = workspace.run(sys.executable, "-B", unit_restrictions.__file__, *command, cwd=ROOT).succeeds()
