@@ -78,13 +78,12 @@ struct RetainedAccessRun {
         }
 
         try raiseBarriers(on: bus, against: arn)
-        // The subscriber may have heard of its revocation.
-        let resumed = scene.text(
-            "eventbridgev2:UpdateSubscriber",
-            "'SubscriberArn':'\(arn)','State':'RUNNING'",
-            by: admin
-        )
-        #expect(resumed.contains("RUNNING") || changes.contains(.revoke), "\(resumed); \(comment)")
+        // The subscriber may have heard of its revocation. In the key's cell, the perimeter also denies it the use of the key.
+        let resumed = resume(arn)
+        let isKeyDenied =
+            hasKey && !hasTwoCells && subscriber == .other && barriers.contains(.perimeter)
+            && resumed.contains("kms:Decrypt")
+        #expect(resumed.contains("RUNNING") || changes.contains(.revoke) || isKeyDenied, "\(resumed); \(comment)")
         scene.wait(15)
         #expect(marks() == expected.before, comment)
 
@@ -95,12 +94,17 @@ struct RetainedAccessRun {
         }
         try setPolicy(of: bus, grants: true, deniesSalaries: false)
         if hasKey { try scene.must("kms:EnableKey", "'KeyId':'\(try scene.key(of: .owner))'") }
+        if isKeyDenied { _ = resume(arn) }
         scene.wait(40)
         #expect(marks() == expected.after, comment)
         #expect(Party.allCases.flatMap(scene.keptQueues) == [], comment)
     }
 
     private var admin: Reader { Reader(party: subscriber, kind: .admin) }
+
+    private func resume(_ arn: String) -> String {
+        scene.text("eventbridgev2:UpdateSubscriber", "'SubscriberArn':'\(arn)','State':'RUNNING'", by: admin)
+    }
 
     private func subscription(_ name: String, to bus: String) -> String {
         let ends =

@@ -56,7 +56,7 @@ import Testing
             ("iam:AttachUserPolicy", "'UserName':'u','PolicyArn':'\(scene.key)'", "InvalidInput"),
             ("iam:ListUsers", "'Marker':'x'", "InvalidInput"), ("iam:ListUsers", "'MaxItems':0", "ValidationError"),
             ("iam:GetUser", "", ""), ("iam:CreateAccessKey", "", "UnmodifiableEntity"),
-            ("sts:AssumeRole", "'RoleArn':'\(base.role)','RoleSessionName':'job',\(repeated)", "ValidationError"),
+            ("sts:AssumeRole", "'RoleArn':'\(base.role)','RoleSessionName':'job',\(repeated)", "InvalidParameterValue"),
             ("kms:CreateKey", "'Tags':[\(many)]", "TagException"),
         ] {
             #expect(scene.code(name, fields) == code, "\(name) \(fields)")

@@ -153,6 +153,7 @@ import Testing
         scene.root("logs:PutDeliverySource", "'name':'s','resourceArn':'\(bus)','logType':'INFO_LOGS'")
         scene.root("logs:PutDeliveryDestination", "'name':'d',\(group)")
         scene.root("logs:CreateDelivery", "'deliverySourceName':'s','deliveryDestinationArn':'\(destination)'")
+        scene.api.encrypt()
         scene.root("kms:CreateKey", "'Description':'d'")
         let count = { (operation: String, field: String, value: String) in
             scene.root(operation, "'\(field)':['\(value)']").members.compactMap(\.value.array).first?.count
