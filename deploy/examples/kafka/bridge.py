@@ -48,7 +48,8 @@ def to_kafka(sqs: Any, queue: str, topic: str, settings: dict[str, str]) -> None
 
 
 def group(message: dict[str, Any]) -> str | None:
-    return message.get("Attributes", {}).get("MessageGroupId")
+    attributes: dict[str, str] = message.get("Attributes", {})
+    return attributes.get("MessageGroupId")
 
 
 def produce(producer: Any, topic: str, messages: list[dict[str, Any]]) -> list[dict[str, Any]]:
