@@ -5,8 +5,8 @@ import SansIO
 ///
 /// Names and values can only suggest a secret, so each HTTP parameter that stays in the template is remarked.
 struct Secrets {
-    /// Stands for a secret until it becomes a parameter.
-    static let marker: JSONValue = "\u{0}secret"
+    /// Stands for a secret until it becomes a parameter. The checks of a plan see it, so it has no control character.
+    static let marker: JSONValue = "\u{E000}secret"
 
     /// Parts of the names of HTTP parameters, in lower case and without punctuation.
     private static let tellingParts: [Substring] =
