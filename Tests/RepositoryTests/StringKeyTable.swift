@@ -32,7 +32,7 @@ enum StringKeyTable {
         "EventPattern": ["Failure", "numbers"],
         "EventTransform": ["InputPath", "InputVariable", "TransformContext", "paths"],
         "EventsAPI": ["ids", "isGiven"],
-        "Explain": ["consumerNotes", "former", "missing"],
+        "Explain": ["consumerNotes", "former", "latest", "missing"],
         "Expressions": ["Expression", "ExpressionError", "indices"],
         "Functions": [
             "Finished", "FunctionAddress", "FunctionReference", "aliases", "invokeConfigs", "neededTargets", "policies",
