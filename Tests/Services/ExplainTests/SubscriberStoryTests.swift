@@ -1,17 +1,22 @@
 import Assembly
 import EventModel
+import MemoryNode
 import MemoryPorts
 import RetainedBuses
 import Router
+import StorePorts
 import Testing
 
 @testable import Explain
+@testable import History
 @testable import RouterTestSupport
 
 /// What `busbar explain` tells of an event of a retained bus.
 struct SubscriberStoryTests {
     @Test func aStoryHasEachSubscriberOfTheReader() throws {
         let scene = RouterScene()
+        let memory = MemoryHistory(mostFound: 256) { HistoryKey.visit($0, $1) }
+        scene.use { $0.history = memory }
         let bus = SubscribedBus(scene)
         let work = scene.createQueue("work")
         bus.subscribe(work, name: "good")
