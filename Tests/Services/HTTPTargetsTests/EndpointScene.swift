@@ -34,11 +34,12 @@ final class EndpointScene {
 
     init(
         settings: RouterSettings = RouterSettings(),
+        history: MemoryHistory? = nil,
         script: @escaping (HTTPClientRequest) -> ScriptedHTTPClient.Reply
     ) {
         scene = RouterScene(settings: settings)
         client = ScriptedHTTPClient(clock: scene.shard, script: script)
-        scene.use { [client] in $0.clients = TargetClients(client) }
+        scene.use { [client] in ($0.clients, $0.history) = (TargetClients(client), history) }
         scene.router.sealer = Sealer()
         scene.createQueue("dead")
     }

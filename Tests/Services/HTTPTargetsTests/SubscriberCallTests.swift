@@ -4,10 +4,12 @@ import MemoryPorts
 import RetainedBuses
 import Router
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Explain
 @testable import HTTPTargets
+@testable import History
 @testable import RouterTestSupport
 
 /// The calls that the subscribers of retained buses make.
@@ -37,7 +39,8 @@ struct SubscriberCallTests {
 
     @Test func anEventThatWasHandedBackIsNotLost() throws {
         var status = 500
-        let scene = EndpointScene { _ in .response(HTTPResponse(status: status)) }
+        let history = MemoryHistory(mostFound: 256) { HistoryKey.visit($0, $1) }
+        let scene = EndpointScene(history: history) { _ in .response(HTTPResponse(status: status)) }
         scene.connect()
         let arn = scene.endpoints.destination(EndpointScene.destination)?.arn(EndpointScene.destination) ?? ""
         let (node, bus) = (scene.scene, SubscribedBus(scene.scene))

@@ -65,6 +65,7 @@ private final class ScriptedFeed: BusFeed {
         let host = PumpHost(scene.node.router, feed: feed)
         host.isServing = true
         let pump = SubscriberPump(scene.record("s", to: Script.arn), progress: nil, host: host)
+        scene.node.router.context.subscribers.existing.insert(pump.record.rule)
         pump.poke()
         scene.wait(1)
         try feed.answer(1...5, epoch: 0)
