@@ -18,7 +18,8 @@ import Testing
         [UInt8](try Data(contentsOf: URL(filePath: "\(Self.folder ?? "")/\(path)")))
     }
 
-    @Test(.enabled(if: folder != nil)) func allPassButTheStatedDifferences() throws {
+    @Test(.enabled(if: folder != nil, "runs with --long, if BUSBAR_JSONATA_CASES names the folder"))
+    func allPassButTheStatedDifferences() throws {
         var count = 0
         for file in try FileManager.default.subpathsOfDirectory(atPath: "\(Self.folder ?? "")/groups").sorted()
         where file.hasSuffix(".json") {
