@@ -168,7 +168,7 @@ class Run:
         """Also follows an interruption, which keeps the results so far."""
         options = self.options
         if os.environ.get("CI", "").lower() in ("true", "1") and not options.lint:
-            expected = ["BUSBAR_CLOCK_AHEAD_DAYS"] if options.long else ["--long"]
+            expected = ["BUSBAR_CLOCK_AHEAD_DAYS", "BUSBAR_JSONATA_CASES"] if options.long else ["--long"]
             self.report.fail_skips(expected + options.allow_skip)
         if self.passes:
             self.passes.record(self.report.results, self.independent)
