@@ -167,7 +167,10 @@ struct PropertyAdapter {
         for target in properties.values(at: "Targets").sorted(by: { TextKey($0.field("Id")) < TextKey($1.field("Id")) })
         {
             let arn: String = target.field("Arn")
-            let tried: JSONValue = whole ? target : .object(["Id": .string(target.field("Id")), "Arn": .string(arn)])
+            var bare: JSONObject = ["Id": .string(target.field("Id")), "Arn": .string(arn)]
+            // The ARN of a FIFO queue is accepted only with a group.
+            if arn.hasSuffix(".fifo") { bare["SqsParameters"] = target.object?["SqsParameters"] }
+            let tried: JSONValue = whole ? target : .object(bare)
             let rule: JSONObject = ["ScheduleExpression": "rate(1 day)", "Targets": .array([tried])]
             if let reason = obstacle(toTarget: arn) ?? refusal(of: rule, as: .rule) {
                 remarks.add(.leftOut, "target \(target.field("Id")) of the \(title): \(arn)", reason)
