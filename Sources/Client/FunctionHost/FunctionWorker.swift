@@ -20,7 +20,7 @@ final class FunctionWorker: HTTPRequestHandler {
         var timer: TimerToken?
         var isReported = false
         var status: PlatformLines.Status = .success
-        /// The invocation, while it waits for its program to start.
+        /// The invocation, while it waits for its program to start or to ask again.
         var pending: JSONObject?
     }
 
@@ -373,8 +373,7 @@ extension FunctionWorker {
     }
 
     private func begin(_ invocation: JSONObject) {
-        guard let asking, let id = invocation["RequestId"]?.string else { return }
-        self.asking = nil
+        guard let id = invocation["RequestId"]?.string else { return }
         let deadline = clock.now + timeout
         var task = Task(
             id: id,
@@ -382,6 +381,11 @@ extension FunctionWorker {
             limit: deadline + Self.grace
         )
         task.timer = clock.schedule(after: timeout, for: .node) { [self] in timeOut(id) }
+        guard let asking = asking.take() else {
+            task.pending = invocation
+            self.task = task
+            return resetWatchdog()
+        }
         self.task = task
         log?.noteStart(of: id)
         let fields = RuntimeFields(invocation, id: id, deadline: deadline)
@@ -508,11 +512,13 @@ extension FunctionWorker {
         if let former { withdraw(former) }
         let end = { [self, weak reply] in
             guard let reply, asking === reply else { return }
-            forgetAsking()
+            // The request to the node goes on: the node may have given it an event already, which a cancellation would lose.
+            asking = nil
+            resetWatchdog()
             withdraw(reply)
         }
         reply.onCancel = end
-        // Such a program has most likely gone, and an event that it does not read would be lost until its time limit.
+        // Such a program does not read the response, so its event waits for its next request.
         reply.onClientEnd = end
         ask()
     }

@@ -3,14 +3,19 @@
 Arguments: the busbar program; optionally a Python that has awslambdaric, for handlers with AWS's own runtime.
 """
 
+import concurrent.futures
 import json
 import os
 import pathlib
 import signal
 import subprocess
 import sys
+import urllib.request
 
+import boto3
 import harness
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
 from harness import A, REGION, check, entry, equal, fails, part, put, rule_arn, until
 
 busbar, runtime = sys.argv[1], sys.argv[2] if len(sys.argv) > 2 else None
@@ -64,6 +69,14 @@ def send(name, **detail):
     answer = events.put_targets(Rule=name, Targets=[{"Id": "f", "Arn": arn(name)}])
     equal(answer["FailedEntryCount"], 0)
     put(events, entry(1, source=name, **detail))
+
+
+def workers_of(name):
+    headers = {"content-type": "application/x-amz-json-1.1", "x-amz-target": "BusbarInspect.ListFunctionWorkers"}
+    request = AWSRequest("POST", f"{harness.ENDPOINT}/", headers, json.dumps({"function": name}).encode())
+    SigV4Auth(boto3.Session(profile_name="a").get_credentials(), "inspect", REGION).add_auth(request)
+    with urllib.request.urlopen(urllib.request.Request(request.url, request.data, dict(request.headers)), timeout=60) as response:
+        return json.load(response)["workers"]
 
 
 def lines(name):
@@ -166,17 +179,41 @@ def programs():
     ends_well(worker)
 
     part("a program asks again")
-    (work / "again.sh").write_text("""
-api=http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation
-curl -s -m 1 $api/next
-echo again >>again
-curl -sf -D head -o event $api/next
-id=$(tr -d '\\r' <head | sed -n 's/^lambda-runtime-aws-request-id: //Ip')
-curl -s -d '"late"' $api/$id/response
+    (work / "again.py").write_text("""
+import http.client, os, pathlib, socket, time
+
+def ask():
+    connection = http.client.HTTPConnection(os.environ["AWS_LAMBDA_RUNTIME_API"])
+    connection.request("GET", "/2018-06-01/runtime/invocation/next")
+    return connection
+
+def wait_for(name):
+    while not os.path.exists(name):
+        time.sleep(0.05)
+
+first = ask()
+wait_for("give-up")
+first.sock.shutdown(socket.SHUT_WR)
+pathlib.Path("again").write_text(str(first.getresponse().status))
+wait_for("ask-again")
+second = ask()
+event = second.getresponse()
+event.read()
+second.request("POST", f"/2018-06-01/runtime/invocation/{event.headers['lambda-runtime-aws-request-id']}/response", '"late"')
+second.getresponse()
+ask().getresponse()
 """)
-    worker = run("again", "sh", "again.sh", timeout=5)
-    until("the program asks again", lambda: lines("again"))
-    equal(functions.invoke(FunctionName="again", Payload=b"1")["Payload"].read(), b'"late"')
+    worker = run("again", sys.executable, "again.py", timeout=120)
+    until("the worker asks", lambda: "again" in [each["FunctionName"] for each in functions.list_functions()["Functions"]])
+    (work / "give-up").touch()
+    until("the program gives up its request", lambda: lines("again") == ["403"])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        answer = pool.submit(functions.invoke, FunctionName="again", Payload=b"1")
+        try:
+            until("the worker has the event", lambda: any("requestId" in each for each in workers_of("again")))
+        finally:
+            (work / "ask-again").touch()
+        equal(answer.result()["Payload"].read(), b'"late"')
     ends_well(worker)
 
 
