@@ -139,6 +139,7 @@ let modules: [Target] = [
     library(.cores, "Checksums", ["CChecksum", "SansIO"]),
     library(.cores, "EventModel", ["CScan", "SansIO"]),
     library(.cores, "EventPattern", ["EventModel"]),
+    library(.cores, "EventShapes", ["EventPattern", "Expressions"]),
     library(.cores, "EventTransform", ["Expressions"]),
     library(.cores, "Expressions", ["CMath", "COpenSSL", "CPCRE2", "EventModel"]),
     library(.cores, "JSONRecords", ["EventModel"]),
@@ -184,7 +185,10 @@ let modules: [Target] = [
     library(
         .drivers,
         "Router",
-        ["Cluster", "Deduplication", "EventTransform", "History", "Letters", "QueueAccess", "RetainedModel"]
+        [
+            "Cluster", "Deduplication", "EventShapes", "EventTransform", "History", "Letters", "QueueAccess",
+            "RetainedModel",
+        ]
     ),
     library(.drivers, "RuleCatalog", ["Encryption", "EventPattern", "EventTransform", "Scheduler"]),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
