@@ -220,7 +220,8 @@ public final class Catalog {
 
     /// Notes how far the move of an account is, or that it is over. The note counts once it is durable.
     package func note(_ record: MoveRecord?, of account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        let change = ConfigurationChange(key: MoveRecord.key(of: account), value: record?.encoded)
+        var change = ConfigurationChange(key: MoveRecord.key(of: account), value: record?.encoded)
+        change.usesReserve = record == .purge
         store.configure([change]) { [self] result in
             if case .success = result { state.moves[account] = record }
             completion(result)

@@ -273,7 +273,17 @@ extension TenantFiles {
         let file = try IdentityFile.load(identities.file)
         let found = try file.accounts[file.index(of: account)]
         let open = try found.changingKeys { key in try sealing.open(key.sealed, keyID: key.id) }
-        return [UInt8](try JSONEncoder().encode(open))
+        return Array(try CanonicalJSON.encode(open).utf8)
+    }
+
+    /// Deactivates the keys that are inactive in the account of another cell.
+    package func withdraw(_ bytes: [UInt8], of account: AccountID) throws {
+        let open: IdentityFile.Account = try CanonicalJSON.decode(bytes)
+        let inactive: [String] = (open.keys + open.principals.flatMap(\.keys)).filter { !$0.active }.map(\.id)
+        try IdentityFile.edit(identities.file) { file in
+            let present: [String] = file.accounts.first { $0.id == account.description }?.keyIDs ?? []
+            for id in inactive where present.contains(id) { try file.changeKey(id, isActive: false) }
+        }
     }
 
     /// Adds an account of another cell, and seals its secrets.

@@ -15,6 +15,8 @@ final class AccountDeparture {
     private unowned let moves: AccountMoves
     private var source: AccountSource?
     private var pieces: UInt32 = 0
+    /// The identities as the other cell has got them; nil after a restart.
+    private var sentIdentities: [UInt8]?
     /// The last request, for a repetition.
     private var last: (sent: MoveDeparture.Sent, request: MoveFrame.Request)?
     /// What happens next after a pause.
@@ -177,6 +179,7 @@ final class AccountDeparture {
             case .failure(let fault): giveUp(fault.text)
             case .success(let piece?):
                 if !isStored { status.text = "copying the events of retained buses, while the account is served" }
+                if case .identities(let identities) = piece { sentIdentities = identities }
                 pieces += 1
                 send(.piece, .piece(pieces, piece))
             case .success(nil): if isStored { commit() } else { freeze() }
@@ -332,13 +335,49 @@ final class AccountDeparture {
             // What follows may be tried again for a long time.
             if !status.isMoved { moves.onNews(account, "Cell \(cell) hosts account \(account) from now on.") }
             status.isMoved = true
-            AccountData(account, moves).remove { [self] fault in
-                if let fault { return retryLeaving(fault) }
+            passOnRevocations { [self] in removeData() }
+        }
+    }
+
+    private func removeData() {
+        AccountData(account, moves).remove { [self] fault in
+            if let fault { return retryLeaving(fault) }
+            passOnRevocations { [self] in
                 moves.removeIdentities(of: account) { [self] fault in
                     if let fault { return retryLeaving(fault) }
                     moves.awaitBackup { [self] in forget() }
                 }
             }
+        }
+    }
+
+    /// Sends the identities again until the other cell has seen their last state: a file may revoke a key at any time.
+    private func passOnRevocations(then: @escaping () -> Void) {
+        guard !isAlone, let keeper = moves.keeper, context.catalog.declared.contains(account) else { return then() }
+        keeper.read(account) { [self] result in
+            switch result {
+            case .failure(let fault): retryLeaving(fault.text)
+            case .success(let identities) where identities == sentIdentities: then()
+            case .success(let identities): resend(identities) { [self] in passOnRevocations(then: then) }
+            }
+        }
+    }
+
+    private func resend(_ identities: [UInt8], then: @escaping () -> Void) {
+        guard let links = context.forwarder?.links, case .success(let node) = moves.findCell(cell) else {
+            return retryLeaving("cell \(cell) is not known now")
+        }
+        let frame = MoveFrame(account: account, copy: state.copy, request: .piece(pieces + 1, .identities(identities)))
+        exchange(frame.encoded, with: node, over: links, otherwise: then) { [self] result in
+            guard case .success(let reply) = result, let answer = try? MoveAnswer(decoding: reply.body),
+                answer.status != .busy
+            else { return retryLeaving("cell \(cell) has not confirmed which access keys are revoked") }
+            if answer.status != .committed {
+                let advice: String = "compare `busbar key list` there with the keys that were revoked during the move"
+                moves.onNews(account, "Cell \(cell) takes no more revocations of account \(account): \(advice).")
+            }
+            sentIdentities = identities
+            then()
         }
     }
 

@@ -7,18 +7,21 @@ import SansIO
 import ServiceKit
 import StorePorts
 
-/// Keeps the users, roles and access keys of accounts, in production in the identity file.
+/// Keeps the users, roles and access keys of accounts.
 ///
 /// Every completion runs on the shard. A text that it receives tells an operator what is wrong.
 public protocol IdentityKeeper: AnyObject {
     /// Checks whether the node can take in the identities of an account, or give them away; completes with nil if it can.
     func check(_ account: AccountID, isLeaving: Bool, completion: @escaping (String?) -> Void)
 
-    /// Reads the identities of an account, with readable secrets.
+    /// Reads the identities of an account, with readable secrets. Equal identities give equal bytes.
     func read(_ account: AccountID, completion: @escaping (Result<[UInt8], MoveFault>) -> Void)
 
     /// Adds the identities of an account, and lets the node use them.
     func add(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void)
+
+    /// Revokes the access keys that these identities show as deactivated or deleted, and changes nothing else.
+    func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void)
 
     /// Removes the identities of an account; completes with nil if there are none any more.
     func remove(_ account: AccountID, completion: @escaping (String?) -> Void)

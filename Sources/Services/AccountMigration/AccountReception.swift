@@ -46,6 +46,7 @@ final class AccountReception {
         }
         switch MoveArrival.step(for: frame, of: state) {
         case .answer(.refused): end(MoveAnswer(.refused, "this cell hosts account \(account) already"))
+        case .answer(.committed): takeRevocations(in: frame.request, end)
         case .answer(let status): end(MoveAnswer(status))
         case .void:
             state?.pieces = nil
@@ -74,6 +75,14 @@ final class AccountReception {
             }
             commit(end)
         }
+    }
+
+    /// After the commit, the sender's identities count only for what was revoked there since the copy.
+    private func takeRevocations(in request: MoveFrame.Request, _ end: @escaping (MoveAnswer) -> Void) {
+        guard case .piece(_, .identities(let identities)) = request, let keeper = moves.keeper else {
+            return end(MoveAnswer(.committed))
+        }
+        keeper.withdraw(identities, of: account) { end($0.map { MoveAnswer(.busy, $0) } ?? MoveAnswer(.committed)) }
     }
 
     /// Stores the state, and then answers.

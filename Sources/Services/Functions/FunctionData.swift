@@ -24,7 +24,7 @@ final class FunctionData: DurableService {
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
         workers.failures.forget(account)
         let deltas = functions(of: account).flatMap { router.catalog.state.removal(of: $0) }
-        router.catalog.write(whilePaused: deltas, completion: completion)
+        router.catalog.write(whilePaused: deltas, usesReserve: true, completion: completion)
     }
 
     /// Every release that moves accounts reads these pieces. A deployed function has code, which states the requirement.

@@ -21,6 +21,8 @@ final class AccountMoveScene {
         var identities: [UInt8]?
         /// How often identities were removed.
         private(set) var removals = 0
+        /// The last identities that came after the commit.
+        private(set) var withdrawn: [UInt8]?
         /// What had been copied when the identities were read.
         private(set) var copiedBefore: MoveTotals?
         private unowned let scene: AccountMoveScene
@@ -36,13 +38,18 @@ final class AccountMoveScene {
         }
 
         func read(_ account: AccountID, completion: @escaping (Result<[UInt8], MoveFault>) -> Void) {
-            copiedBefore = scene.status?.totals
+            copiedBefore = copiedBefore ?? scene.status?.totals
             completion(.success(identities ?? Array("keys of \(account)".utf8)))
         }
 
         func add(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
             guard identities == Array("keys of \(account)".utf8) else { return completion("other identities") }
             scene.peers.host(scene.peers.hosted[index].union([account]), on: index)
+            completion(nil)
+        }
+
+        func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
+            withdrawn = identities
             completion(nil)
         }
 

@@ -245,7 +245,26 @@ import Testing
         scene.peers.run(.seconds(60))
         let status = try #require(scene.status)
         #expect(status.isMoved && status.totals.messages == 20, "\(status)")
-        #expect(scene.keepers[0].copiedBefore == status.totals)
+        #expect(scene.keepers[0].copiedBefore == status.totals && scene.keepers[1].withdrawn == nil)
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func aKeyThatIsRevokedAfterTheCopyIsRevokedInTheNewCell(isCommitted: Bool, crashes: Bool) throws {
+        let scene = AccountMoveScene()
+        try scene.freeze()
+        for _ in 0..<5_000 where isCommitted ? scene.status?.isMoved != true : scene.keepers[0].copiedBefore == nil {
+            scene.peers.run(.milliseconds(1))
+        }
+        try #require(scene.keepers[0].copiedBefore != nil && scene.keepers[0].removals == 0)
+        scene.keepers[0].identities = Array("revoked".utf8)
+        if crashes {
+            for _ in 0..<5_000 where scene.hosts != [1] { scene.peers.run(.milliseconds(1)) }
+            scene.peers.crash(0)
+            scene.peers.restart(0)
+        }
+        scene.peers.run(.seconds(90))
+        #expect(scene.hosts == [1] && scene.status?.isOver == true)
+        #expect(scene.keepers[1].withdrawn == Array("revoked".utf8))
     }
 
     /// The account must be frozen before it is copied, although its disk was full, and although the command came again.

@@ -29,6 +29,10 @@ final class StormScene {
             completion(nil)
         }
 
+        func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
+            completion(nil)
+        }
+
         func remove(_ account: AccountID, completion: @escaping (String?) -> Void) {
             scene.host(scene.hosted[index].subtracting([account]), on: index)
             completion(nil)

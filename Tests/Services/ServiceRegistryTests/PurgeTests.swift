@@ -1,6 +1,7 @@
 import AccountMigration
 import Assembly
 import EventModel
+import IAM
 import MemoryPorts
 import Router
 import ServiceKit
@@ -32,6 +33,21 @@ import Testing
                 #expect(try !next.hasContents(namedIn: rows))
                 try next.stop()
             }
+        }
+    }
+
+    @Test func aTenantDeactivatesItsKeyOnAFullDisk() throws {
+        try TestCluster.run { cluster in
+            let (account, roomy) = (
+                cluster.accounts[0], try TestNode("east", hosting: Set(cluster.accounts), in: cluster)
+            )
+            try ServiceFixture.iam.fill(TestClient(account, at: roomy))
+            let node = try roomy.restarted(isFull: true)
+            let user = try #require(node.parts.iam.identity(.user, named: "ann", in: account))
+            let id = try #require(node.parts.iam.keys(of: user, in: account).first).id
+            try TestClient(account, at: node)
+                .call("iam", "Action=UpdateAccessKey&UserName=ann&AccessKeyId=\(id)&Status=Inactive")
+            #expect(node.parts.iam.credential(id) == nil)
         }
     }
 

@@ -24,6 +24,22 @@ import Testing
         #expect(Set(ServiceFixture.all.keys).isSubset(of: Self.registered))
     }
 
+    @Test(arguments: registered) func aFullDiskTakesASuspensionAndAPurge(service: String) throws {
+        let fixture = try #require(ServiceFixture.all[service])
+        try TestCluster.run { cluster in
+            cluster.isEncrypted = true
+            let account = cluster.accounts[0]
+            var node = try TestNode("east", hosting: Set(cluster.accounts), in: cluster)
+            try fixture.fill(TestClient(account, at: node))
+            try cluster.advance { try fixture.read(TestClient(account, at: node)).contains(fixture.evidence) }
+            node = try node.restarted(isFull: true)
+            try #require(throws: (any Error).self) { try node.write("x", at: "x") }
+            try TestClient(account, at: node).suspend()
+            try node.purge(account)
+            #expect(try node.rows(of: account) == [])
+        }
+    }
+
     @Test(arguments: registered + ServiceFixture.variants.keys.sorted(), TestScale.isLong ? [true, false] : [true])
     func dataLastsUntilItIsPurged(service: String, isEncrypted: Bool) throws {
         let found = ServiceFixture.all[service] ?? ServiceFixture.variants[service]

@@ -70,11 +70,17 @@ extension Catalog {
     }
 
     /// Changes entities of a paused account, without checking quotas. Only up to 500 deltas are atomic.
-    package func write(whilePaused deltas: [CatalogDelta], completion: @escaping StoreCompletion<Void>) {
+    package func write(
+        whilePaused deltas: [CatalogDelta],
+        usesReserve: Bool = false,
+        completion: @escaping StoreCompletion<Void>
+    ) {
         let batches = stride(from: 0, to: deltas.count, by: 500).map { Array(deltas[$0...].prefix(500)) }
         batches[...].forEachInTurn(
             { [self] batch, next in
-                perform(isMove: true, { _ throws(CatalogError) in (batch, ()) }) { next($0.mapError(StoreError.init)) }
+                perform(isMove: true, usesReserve: usesReserve, { _ throws(CatalogError) in (batch, ()) }) {
+                    next($0.mapError(StoreError.init))
+                }
             },
             completion: completion
         )

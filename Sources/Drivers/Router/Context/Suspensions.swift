@@ -69,7 +69,7 @@ final class Suspensions {
         completion: @escaping Completion,
         _ edit: @escaping (inout SuspensionRecord) -> Void
     ) {
-        table.put(key(of: account)) { [self] _ throws(Stop) in
+        table.put(key(of: account), usesReserve: true) { [self] _ throws(Stop) in
             guard catalog.state.accounts.contains(account) else { throw .fault(.notHosted(account)) }
             guard !catalog.state.moving.contains(account) else { throw .fault(.moving(account)) }
             let former: SuspensionRecord = records[account] ?? SuspensionRecord()

@@ -48,6 +48,10 @@ package final class MovingIdentities: IdentityKeeper {
         run({ try $0.take(identities, of: account) }) { [self] in finish($0, completion) }
     }
 
+    package func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
+        run({ try $0.withdraw(identities, of: account) }) { [self] in finish($0, completion) }
+    }
+
     package func remove(_ account: AccountID, completion: @escaping (String?) -> Void) {
         run({ try $0.removeIfPresent(account) }) { [self] in finish($0, completion) }
     }

@@ -46,7 +46,7 @@ final class ArchiveData: DurableService {
         let deltas = batch.flatMap {
             [CatalogDelta.archive($0.address, nil), .deletedArchive($0.number, isEmpty: false)]
         }
-        router.catalog.write(whilePaused: deltas) { [self] result in
+        router.catalog.write(whilePaused: deltas, usesReserve: true) { [self] result in
             guard case .success = result else { return completion(result) }
             for archive in batch { contents.forget(archive.number, of: account) }
             remove(account, completion: completion)

@@ -3,6 +3,7 @@ import EventModel
 import Router
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// One atomic change of an account's IAM entities. It enforces unique names, quotas and references.
 package final class IAMTransaction {
@@ -175,7 +176,11 @@ package final class IAMTransaction {
         return (key, secret)
     }
 
-    package func save(_ key: IAMAccessKey) throws(IAMError) { try write(key, named: key.id, to: store.keys) }
+    package func save(_ key: IAMAccessKey) throws(IAMError) {
+        try write(key, named: key.id, to: store.keys)
+        // A full disk must not keep a leaked key active.
+        writes[writes.count - 1].change.usesReserve = key.status != .active
+    }
 
     package func delete(_ key: IAMAccessKey) throws(IAMError) { try write(nil, named: key.id, to: store.keys) }
 

@@ -36,6 +36,10 @@ final class RetainedCells {
             completion(nil)
         }
 
+        func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
+            completion(nil)
+        }
+
         func remove(_ account: AccountID, completion: @escaping (String?) -> Void) {
             accounts.remove(account)
             router?.host(accounts)

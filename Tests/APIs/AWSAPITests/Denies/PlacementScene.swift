@@ -29,6 +29,10 @@ final class PlacementScene {
             change(account, true)
             completion(nil)
         }
+        func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
+            completion(nil)
+        }
+
         func remove(_ account: AccountID, completion: @escaping (String?) -> Void) {
             change(account, false)
             completion(nil)

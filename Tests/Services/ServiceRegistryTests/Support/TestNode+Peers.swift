@@ -36,6 +36,10 @@ extension TestNode: IdentityKeeper {
         completion(nil)
     }
 
+    func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
+        completion(nil)
+    }
+
     func remove(_ account: AccountID, completion: @escaping (String?) -> Void) {
         accounts.remove(account)
         completion(nil)

@@ -53,7 +53,8 @@ final class TestNode: ServiceHost {
         in cluster: TestCluster,
         directory: String? = nil,
         log: ReplicatedLog? = nil,
-        hasNotes: Bool = true
+        hasNotes: Bool = true,
+        isFull: Bool = false
     ) throws {
         (self.cell, self.cluster, self.log) = (cell, cluster, log)
         self.accounts = accounts
@@ -61,7 +62,7 @@ final class TestNode: ServiceHost {
         let seed = UInt64(cluster.nodes.count + 1)
         clock = VirtualShard(now: cluster.now)
         store = try .open(
-            configuration: Self.configuration(self.directory),
+            configuration: Self.configuration(self.directory, isFull: isFull),
             leavingOut: seed << 32,
             changes: log?.makeQueue(),
             executor: cluster.inbox.post
@@ -82,10 +83,10 @@ final class TestNode: ServiceHost {
         }
         cluster.nodes.append(self)
         _ = try cluster.wait { parts.start(completion: $0) }.get()
-        if cluster.isEncrypted { try cluster.wait { router.encryption.enable(completion: $0) }.get() }
+        if cluster.isEncrypted, !isFull { try cluster.wait { router.encryption.enable(completion: $0) }.get() }
     }
 
-    private static func configuration(_ directory: String) throws -> EmbeddedStoreConfiguration {
+    private static func configuration(_ directory: String, isFull: Bool = false) throws -> EmbeddedStoreConfiguration {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         return EmbeddedStoreConfiguration(
             directory: directory,
@@ -93,7 +94,7 @@ final class TestNode: ServiceHost {
             journalLimitBytes: 16 << 18,
             rocksMemtableBytes: 1 << 20,
             rocksCacheBytes: 1 << 20,
-            minimumFreeBytes: 0,
+            minimumFreeBytes: isFull ? 1 << 60 : 0,
             lazySynchronisationMilliseconds: 5
         )
     }
@@ -109,9 +110,9 @@ final class TestNode: ServiceHost {
         try cluster.wait { done in store.close { done(()) } }
     }
 
-    func restarted() throws -> TestNode {
+    func restarted(isFull: Bool = false) throws -> TestNode {
         try stop()
-        return try TestNode(cell, hosting: accounts, in: cluster, directory: directory)
+        return try TestNode(cell, hosting: accounts, in: cluster, directory: directory, isFull: isFull)
     }
 
     /// The standby that takes over with the first `count` entries of the log. It gets nothing that the leader writes as it stops.
