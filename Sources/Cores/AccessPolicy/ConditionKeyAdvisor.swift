@@ -10,6 +10,8 @@ struct ConditionKeyAdvisor {
     private let services: Set<String>
     /// The issuers of the statement's OpenID Connect providers; nil unless it names only such principals.
     private let issuers: [String]?
+    /// Whether the statement can be an ``EventLimit``.
+    private let mayLimitEvents: Bool
 
     init(statement: PolicyStatement, vocabulary: PolicyVocabulary, matchesAction: (String) -> Bool) {
         self.statement = statement
@@ -20,6 +22,8 @@ struct ConditionKeyAdvisor {
         )
         available = vocabulary.globalKeys + keys.map(Name.init)
         services = Set(statement.actions.values.map { Name($0).service })
+        mayLimitEvents =
+            statement.effect == .deny && statement.principals != nil && matchesAction(EventLimit.action.name)
         let names = statement.principals?.names ?? []
         let providers = names.compactMap { name -> String? in
             guard case .federated(let text) = name else { return nil }
@@ -43,6 +47,7 @@ struct ConditionKeyAdvisor {
     }
 
     private func warning(_ condition: PolicyStatement.Condition) -> PolicyAdvice.Warning? {
+        if mayLimitEvents, ConditionKey(condition.key).limitsEvents { return nil }
         let key = Name(condition.key)
         if isNeverSupplied(key) {
             return .unknownConditionKey(

@@ -11,6 +11,7 @@ extension PolicyTables {
     /// Spec: control §8.5.
     func conditionHolds(_ index: Int, _ request: AuthorizationRequest, isDeny: Bool) -> Bool {
         let condition = conditions[index]
+        if condition.limitsEvents, EventLimit.isSpared(request) { return false }
         if isClosed(condition, request) { return isDeny }
         if isFavourable(condition, request) { return !isDeny }
         let tally = tally(condition, request)

@@ -83,6 +83,9 @@ struct DeadDeny {
     }
 
     private var fieldFault: String? {
+        if original.conditions.contains(where: { ConditionKey($0.key) == .eventPattern }) {
+            return "busbar:EventPattern has an effect only in the policy of a retained bus"
+        }
         guard original.conditions.contains(where: { ConditionKey($0.key) == .field }), !original.actions.isNegated,
             let action = original.actions.values.first(where: { PolicyVocabulary.service(of: $0) == "events" })
         else { return nil }

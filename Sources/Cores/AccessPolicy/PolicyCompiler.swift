@@ -4,8 +4,10 @@ import EventModel
 struct PolicyCompiler {
     private(set) var tables = PolicyTables()
     private let hasVariables: Bool
+    private let isOfResource: Bool
 
-    init(version: PolicyDocument.Version) {
+    init(version: PolicyDocument.Version, attachment: PolicyDocument.Attachment) {
+        isOfResource = attachment == .resource
         hasVariables = version == .v2012
     }
 
@@ -140,6 +142,7 @@ struct PolicyCompiler {
             values: .empty,
             failsClosed: condition.comparison.failsClosed(isDeny: isDeny)
         )
+        compiled.limitsEvents = isOfResource && key.limitsEvents
         var deferred: [TextTemplate] = []
         for value in condition.values {
             switch ConditionValue(value, for: compiled.comparison, variables: hasVariables) {

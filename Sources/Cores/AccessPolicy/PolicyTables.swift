@@ -70,6 +70,8 @@ struct CompiledCondition: Sendable {
     /// Whether an unreadable value decides the condition against the caller.
     var failsClosed: Bool
     var hasUnreadableValue: Bool = false
+    /// Whether it can be part of an ``EventLimit``.
+    var limitsEvents: Bool = false
 
     var deferredRows: Range<Int> { values.range.suffix(Int(deferredCount)) }
 }
@@ -112,6 +114,8 @@ public final class CompiledPolicy: Sendable {
     public let asksForOrganization: Bool
     /// Whether a condition or a variable depends on the account that owns the resource, or on its organization.
     package let asksForOwner: Bool
+    /// What it withholds from subscribers, with the indexes of the statements.
+    package let limits: [(index: Int, limit: EventLimit)]
 
     /// Compiles a policy.
     public init(_ document: PolicyDocument) {
@@ -120,11 +124,12 @@ public final class CompiledPolicy: Sendable {
         asksForOrganization = document.statements.contains { statement in
             statement.conditions.contains { keys.contains(ConditionKey($0.key).known) }
         }
-        var compiler = PolicyCompiler(version: document.version)
+        var compiler = PolicyCompiler(version: document.version, attachment: document.attachment)
         for statement in document.statements {
             compiler.add(statement)
         }
         tables = compiler.tables
+        limits = compiler.tables.limits(of: document)
         let ownerKeys: [KnownConditionKey?] = [.resourceAccount, .resourceOrganizationID, .resourceOrganizationPaths]
         asksForOwner =
             compiler.tables.conditions.contains { ownerKeys.contains(KnownConditionKey(rawValue: $0.keyCode)) }

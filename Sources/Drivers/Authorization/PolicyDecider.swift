@@ -380,7 +380,7 @@ public final class PolicyDecider: AccessDecider {
         resourcePolicy(policy, work: work)?.allowedPrincipals(of: account) ?? []
     }
 
-    private func resourcePolicy(_ text: String, work: WorkBudget) -> CompiledPolicy? {
+    func resourcePolicy(_ text: String, work: WorkBudget) -> CompiledPolicy? {
         compiledEntry(text, work: work).policy
     }
 
