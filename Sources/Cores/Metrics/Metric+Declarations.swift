@@ -4,12 +4,14 @@ extension Metric {
 
     private static let everywhere: [MetricSubject.Kind] = [.events, .bus, .rule]
 
-    var declared: Declared { rules ?? calls ?? partnerCalls ?? queues ?? pollers ?? retained ?? schedules }
+    var declared: Declared { rules ?? calls ?? partnerCalls ?? queues ?? pollers ?? retained ?? own ?? schedules }
 
     private var rules: Declared? {
         switch self {
         case .matchedEvents:
             (.init("MatchedEvents", .counter, "Events that matched a rule."), Self.everywhere)
+        case .receivedEvents:
+            (.init("ReceivedEvents", .counter, "Events that a bus accepted, matching or not."), [.events, .bus])
         case .triggeredRules:
             (.init("TriggeredRules", .counter, "Rules triggered by an event or schedule."), Self.everywhere)
         case .invocationsCreated:
@@ -159,6 +161,20 @@ extension Metric {
             (.init("ApproximateAgeOfOldestMessage", .gauge, unit: .seconds, "Age of the oldest message."), [.queue])
         default: nil
         }
+    }
+
+    private var own: Declared? {
+        let declaration: SeriesDeclaration? =
+            switch self {
+            case .backlog: .init("Backlog", .gauge, "Deliveries that wait, and events that subscribers have not read.")
+            case .backlogAge: .init("BacklogAge", .gauge, unit: .milliseconds, "Age of the oldest of them.")
+            case .webhookAttempts: .init("WebhookAttempts", .counter, "Delivery attempts to a webhook.")
+            case .webhookFailures: .init("WebhookFailures", .counter, "Attempts that failed.")
+            case .webhookLatency:
+                .init("WebhookLatency", .distribution, unit: .milliseconds, "Time from ingestion to its success.")
+            default: nil
+            }
+        return declaration.map { ($0, [.resource]) }
     }
 
     private var schedules: Declared {

@@ -1,7 +1,7 @@
 extension Metric {
     var retained: Declared? {
-        if let publishing { return (publishing, self == .publishBytes ? [.retainedBus, .publisher] : [.retainedBus]) }
-        return subscribing.map { ($0, [.subscriber]) }
+        guard let publishing else { return subscribing.map { ($0, [.retained, .subscriber]) } }
+        return (publishing, [.retained, .retainedBus] + (self == .publishBytes ? [.publisher] : []))
     }
 
     private var publishing: SeriesDeclaration? {

@@ -18,6 +18,7 @@ public enum Metric: UInt8, CaseIterable, Sendable {
     case completeLatency = 12
     case successLatency = 13
     case deadLetterInvocations = 14
+    case receivedEvents = 15
     case putEventsCalls = 16
     case putEventsSuccesses = 17
     case putEventsFailures = 18
@@ -87,6 +88,12 @@ public enum Metric: UInt8, CaseIterable, Sendable {
     case subscriberEndLatency = 188
     case subscriberBacklogAge = 189
 
+    case backlog = 201
+    case backlogAge = 202
+    case webhookAttempts = 203
+    case webhookFailures = 204
+    case webhookLatency = 205
+
     /// The metrics of a family at most.
     static let familySize = 32
 
@@ -111,7 +118,8 @@ public enum Metric: UInt8, CaseIterable, Sendable {
         case 2: "AWS/Scheduler"
         case 3: "AWS/Lambda"
         case 4: "AWS/EventBridge/Pipes"
-        default: "AWS/EventsV2"
+        case 5: "AWS/EventsV2"
+        default: "Busbar"
         }
     }
 

@@ -66,7 +66,7 @@ public struct MetricDirectory: Sendable {
             isChanged = true
             return number
         }
-        guard entries.count < (entry.subject.kind.isSum ? 2 * Self.limit : Self.limit) else { return nil }
+        guard entries.count < (entry.subject.isSum ? 2 * Self.limit : Self.limit) else { return nil }
         numbers[entry.subject] = entries.count
         entries.append(Entry(subject: entry.subject, metrics: metrics, lastHour: hour))
         isChanged = true

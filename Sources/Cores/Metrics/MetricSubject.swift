@@ -19,23 +19,25 @@ public struct MetricSubject: Hashable, Sendable {
         case subscriber = 9
         /// What one account has published to a retained bus.
         case publisher = 10
+        /// All retained buses and subscribers of the account.
+        case retained = 11
+        /// What Busbar's own metrics are about. See ``MetricResource``.
+        case resource = 12
 
         /// Whether the subject belongs to a retained bus, whose name is its first dimension.
         var isOnRetainedBus: Bool { self == .subscriber || self == .publisher }
 
-        /// Whether the subject adds up others.
-        var isSum: Bool { self == .events || self == .bus || self == .scheduler }
-
         /// All dimensions that a subject of the kind can have.
         var dimensionNames: [String] {
             switch self {
-            case .events, .scheduler: []
+            case .events, .scheduler, .retained: []
             case .bus: ["EventBusName"]
             case .rule: ["EventBusName", "RuleName"]
             case .queue: ["QueueName"]
             case .scheduleGroup: ["ScheduleGroup"]
             case .mapping: ["EventSourceMappingUUID"]
             case .pipe: ["PipeName"]
+            case .resource: ["Resource"]
             case .retainedBus: ["EventBus"]
             case .subscriber: ["EventBus", "Subscriber"]
             case .publisher: ["EventBus", "PublisherAccount"]
@@ -81,6 +83,8 @@ public struct MetricSubject: Hashable, Sendable {
         case ("AWS/Scheduler", 1): kind = .scheduleGroup
         case ("AWS/Lambda", 1): kind = .mapping
         case ("AWS/EventBridge/Pipes", 1): kind = .pipe
+        case ("Busbar", 1): kind = .resource
+        case ("AWS/EventsV2", 0): kind = .retained
         case ("AWS/EventsV2", 1): kind = .retainedBus
         case ("AWS/EventsV2", 2): kind = value("Subscriber") == nil ? .publisher : .subscriber
         default: return nil
@@ -110,6 +114,15 @@ public struct MetricSubject: Hashable, Sendable {
         return (bus.isEmpty ? [] : [(kind.dimensionNames[0], bus)]) + [(name, self.name)]
     }
 
+    /// Whether the subject adds up others.
+    var isSum: Bool {
+        switch kind {
+        case .events, .bus, .scheduler, .retained: true
+        case .resource: name == MetricResource.account.name || name.utf8.starts(with: "event-bus/".utf8)
+        default: false
+        }
+    }
+
     /// Whether sums leave out a metric of this subject. An event may match several rules, so the buses count these events themselves.
     func isLeftOutOfSums(_ metric: Metric) -> Bool { kind == .rule && metric == .matchedEvents }
 
@@ -123,7 +136,8 @@ public struct MetricSubject: Hashable, Sendable {
             ]
         case .bus: [MetricSubject(.events, account: account, region: region)]
         case .scheduleGroup: [MetricSubject(.scheduler, account: account, region: region)]
-        case .events, .queue, .scheduler, .mapping, .pipe, .retainedBus, .subscriber, .publisher: []
+        case .retainedBus, .subscriber: [MetricSubject(.retained, account: account, region: region)]
+        case .events, .queue, .scheduler, .mapping, .pipe, .publisher, .retained, .resource: []
         }
     }
 }

@@ -42,7 +42,8 @@ extension MetricSubject.Kind {
         case .scheduler, .scheduleGroup: 2
         case .mapping: 3
         case .pipe: 4
-        case .retainedBus, .subscriber, .publisher: 5
+        case .retained, .retainedBus, .subscriber, .publisher: 5
+        case .resource: 6
         }
     }
 }

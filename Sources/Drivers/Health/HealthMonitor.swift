@@ -1,3 +1,4 @@
+import Delivery
 import EventModel
 import PeerProtocol
 import Polling
@@ -29,6 +30,10 @@ package final class HealthMonitor {
         context.observer = self
         pollers.observer = self
         router.durableServices.add(self)
+        router.metrics.backlogSources.append { [weak self] sample, then in
+            guard let self else { return then() }
+            BacklogGauge(monitor: self, sample: sample).measure(self.router.targets.delivery.waiting[...], then: then)
+        }
         router.calls.register(HealthInquiry.method) { [weak self] call, respond in
             respond(self?.respond(toInquiry: call) ?? .unavailable("The node is stopping."))
         }

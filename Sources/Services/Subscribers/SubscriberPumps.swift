@@ -40,6 +40,10 @@ final class SubscriberPumps: DurableService {
             guard let self, let pump = SubscriberARN(arn).flatMap({ self[$0] }) else { return nil }
             return standing(of: pump, status(of: pump))
         }
+        host.router.metrics.backlogSources.append { [weak self] sample, then in
+            guard let self else { return then() }
+            measure(into: sample, then: then)
+        }
         host.router.context.subscribers.position = { [weak host] attempts in
             attempts.first.flatMap { host?.readers[$0.ref.target]?.pump?.row(after: attempts.map { $0.ref.event }) }
         }
@@ -140,6 +144,18 @@ final class SubscriberPumps: DurableService {
             guard let outage = pump.outage, outage.failure?.isOwn != false, host.clock.now - outage.since >= Self.grace
             else { return nil }
             return pump.revisions.current.flatMap { host.router.targets.obstacle(to: $0, reported: outage.failure) }
+        }
+    }
+
+    private func measure(into sample: BacklogSample, then: @escaping () -> Void) {
+        let all: [SubscriberPump] = Set(pumps.keys.map { $0.account }).sorted().flatMap { pumps(of: $0) }
+        host.clock.inPieces(all[...], for: .node) { [self] pump in
+            guard host.isActive(pump.account), !pump.record.isRevoked else { return }
+            let (status, arn): (SubscriberStatus, SubscriberARN) = (status(of: pump), pump.record.arn)
+            let own: [MetricResource?] = [.account, .subscriber(arn.name), .init(webhook: pump.record.targetARN)]
+            sample.add(status.lagEvents ?? 0, age: status.lag ?? .zero, to: own, of: arn.account, in: arn.region)
+        } then: {
+            then()
         }
     }
 

@@ -4,6 +4,7 @@ import Delivery
 import Encryption
 import EventModel
 import EventTransform
+import Metrics
 import RetryControl
 import SansIO
 import StorePorts
@@ -50,6 +51,10 @@ package final class RuleTarget {
     let session: String
     /// The ARN of the principal that delivers: the role or the account's root.
     let principal: String
+
+    /// Nil unless the target is a webhook.
+    private(set) lazy var webhook: MetricSubject? = MetricResource(webhook: revision.target.arn)?
+        .subject(of: account, in: revision.bus.region)
 
     /// Nil unless the rule is ordered.
     let order: OrderField?

@@ -105,7 +105,7 @@ package final class PipeSender {
         }
         var failures = [DeliveryFailure?](repeating: nil, count: records.count)
         var missing = records.count
-        kind.attempt(attempts) { [self] results in
+        let report: ([DeliveryResult]) -> Void = { [self] results in
             for result in results {
                 kind.target.piped[attempts[result.index].ref.event] = nil
                 failures[result.index] = failure(result.outcome, of: records[result.index])
@@ -113,6 +113,7 @@ package final class PipeSender {
                 if missing == 0 { completion(failures) }
             }
         }
+        kind.attempt(attempts, report: context.metrics.watch(attempts, ifWebhook: kind.target, report))
     }
 
     private func failure(_ outcome: DeliveryOutcome, of record: PipedRecord) -> DeliveryFailure? {

@@ -45,6 +45,10 @@ public final class MetricStore {
     /// How often something had figures in a minute, and no room for them under its own name.
     public internal(set) var leftOut: UInt64 = 0
 
+    /// They are asked once a minute.
+    package var backlogSources: [BacklogSample.Source] = []
+    private var isSampling: Bool = false
+
     init(_ context: RouterContext) {
         self.context = context
         writer = UInt32(truncatingIfNeeded: context.clock.wall.milliseconds)
@@ -85,7 +89,14 @@ public final class MetricStore {
             writeNext(beside: presentMinute)
             expire(before: presentMinute / Self.minutesPerDay - Self.days)
             context.queues.measureQueues {}
+            sampleBacklogs()
         }
+    }
+
+    private func sampleBacklogs() {
+        guard !isSampling else { return }
+        isSampling = true
+        BacklogSample().take(from: backlogSources[...], in: context) { [self] in isSampling = false }
     }
 
     /// Takes over what was counted since the last time.

@@ -28,14 +28,15 @@ final class EventMetrics {
 
     /// Counts so many events that entered a bus with one outcome.
     func enter(_ outcome: BusMatcher.Outcome, times: Int, on bus: BusAddress) {
+        let tally = tally(of: bus)
+        tally.count(.receivedEvents, times: times)
         guard outcome.matchedRules > 0 else { return }
         for mark in outcome.marks {
             note(matchesIn: tallies.tally(of: mark) { Self.subject(of: mark.rule, on: bus) }, times: times)
         }
         if let target = outcome.scheduled, let revision = catalog.state.revision(target) {
-            note(matchesIn: tally(of: target, revision), times: times)
+            note(matchesIn: self.tally(of: target, revision), times: times)
         }
-        let tally = tally(of: bus)
         tally.count(.matchedEvents, times: times)
         tally.count(.invocationsCreated, times: outcome.targets.count * times)
     }
@@ -94,8 +95,32 @@ final class EventMetrics {
             AttemptStart(acceptedAt: $0.acceptedAt, isRetry: $0.attempts > 0, bytes: Int32(clamping: $0.event.count))
         }
         let begun = clock.now
+        let report: ([DeliveryResult]) -> Void = watch(attempts, ifWebhook: target, report)
         return { [self] results in
             count(results, of: starts, begun: begun, in: tally(of: key, target.revision))
+            report(results)
+        }
+    }
+
+    /// Counts the attempts of a batch for their webhook, whoever makes them; returns what must receive the results.
+    func watch(
+        _ attempts: [DeliveryAttempt],
+        ifWebhook target: RuleTarget,
+        _ report: @escaping ([DeliveryResult]) -> Void
+    ) -> ([DeliveryResult]) -> Void {
+        guard let webhook = target.webhook else { return report }
+        let starts: [Timestamp] = attempts.map { $0.acceptedAt }
+        return { [self] results in
+            let tally: Tally = tallies.tally(webhook)
+            for result in results {
+                if case .failed(let failure) = result.outcome {
+                    if failure.isOwn { continue }
+                    tally.count(.webhookFailures)
+                } else {
+                    tally.add(.webhookLatency, Self.time(from: starts[result.index], to: clock.now))
+                }
+                tally.count(.webhookAttempts)
+            }
             report(results)
         }
     }

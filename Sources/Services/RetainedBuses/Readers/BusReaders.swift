@@ -41,6 +41,10 @@ package final class BusReaders: OwnerFeed {
         buses.onChange = { [weak self] in self?.review($0) }
         buses.hold = { [weak self] in self?.hold(on: $0, isShortOfSpace: $1) }
         buses.isInUse = { [weak roster] in roster?.count(on: $0) ?? 0 > 0 }
+        router.metrics.backlogSources.append { [weak self] sample, then in
+            guard let self else { return then() }
+            ReaderGauge(roster: roster, access: access, sample: sample).measure(then: then)
+        }
         router.decider.changeObservers.append { [weak self] account in
             for bus in self?.roster.buses(of: account) ?? [] { self?.review(bus) }
         }

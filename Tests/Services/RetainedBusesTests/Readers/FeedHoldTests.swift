@@ -92,6 +92,9 @@ import Testing
         func writes(subscribers: Int) throws -> Int {
             let scene = try FeedScene()
             let clients = try (0..<subscribers).map { _ in try scene.attach(scene.client()) }
+            // The backlog of the bus is a metric, whose minutes are written however many subscribers it has.
+            scene.node.router.metrics.finish {}
+            scene.clock.run()
             let before = scene.writes
             for number in 0..<5 {
                 try scene.publish([number])
