@@ -72,6 +72,8 @@ public struct ParkedDelivery: Sendable, Equatable {
     public var event: [UInt8]
     /// What the driver wants to remember, e.g. the last error. Opaque to the store and small.
     public var state: [UInt8]
+    /// A configuration row for the atomic write that parks the delivery. It is not read back.
+    package var row: QueueSend.Row?
 
     /// Creates a parked delivery.
     public init(

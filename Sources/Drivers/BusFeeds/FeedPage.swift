@@ -8,15 +8,15 @@ package struct FeedRead: Equatable, Sendable {
 
     package let link: FeedLink
     package var from: BusPosition
-    /// Events with a lower sequence are filtered and returned as ``RetainedEvent/replayed``.
-    package var liveFrom: UInt64
+    /// Earlier events are filtered and returned as ``RetainedEvent/replayed``. Its epoch may be older than the read's.
+    package var liveFrom: BusPosition
     /// The subscriber wants no event that the bus took after this time.
     package var until: Timestamp?
     package var events: Int
     /// The page ends with the event that reaches this size.
     package var bytes: Int
 
-    package init(link: FeedLink, from: BusPosition, liveFrom: UInt64, until: Timestamp?, events: Int, bytes: Int) {
+    package init(link: FeedLink, from: BusPosition, liveFrom: BusPosition, until: Timestamp?, events: Int, bytes: Int) {
         (self.link, self.from, self.liveFrom, self.until) = (link, from, liveFrom, until)
         (self.events, self.bytes) = (events, bytes)
     }

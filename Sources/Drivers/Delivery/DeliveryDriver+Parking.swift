@@ -142,11 +142,32 @@ extension DeliveryDriver {
         let parts: [[ParkedDelivery]] = deliveries.parts(of: settings.turnBytes)
         var missing: Int = parts.count
         for part in parts {
-            tryPark(part, on: queue) {
+            parkInOrder(part, on: queue) {
                 missing -= 1
                 if missing == 0 { then?() }
             }
         }
+    }
+
+    /// Where a crash must repeat nothing, the write stores the position in the log. A position can include only the writes that
+    /// are known to have succeeded, so these follow each other.
+    private func parkInOrder(_ deliveries: [ParkedDelivery], on queue: TargetQueue, then: @escaping () -> Void) {
+        guard let log = queue.log, !deliveries.isEmpty, dispatcher.storesPositions(queue.target) else {
+            return tryPark(deliveries, on: queue, then: then)
+        }
+        queue.order?.refusedWrites.open += 1
+        log.parkings.append { [weak self, weak queue, weak log] in
+            guard let self, let queue, let log else { return }
+            queue.order?.refusedWrites.open -= 1
+            var marked: [ParkedDelivery] = deliveries
+            marked[0].row = log.reader?.row(afterParking: deliveries.map { $0.ref })
+            tryPark(marked, on: queue) {
+                log.parkings.removeFirst()
+                log.parkings.first?()
+                then()
+            }
+        }
+        if log.parkings.count == 1 { log.parkings[0]() }
     }
 
     private func tryPark(_ deliveries: [ParkedDelivery], on queue: TargetQueue, then: @escaping () -> Void) {

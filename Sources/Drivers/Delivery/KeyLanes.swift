@@ -62,6 +62,7 @@ final class KeyLanes {
     var isScanning: Bool = false
     var hasScannedLast: Bool = false
     /// The writes that the store has refused: all, and those that have not been repeated yet. A read would miss their deliveries.
+    /// A write that waits for an earlier one counts as open too.
     var refusedWrites: (total: Int, open: Int) = (0, 0)
     /// The sequence of the first event that was offered from memory.
     var firstArrival: UInt64?

@@ -1,3 +1,4 @@
+import DequeModule
 import SansIO
 import StorePorts
 
@@ -10,6 +11,9 @@ package protocol LogReader: AnyObject {
 
     /// The reader has to offer these events again. For an ordered target, it first waits until it has heard of all others.
     func takeBack(_ refs: [DeliveryRef], because stall: LogStall)
+
+    /// The reader's position behind some events, for the write that puts them into the retry queue.
+    func row(afterParking refs: [DeliveryRef]) -> QueueSend.Row?
 
     /// Events that waited in memory are being attempted.
     func noteRoom()
@@ -81,6 +85,8 @@ final class LogHead {
     var windowEnd: Timestamp?
     /// Whether events were handed back since the reader offered the last ones. Later ones must not overtake them by being parked.
     var isStalled: Bool = false
+    /// The writes to the retry queue that store the position. Only the first has begun.
+    var parkings: Deque<() -> Void> = []
 }
 
 extension DeliveryFailure {

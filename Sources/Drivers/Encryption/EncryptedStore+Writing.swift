@@ -44,6 +44,9 @@ extension EncryptedStore {
                 if !delivery.state.isEmpty {
                     encrypted[index].state = try encrypt(delivery.state, at: .retryState(delivery.ref))
                 }
+                if let row = delivery.row {
+                    encrypted[index].row?.value = try encrypt(row.value, at: .configuration(row.key))
+                }
             }
             base.park(encrypted, completion: completion)
         }

@@ -54,7 +54,7 @@ final class Detachments {
                 return again()
             }
             guard host.isActive(key.account) else { return again() }
-            let keys: [String] = [false, true].map { PositionRows.key(of: link.subscriber, isQueued: $0) }
+            let keys: [String] = PositionRows.Kind.allCases.map { PositionRows.key(of: link.subscriber, kind: $0) }
             host.store.configure(keys.map { PositionRows.change(key: $0, to: nil) }) { [self] result in
                 guard case .success = result else { return again() }
                 table.delete(key, if: { _ in true }, completion: { _ in again() })

@@ -16,7 +16,7 @@ package final class SubscriberCatalog {
     private unowned let router: EventRouter
     private let feed: any BusFeed
     private let detachments: Detachments
-    private let pumps: SubscriberPumps
+    let pumps: SubscriberPumps
     /// The names whose changes wait for the owner or the store.
     private var changing: Set<ResourceKey> = []
 

@@ -204,7 +204,12 @@ public final class MemoryStore: StorePort {
 
     /// Moves intake deliveries to their targets' retry queues.
     public func park(_ deliveries: [ParkedDelivery], completion: @escaping StoreCompletion<Void>) {
-        run(.lazy, completion) { () throws(StoreError) in state.park(deliveries) }
+        run(.lazy, completion) { () throws(StoreError) in
+            for delivery in deliveries {
+                if let row = delivery.row { try state.configure([ConfigurationChange(key: row.key, value: row.value)]) }
+            }
+            state.park(deliveries)
+        }
     }
 
     /// Reads the deliveries of a target that are due, earliest first.

@@ -51,6 +51,47 @@ import Testing
         #expect(try scene.parked() == 0)
     }
 
+    @Test func aLazyWriteBesideThatOfTheQueueDoesNotTakeThePositionBack() throws {
+        let scene = try SubscriberScene()
+        let arn = try scene.subscribe(to: scene.queue())
+        try scene.publish(1)
+        scene.wait(0.1)
+        scene.node.store.onSend = { [unowned scene] _ in
+            let pumps = scene.subscribers.pumps
+            if let pump = pumps[arn] { pumps.host.save(pump, within: .zero) }
+            pumps.host.saveNow()
+        }
+        try scene.publish(1)
+        scene.wait(0.1)
+        scene.node.store.onSend = nil
+        #expect(scene.subscribers.pumps[arn]?.saved.position.next == 2)
+        scene.node.store.synchronise()
+        scene.node.restart()
+        scene.wait(2)
+        #expect(scene.numbers() == [1, 2])
+    }
+
+    @Test(arguments: [false, true]) func theWriteToTheRetryQueueStoresThePosition(isOrdered: Bool) throws {
+        let scene = try SubscriberScene()
+        let arn = try scene.subscribe(to: "arn:aws:sqs:us-east-1:\(RouterScene.b):q") {
+            $0.isOrdered = isOrdered
+            $0.configuration["RetryPolicy"] = .object(["MaxRetryAttempts": 185, "MaxEventAgeInSeconds": 86_400])
+        }
+        scene.wait(1)
+        // The store refuses the lazy writes of the position.
+        scene.node.store.faults.commonFormat = 0
+        try scene.publish(300, groups: 3, padding: 4_000)
+        scene.wait(30)
+        #expect(try scene.parked() == 300 && scene.subscribers.pumps[arn]?.saved.position.next == 1)
+        scene.node.store.synchronise()
+        scene.node.store.faults.commonFormat = .max
+        scene.node.restart()
+        _ = scene.queue()
+        scene.wait(1_000)
+        let numbers = scene.numbers()
+        #expect(numbers.sorted() == Array(1...300))
+    }
+
     @Test func aCrashRepeatsOnlyTheLastSecondAtOtherTargets() throws {
         let scene = try SubscriberScene()
         try scene.subscribe()

@@ -1,4 +1,5 @@
 import Assembly
+import Backups
 import BusFeeds
 import Delivery
 import EventModel
@@ -59,6 +60,21 @@ private final class ScriptedFeed: BusFeed {
 }
 
 @Suite struct RestoredOwnerTests {
+    @Test func aRewindFromBeforeTheRestoreStillPassesTheWindowOfAFIFOQueue() throws {
+        let scene = try SubscriberScene()
+        let arn = try scene.subscribe(to: scene.queue("q.fifo"))
+        try scene.publish(4, groups: 4)
+        scene.wait(1)
+        try scene.update(arn) { $0.isRunning = false }
+        _ = try scene.result { scene.subscribers.rewind(arn, to: .horizon, completion: $0) }.get()
+        try StoreRenewal.renew(scene.node.store, origin: 2)
+        scene.node.restart()
+        try scene.update(arn) { $0.isRunning = true }
+        scene.wait(5)
+        #expect(try scene.status(arn).position.epoch > #require(scene.subscribers.record(arn)).run.head.epoch)
+        #expect(scene.numbers(in: "q.fifo").sorted() == [1, 1, 2, 2, 3, 3, 4, 4])
+    }
+
     @Test func aSubscriberAttachesAgainAndSkipsNoEventOfTheNewEpoch() throws {
         let scene = try SubscriberScene()
         let feed = ScriptedFeed(scene.node.shard)

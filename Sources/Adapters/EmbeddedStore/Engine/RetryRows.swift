@@ -47,6 +47,7 @@ extension RocksEngine {
             }
             try outcome.get()
         }
+        for delivery in deliveries { if let row = delivery.row { putNew(row) } }
         settleSpilled(deliveries.lazy.map(\.ref))
         noteWhenSynchronised(deliveries.map(\.ref))
     }

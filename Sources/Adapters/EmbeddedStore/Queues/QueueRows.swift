@@ -156,7 +156,7 @@ extension RocksEngine {
     }
 
     /// The row gets the first revision, so nothing is read, and the batch need not be written first.
-    private func putNew(_ row: QueueSend.Row) {
+    func putNew(_ row: QueueSend.Row) {
         let value = withUnsafeBytes(of: UInt64(1).littleEndian) { $0 + row.value }
         Array(row.key.utf8).withUnsafeBytes { key in value.withUnsafeBytes { batch.put(.configuration, key, $0) } }
     }

@@ -34,7 +34,7 @@ struct SessionCall: Equatable {
                 output.write(link: order.link)
                 output.write(optional: order.read) { output, read in
                     output.write(position: read.from)
-                    output.write(number: read.liveFrom)
+                    output.write(position: read.liveFrom)
                     output.write(optional: read.until) { $0.write(time: $1) }
                     output.write(number: read.events)
                     output.write(number: read.bytes)
@@ -64,7 +64,7 @@ struct SessionCall: Equatable {
             FeedRead(
                 link: link,
                 from: try input.position(),
-                liveFrom: try input.number(),
+                liveFrom: try input.position(),
                 until: try input.optional { try $0.time() },
                 events: max(1, try input.count()),
                 bytes: max(1, min(try input.count(), FeedRead.maximumBytes))

@@ -13,7 +13,7 @@ private final class Scan {
         var next: UInt64
     }
 
-    let read: FeedRead
+    var read: FeedRead
     let completion: FeedCompletion<FeedPage>
     /// Nil until its first turn.
     var reader: Reader?
@@ -105,8 +105,9 @@ final class FeedScanner {
 
     /// Does the work of one turn. Without a page, it has arranged for the next turn.
     private func advance(_ scan: Scan) throws(FeedRefusal) -> FeedPage? {
+        let log: BusLog = try access.log(of: scan.read.link.bus)
+        scan.read.liveFrom = log.resolve(scan.read.liveFrom)
         let read: FeedRead = scan.read
-        let log: BusLog = try access.log(of: read.link.bus)
         let reader: Reader = try roster.attached(read.link, to: log)
         scan.reader = reader
         let entitlement: Entitlement = try access.entitlement(of: reader)
@@ -204,7 +205,7 @@ final class FeedScanner {
         dropChunk(of: scan)
         let read: FeedRead = scan.read
         // The head matches events as they are in the log, and knows no end points.
-        let shared: SharedFilter? = read.until == nil && cursor >= read.liveFrom ? filter : nil
+        let shared: SharedFilter? = read.until == nil && cursor >= read.liveFrom.next ? filter : nil
         lastTicket += 1
         let waiter: BusHead.Waiter = BusHead.Waiter(payer: reader.payer, from: cursor) { [weak self] next, isIdle in
             scan.stopWaiting = nil

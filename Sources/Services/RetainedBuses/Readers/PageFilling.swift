@@ -74,7 +74,7 @@ struct PageFilling {
 
     /// The owner decides first what the subscriber may see of an event, and the subscriber's filter gets only that.
     private mutating func verdict(on event: RetainedEvent) throws(FeedRefusal) -> Verdict {
-        let isReplay: Bool = event.sequence < read.liveFrom
+        let isReplay: Bool = event.sequence < read.liveFrom.next
         let readsReplay: Bool = isReplay && filter.filter.systemMetadata != nil
         // The head has matched the event as it is in the log, so its verdict holds only while the filter would see the same.
         let known: Bool? = readsReplay ? nil : head.verdict(of: filter, on: event.sequence)

@@ -241,7 +241,7 @@ final class SubscriberPump {
     /// A failed write may have taken effect, and then the queue has the messages.
     private func verifyWrite(of version: Int) {
         requests += 1
-        host.store.configuration(keys: [PositionRows.key(of: record.arn, isQueued: true)]) { [self] result in
+        host.store.configuration(keys: [PositionRows.key(of: record.arn, kind: .queued)]) { [self] result in
             defer { endRequest() }
             guard case .success(let entries) = result else {
                 restsUntil = host.clock.now + .seconds(1)
@@ -251,7 +251,7 @@ final class SubscriberPump {
             guard let stored = entries[0].flatMap({ Progress(bytes: $0.value) }), stored.version == version,
                 stored.position.epoch == window.progress.position.epoch, stored.run == window.progress.run
             else { return }
-            for sequences in [0..<stored.position.next] + stored.done.ranges { window.progress.finish(sequences) }
+            window.progress.include(stored)
             hasHoles = true
         }
     }
@@ -315,11 +315,10 @@ extension SubscriberPump {
         let number: Int = reads
         read = (number, purpose)
         countMemory(asked: isBehind ? bytes : 0)
-        let liveFrom: UInt64 = from.epoch == record.run.head.epoch ? record.run.head.next : 0
         let request: FeedRead = FeedRead(
             link: record.link,
             from: from,
-            liveFrom: liveFrom,
+            liveFrom: record.run.head,
             until: record.end,
             events: events,
             bytes: bytes
@@ -494,11 +493,15 @@ extension SubscriberPump {
 
     /// The row for the write that puts some deliveries into the subscriber's queue.
     func row(after refs: [UInt64]) -> QueueSend.Row {
+        defer { doubtfulVersion = window.progress.version }
+        return row(.queued, after: refs)
+    }
+
+    private func row(_ kind: PositionRows.Kind, after refs: [UInt64]) -> QueueSend.Row {
         window.progress.version += 1
         var progress: Progress = window.progress
         for sequences in window.sequences(of: refs) { progress.finish(sequences) }
-        doubtfulVersion = progress.version
-        return QueueSend.Row(key: PositionRows.key(of: record.arn, isQueued: true), value: progress.bytes)
+        return QueueSend.Row(key: PositionRows.key(of: record.arn, kind: kind), value: progress.bytes)
     }
 }
 
@@ -535,6 +538,11 @@ extension SubscriberPump: LogReader {
         (outage, blamesBefore, pageTakenAt) = (state, 0, nil)
         pageEvents = max(16, pageEvents / 2)
         poke()
+    }
+
+    func row(afterParking refs: [DeliveryRef]) -> QueueSend.Row? {
+        let own: [UInt64] = refs.map { $0.event }
+        return window.sequences(of: own).isEmpty ? nil : row(.parked, after: own)
     }
 
     func noteRoom() { poke() }

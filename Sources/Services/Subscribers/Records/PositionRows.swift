@@ -7,11 +7,17 @@ import StorePorts
 
 /// The stored ``Progress`` of subscribers.
 ///
-/// Each has up to two rows: one that is written lazily, and one that goes with the messages for its queue. The store keeps no order
-/// between these writes.
+/// Each has a row for each kind of write, because the store keeps no order between these. A later row can lack what an earlier one
+/// has, if that write had not ended yet. So the progress is what all rows say together.
 final class PositionRows: DurableService {
+    /// The write that a row belongs to, and the end of its key.
+    enum Kind: String, CaseIterable {
+        case lazy = ""
+        case queued = "/queued"
+        case parked = "/parked"
+    }
+
     static let prefix: String = "subscriber-position/"
-    private static let queuedSuffix: String = "/queued"
 
     let name: String = "subscriber-position"
     let keyPrefixes: [String] = [PositionRows.prefix]
@@ -23,8 +29,8 @@ final class PositionRows: DurableService {
 
     init(_ store: any StorePort) { self.store = store }
 
-    static func key(of subscriber: SubscriberARN, isQueued: Bool = false) -> String {
-        "\(prefix)\(subscriber.region)/\(subscriber.account)/\(subscriber.id)\(isQueued ? queuedSuffix : "")"
+    static func key(of subscriber: SubscriberARN, kind: Kind = .lazy) -> String {
+        "\(prefix)\(subscriber.region)/\(subscriber.account)/\(subscriber.id)\(kind.rawValue)"
     }
 
     /// A position lets the owner delete events, so a full disk takes it.
@@ -44,9 +50,9 @@ final class PositionRows: DurableService {
 
     private func note(_ entry: ConfigurationEntry) -> Bool {
         guard let progress = Progress(bytes: entry.value) else { return false }
-        let isQueued: Bool = entry.key.hasSuffix(Self.queuedSuffix)
-        let key: String = isQueued ? String(entry.key.dropLast(Self.queuedSuffix.count)) : entry.key
-        if progress.version >= found[key]?.version ?? 0 { found[key] = progress }
+        let kind: Kind = [.queued, .parked].first { entry.key.hasSuffix($0.rawValue) } ?? .lazy
+        let key: String = String(entry.key.dropLast(kind.rawValue.count))
+        found[key] = found[key]?.joined(with: progress) ?? progress
         return true
     }
 

@@ -9,7 +9,7 @@ struct Progress: Equatable {
 
     /// The number of the ``SubscriberRun``.
     let run: Int
-    /// Rises with each write. Of two rows, the one with the higher version counts.
+    /// Rises with each write. Of two rows with different runs or epochs, the one with the higher version counts.
     var version: Int = 0
     private(set) var position: BusPosition
     /// What has ended behind the position, while earlier events have not.
@@ -34,6 +34,19 @@ struct Progress: Equatable {
             position.next = max(position.next, first.upperBound)
             done.remove(contentsOf: first)
         }
+    }
+
+    /// Adds what another row knows to have ended, if its sequences name the same deliveries.
+    mutating func include(_ other: Progress) {
+        guard other.run == run, other.position.epoch == position.epoch else { return }
+        for sequences in [0..<other.position.next] + other.done.ranges { finish(sequences) }
+    }
+
+    /// What two rows of a subscriber say together.
+    func joined(with other: Progress) -> Progress {
+        var later: Progress = other.version >= version ? other : self
+        later.include(other.version >= version ? self : other)
+        return later
     }
 
     /// Goes on in the history of a restored bus. What has ended behind the position may be other events there.

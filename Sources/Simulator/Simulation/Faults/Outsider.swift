@@ -1,3 +1,5 @@
+import SansIO
+
 /// An attacker on the network without any key: it receives every datagram, and sends datagrams with any source address.
 public final class Outsider {
     private unowned let injector: FaultInjector
@@ -54,7 +56,17 @@ public final class Outsider {
         case 2:
             return Array(bytes.prefix(injector.generator.below(bytes.count + 1)))
         default:
-            return (0..<injector.generator.below(1400)).map { _ in UInt8(injector.generator.below(256)) }
+            // A generic loop over a range would take a fifth of a short run in a debug build.
+            var generator: SeededGenerator = injector.generator
+            defer { injector.generator = generator }
+            let count: Int = generator.below(1400)
+            return [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
+                guard let start = buffer.baseAddress else { return }
+                while filled < count {
+                    start[filled] = UInt8(truncatingIfNeeded: generator.next() >> 56)
+                    filled += 1
+                }
+            }
         }
     }
 }

@@ -74,7 +74,8 @@ struct RemoteFeedTests {
         func follow(_ number: Int, of account: AccountID = PeerScene.b, in cell: Int = 1) {
             let from = BusPosition(epoch: 7, next: UInt64(received[number, default: []].count + 1))
             let link = RemoteFeedTests.link(number, of: account)
-            routers[cell]?.read(FeedRead(link: link, from: from, liveFrom: 0, until: nil, events: 5, bytes: 1 << 20)) {
+            routers[cell]?.read(FeedRead(link: link, from: from, liveFrom: from, until: nil, events: 5, bytes: 1 << 20))
+            {
                 [unowned self] result in
                 switch result {
                 case .success(let page):
@@ -158,7 +159,7 @@ struct RemoteFeedTests {
         for numbers in [0..<50, 50..<100] {
             let orders = numbers.map { number in
                 let (link, from) = (Self.link(number), BusPosition(epoch: 7, next: 1))
-                let read = FeedRead(link: link, from: from, liveFrom: 0, until: nil, events: 5, bytes: 1 << 20)
+                let read = FeedRead(link: link, from: from, liveFrom: from, until: nil, events: 5, bytes: 1 << 20)
                 return SessionCall.Order(ticket: UInt64(number), link: link, read: read)
             }
             session.ask(orders) { _ in nil }
@@ -275,7 +276,14 @@ struct RemoteFeedTests {
             SessionReply.Outcome(ticket: 2, result: .failure(FeedRefusal(.key, "disabled"))),
         ]
         let reply = SessionReply(events: [Self.event(4)], outcomes: outcomes, firstKept: 1)
-        let read = FeedRead(link: Self.link(1), from: frame.next, liveFrom: 3, until: gap.before, events: 2, bytes: 9)
+        let read = FeedRead(
+            link: Self.link(1),
+            from: frame.next,
+            liveFrom: BusPosition(epoch: 2, next: 3),
+            until: gap.before,
+            events: 2,
+            bytes: 9
+        )
         let place = OrganizationPlace(id: "o-1", paths: ["o-1/r-1/"])
         let order = SessionCall.Order(ticket: 1, link: read.link, read: read, organization: place)
         let call = SessionCall(session: 1, asks: 2, collects: 3, orders: [order])

@@ -123,6 +123,20 @@ import Testing
         #expect(scene.drain(client) == [3, 4, 5, 6])
     }
 
+    @Test func aRestoreEndsAReplayWhereTheLostEventsBegan() throws {
+        let scene = try FeedScene()
+        let client = try scene.attach(scene.client())
+        try scene.publish(1...2)
+        let earlier = scene.image
+        try scene.publish(3...5)
+        client.liveFrom = 6
+        try scene.restore(earlier)
+        try scene.publish(6...7)
+        _ = try scene.perform(.attach(client.attachment, .position(client.position)), by: client).get()
+        scene.read(client)
+        #expect(client.page?.events.map { $0.document?.isReplay } == [true, true, false, false])
+    }
+
     @Test func theOwnerListsItsSubscribersInPagesWithTheirLag() throws {
         let scene = try FeedScene()
         var lags: [SubscriberARN: UInt64] = [:]

@@ -194,7 +194,7 @@ final class FeedScene {
         let read = FeedRead(
             link: client.link,
             from: client.position,
-            liveFrom: client.liveFrom,
+            liveFrom: BusPosition(epoch: client.position.epoch, next: client.liveFrom),
             until: client.until,
             events: client.events,
             bytes: 1 << 20
