@@ -1,5 +1,6 @@
 import ArgumentParser
 import Backups
+import Foundation
 import Glibc
 import NodeSettings
 
@@ -12,6 +13,9 @@ extension BusbarCommand {
     static func runEscapingErrors() async {
         var isParsed = false
         let line = TokenArguments(Array(CommandLine.arguments.dropFirst()))
+        NextCommands.update {
+            ($0.root, $0.running, $0.environment) = (Self.self, line.arguments, ProcessInfo.processInfo.environment)
+        }
         do {
             var command = try await asyncParseAsRoot(line.arguments)
             isParsed = true
@@ -32,7 +36,7 @@ extension BusbarCommand {
                 let bytes = Array(text.utf8).replacing(Array(message.utf8), with: shown.utf8)
                 text = String(decoding: bytes, as: UTF8.self)
             }
-            for shown in TerminalText.lines(line.hiding(text)) { StandardStreams.say(shown) }
+            for shown in TerminalText.lines(line.hiding(text)) { CommandOutput.note(shown) }
             end(status.rawValue)
         }
         end(0)

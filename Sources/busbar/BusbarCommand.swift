@@ -7,53 +7,55 @@ struct BusbarCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "busbar",
         abstract: "A distributed, cross-account event router that speaks AWS EventBridge's API.",
+        discussion: """
+            To begin, run `busbar dev`, and in another terminal `eval "$(busbar env)"`. Tenants use an access key, found as \
+            the aws command finds it. Operators use the admin address of a node, or its files.
+            """,
         version: Release.version,
         groupedSubcommands: [
             CommandGroup(
-                name: "Local development",
+                name: "Getting started",
+                subcommands: [DevCommand.self, EnvCommand.self, TailCommand.self, ExplainCommand.self, MapCommand.self]
+            ),
+            CommandGroup(
+                name: "Tenant: resource",
                 subcommands: [
-                    DevCommand.self, EnvCommand.self, PatternCommand.self, ExpressionCommand.self, ScheduleCommand.self,
+                    BusCommand.self, SubscriptionCommand.self, SourceCommand.self, DestinationCommand.self,
+                    FunctionCommand.self, StackCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Installation",
+                name: "Tenant: history",
+                subcommands: [EventsCommand.self, DeadLetterCommand.self, ArchiveCommand.self, ReplayCommand.self]
+            ),
+            CommandGroup(
+                name: "Tenant: offline",
+                subcommands: [PatternCommand.self, ExpressionCommand.self, ScheduleCommand.self]
+            ),
+            CommandGroup(
+                name: "Operator: installation",
                 subcommands: [
                     InitCommand.self, JoinCommand.self, ServeCommand.self, ConfigCommand.self, CellCommand.self,
-                    ClusterCommand.self, DrainCommand.self, OpenAPICommand.self, VersionCommand.self,
+                    ClusterCommand.self, DrainCommand.self, EdgeCommand.self, FleetCommand.self, VersionCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Tenant and access",
+                name: "Operator: access",
                 subcommands: [
                     TenantCommand.self, AccountCommand.self, PrincipalCommand.self, KeyCommand.self, IAMCommand.self,
-                    PolicyCommand.self, GuardrailCommand.self, NetworkCommand.self,
+                    PolicyCommand.self, GuardrailCommand.self, NetworkCommand.self, RotateCommand.self,
+                    EncryptionCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Event",
+                name: "Operator: diagnostic",
                 subcommands: [
-                    BusCommand.self, SourceCommand.self, DestinationCommand.self, FunctionCommand.self,
-                    ArchiveCommand.self,
-                    ReplayCommand.self, DeadLetterCommand.self, SubscriptionCommand.self, StackCommand.self,
+                    DoctorCommand.self, TopCommand.self, MetricsCommand.self, OpenAPICommand.self, SimulateCommand.self,
+                    BenchCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Edge",
-                subcommands: [EdgeCommand.self, FleetCommand.self]
-            ),
-            CommandGroup(
-                name: "Diagnostic",
-                subcommands: [
-                    DoctorCommand.self, ExplainCommand.self, TailCommand.self, TopCommand.self, MapCommand.self,
-                    EventsCommand.self, MetricsCommand.self, SimulateCommand.self, BenchCommand.self,
-                ]
-            ),
-            CommandGroup(
-                name: "Security",
-                subcommands: [RotateCommand.self, EncryptionCommand.self]
-            ),
-            CommandGroup(
-                name: "Backup and recovery",
+                name: "Operator: backup and recovery",
                 subcommands: [
                     BackupCommand.self, KitCommand.self, RecoverCommand.self, RestoreCommand.self, PromoteCommand.self,
                     ExportCommand.self, StoreCommand.self,

@@ -6,7 +6,7 @@ import NodeSupport
 import SansIO
 import StorePorts
 
-struct ArchiveSearchCommand: ScopedCommand {
+struct ArchiveSearchCommand: SharedCommand {
     static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "search",
@@ -31,6 +31,7 @@ struct ArchiveSearchCommand: ScopedCommand {
     var to: Timestamp?
     @Option(help: "End after so many matches.")
     var limit: Int?
+    @OptionGroup var output: OnlyJSONOption
     @OptionGroup var node: AdminOptions
     @OptionGroup var tenant: TenantOptions
 
@@ -49,7 +50,7 @@ struct ArchiveSearchCommand: ScopedCommand {
         if let from, let to, from >= to { throw ValidationError("--from must be before --to.") }
     }
 
-    var needsNode: Bool { !tenant.isGiven }
+    var json: Bool { output.json }
 
     func cells(in group: LocalGroup) throws -> [GroupCell] {
         [try group.cell(ofArchive: archive)]
@@ -58,7 +59,7 @@ struct ArchiveSearchCommand: ScopedCommand {
     func run() async throws {
         let query = try ArchiveQuery(pattern: pattern, fields: fields, work: .unlimited)
         StandardStreams.advise(onPattern: pattern)
-        var calls = try tenant.calls(beside: node)
+        var calls = try tenantCalls(region: ARN(archive)?.region)
         var (total, found, most) = (Page(), 0, limit ?? .max)
         var told = ContinuousClock.now
         repeat {

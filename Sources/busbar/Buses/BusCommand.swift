@@ -61,7 +61,7 @@ struct BusCommand: ParsableCommand {
         var description: String?
         @Option(help: "The ID, ARN or alias of your KMS key for its events.")
         var key: String?
-        @OptionGroup var options: SubscriptionCommand.Options
+        @OptionGroup var options: ClientOptions
 
         func validate() throws {
             guard name.isRetainedName else {
@@ -106,7 +106,7 @@ struct BusCommand: ParsableCommand {
             abstract: "List your buses of both kinds."
         )
 
-        @OptionGroup var options: SubscriptionCommand.Options
+        @OptionGroup var options: ClientOptions
 
         func run() throws {
             let calls: SubscriptionCalls = try options.account()
@@ -133,7 +133,7 @@ struct BusCommand: ParsableCommand {
 
         @Argument(help: "The name or the ARN of the bus.")
         var bus: String
-        @OptionGroup var options: SubscriptionCommand.Options
+        @OptionGroup var options: ClientOptions
 
         func run() throws {
             let calls: SubscriptionCalls = try options.account(in: ARN(bus)?.region)

@@ -35,7 +35,7 @@ struct BusPublishCommand: ParsableCommand {
         help: ArgumentHelp("For one event: the bus drops another with this ID within five minutes.", valueName: "id")
     )
     var deduplicationId: String?
-    @OptionGroup var options: SubscriptionCommand.Options
+    @OptionGroup var options: ClientOptions
 
     private static let entriesPerCall: Int = 100
     /// Leaves room for Base64 and escapes. A larger event has a call of its own.

@@ -22,6 +22,13 @@ struct AdminOptions: ParsableArguments, NodeOptions {
 
     @OptionGroup var credentials: AdminCredentials
 
+    /// Whether an option names the node, or an operator's credentials.
+    var isGiven: Bool { (admin ?? config ?? credentials.tokenFile.first ?? credentials.cert ?? credentials.key) != nil }
+
+    static var isDevelopmentPortOpen: Bool {
+        do { return try AdminClient(development).isListening } catch { preconditionFailure("\(error)") }
+    }
+
     /// A client that announces the scope of the command; nil for no announcement.
     func client(_ scope: CommandScope? = .cell) throws -> AdminClient {
         var client = try findNode()
@@ -34,7 +41,7 @@ struct AdminOptions: ParsableArguments, NodeOptions {
             let group = try LocalGroup.find(credentials, awaitsLeader: awaitsLeader)
         else { return nil }
         // A command that is meant for a running development node must not reach the group.
-        guard try AdminClient(Self.development).isListening else { return group }
+        guard Self.isDevelopmentPortOpen else { return group }
         let isOwn: Bool = try group.cells.contains {
             try LocalNode(file: $0.file).apiPorts.contains(Self.developmentPort)
         }

@@ -11,6 +11,8 @@ protocol ScopedCommand: AsyncParsableCommand {
     /// False if the command's options make it ask no node of this machine.
     var needsNode: Bool { get }
     var groupOutput: GroupOutput { get }
+    /// Runs once, before any node is asked.
+    func prepare() throws
     /// The cells on which it runs. A command with the scope `account` must implement this.
     func cells(in group: LocalGroup) throws -> [GroupCell]
     /// Runs the command if the machine has a group, and the operator has selected no cell.
@@ -21,6 +23,8 @@ extension ScopedCommand {
     static var needsAllCells: Bool { false }
     var needsNode: Bool { true }
     var groupOutput: GroupOutput { .text }
+
+    func prepare() throws {}
 
     func cells(in group: LocalGroup) throws -> [GroupCell] {
         switch Self.scope {
@@ -54,6 +58,7 @@ extension ScopedCommand {
 
     /// Runs the command on what its scope and its options select.
     mutating func runInScope() async throws {
+        try prepare()
         guard needsNode, let group = try node.group(awaitsLeader: Self.needsAllCells) else { return try await run() }
         try await run(in: group)
     }

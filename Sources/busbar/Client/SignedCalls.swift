@@ -1,7 +1,9 @@
 import ClientCredentials
 import EventModel
+import InspectionAPI
 import NodeSettings
 import SansIO
+import SourcesAPI
 
 /// Calls operations of a JSON service on a node's API listener, signed with an access key. Each call has a connection of its own.
 struct SignedCalls {
@@ -13,18 +15,60 @@ struct SignedCalls {
         var isUnavailable: Bool = false
     }
 
+    struct Service {
+        static let events: Service = Service(name: "events", targetPrefix: "AWSEvents")
+        /// Shows a tenant its own account.
+        static let inspection: Service = Service(
+            name: InspectionService.name,
+            targetPrefix: InspectionService.targetPrefix
+        )
+        static let sources: Service = Service(name: SourceService.name, targetPrefix: SourceService.targetPrefix)
+
+        let name: String
+        let targetPrefix: String
+    }
+
     private let settings: AWSSettings
-    private let targetPrefix: String
+    private var targetPrefix: String
     private let credentials: RenewingCredentials
     private var signer: ClientSigner
     /// How long a call may take, beside the time that it waits for events.
     private static let timeout = Duration.seconds(30)
 
-    init(_ settings: AWSSettings, service: String = "events", targetPrefix: String = "AWSEvents") {
-        self.targetPrefix = targetPrefix
+    var region: String { settings.region }
+
+    init(_ settings: AWSSettings, _ service: Service) {
+        targetPrefix = service.targetPrefix
         self.settings = settings
         credentials = RenewingCredentials(settings)
-        signer = ClientSigner(region: settings.region, service: service)
+        signer = ClientSigner(region: settings.region, service: service.name)
+    }
+
+    /// The calls of another service, with the same credentials.
+    func calling(_ service: Service) -> SignedCalls {
+        var other: SignedCalls = self
+        other.targetPrefix = service.targetPrefix
+        other.signer = ClientSigner(region: settings.region, service: service.name)
+        return other
+    }
+
+    /// The account of the access key; nil if the node does not tell it.
+    func account() -> String? {
+        let body: [UInt8] = Array("Action=GetCallerIdentity&Version=2011-06-15".utf8)
+        guard var request = HTTPClientRequest(method: "POST", url: "\(settings.endpoint)/", body: body) else {
+            return nil
+        }
+        request.headers = [HTTPField("content-type", "application/x-www-form-urlencoded")]
+        credentials.renewIfDue()
+        var signer: ClientSigner = ClientSigner(region: settings.region, service: "sts")
+        do {
+            signer.sign(&request, with: try credentials.current.get(), at: .system)
+            let response = try SecureRequest.send(request, authority: settings.authority, timeout: .seconds(10))
+            let text: String = String(decoding: response.body, as: UTF8.self)
+            return text.firstMatch(of: #/<Account>([0-9]{12})</Account>/#).map { String($0.1) }
+        } catch {
+            return nil
+        }
     }
 
     /// Calls an operation, and waits for its answer.

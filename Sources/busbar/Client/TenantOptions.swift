@@ -1,42 +1,32 @@
 import ArgumentParser
 import Foundation
-import InspectionAPI
 import NodeSettings
 
-/// Lets a command ask with a tenant's access key instead of at the admin address.
+/// The node and the access key of a tenant. What they leave open comes from the variables and files of AWS's tools.
 struct TenantOptions: ParsableArguments {
-    @Option(help: "The URL of a node's API listener, to ask about your own account with an access key.")
+    @Option(help: "The URL of a node's API listener; by default AWS_ENDPOINT_URL, or the profile's endpoint_url.")
     var endpoint: String?
-    @Option(help: "The profile with the access key.")
+    @Option(help: "The profile with your access key; by default AWS_ACCESS_KEY_ID or AWS_PROFILE.")
     var profile: String?
-    @Option(help: "The region, with --profile or --endpoint.")
+    @Option(help: "The region of your resources; by default AWS_REGION, or that of the profile.")
     var region: String?
 
     var isGiven: Bool { endpoint != nil || profile != nil }
 
-    /// Nil if the command asks at the admin address.
-    func calls(beside node: AdminOptions) throws -> SignedCalls? {
-        guard isGiven else {
-            guard region == nil else { throw ValidationError("--region needs --profile or --endpoint.") }
-            return nil
-        }
-        guard node.admin == nil, node.config == nil else {
-            throw ValidationError("Use either --profile and --endpoint, or --admin and --config.")
-        }
-        let choice = AWSSettings.Choice(
-            profile: profile,
-            region: region,
-            endpoint: endpoint,
-            authority: node.credentials.ca
-        )
-        return try SignedCalls(inspecting: choice)
+    /// `otherRegion` is that of an ARN on the command line.
+    func choice(authority: String?, region otherRegion: String? = nil) -> AWSSettings.Choice {
+        AWSSettings.Choice(profile: profile, region: otherRegion ?? region, endpoint: endpoint, authority: authority)
     }
-}
 
-extension SignedCalls {
-    /// Calls the service that shows a tenant its own account.
-    init(inspecting choice: AWSSettings.Choice) throws {
-        let settings = try AWSSettings(choice, environment: ProcessInfo.processInfo.environment, service: "EVENTBRIDGE")
-        self.init(settings, service: InspectionService.name, targetPrefix: InspectionService.targetPrefix)
+    /// The settings of the command's calls. The commands that it suggests then get the same options.
+    func settings(authority: String?, region otherRegion: String? = nil) throws -> AWSSettings {
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        let settings: AWSSettings = try AWSSettings(
+            choice(authority: authority, region: otherRegion),
+            environment: environment,
+            service: "EVENTBRIDGE"
+        )
+        NextCommands.update { $0.use(choice(authority: authority), endpoint: settings.endpoint) }
+        return settings
     }
 }

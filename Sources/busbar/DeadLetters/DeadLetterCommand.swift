@@ -22,7 +22,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         subcommands: [List.self, Peek.self, Redrive.self, Export.self, Purge.self, Keep.self]
     )
 
-    struct List: ScopedCommand {
+    struct List: SharedCommand {
         static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             abstract: "Show the dead-letter and kept queues with the reasons and targets of their letters.",
@@ -33,7 +33,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         var account: String?
         @Flag(help: "Only kept queues.")
         var kept: Bool = false
-        @Flag(help: "Only the letters of your rules on other accounts' buses. It needs --profile or --endpoint.")
+        @Flag(help: "Only the letters of your rules on other accounts' buses. It needs an access key.")
         var subscriptions: Bool = false
         @Flag(help: "Print one JSON object for each SQS queue or, with --kept or --subscriptions, for each of those.")
         var json = false
@@ -43,13 +43,13 @@ struct DeadLetterCommand: AsyncParsableCommand {
         /// The letters of a queue that are counted by reason. More take too long.
         private static let most = 100_000
 
-        var needsNode: Bool { !tenant.isGiven }
+        var impliedCaller: Caller? { subscriptions ? .tenant : account == nil ? nil : .operator }
         var groupOutput: GroupOutput { json ? .lines : .text }
 
         func validate() throws {
             guard subscriptions else { return }
             if kept { throw ValidationError("Give either --kept or --subscriptions.") }
-            if !tenant.isGiven {
+            if node.isGiven {
                 throw ValidationError("--subscriptions needs --profile. An operator finds these letters with --kept.")
             }
         }
@@ -60,7 +60,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
         func run() async throws {
             if let account { try AccountID.argument(account) }
-            let client = try LetterClient(node, tenant)
+            let client = try LetterClient(self)
             let answer = try client.queues(of: account)
             let showsQueues: Bool = !kept && !subscriptions
             let showsKept: Bool = kept || showsQueues && !json
@@ -87,7 +87,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
                     for line in Self.lines(arn, count, sum, now: .system) { print(line) }
                 }
             }
-            for arn in remote where !json { print("\(arn): in another cell; `busbar dlq peek` shows its letters") }
+            if !json {
+                CommandOutput.show(remote.map { "\($0): in another cell; `busbar dlq peek \($0)` shows its letters" })
+            }
             if queues.isEmpty, remote.isEmpty, !json {
                 print(
                     showsQueues
@@ -139,7 +141,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
     }
 
-    struct Peek: ScopedCommand {
+    struct Peek: LetterCommand {
         static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             abstract: "Show letters with their event and error. They stay in the queue, and consumers still get them.",
@@ -165,14 +167,12 @@ struct DeadLetterCommand: AsyncParsableCommand {
             if limit < 1 { throw ValidationError("--limit takes a number of letters from 1 on.") }
         }
 
-        var needsNode: Bool { !tenant.isGiven }
-
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             [try group.cell(readingLettersIn: queue)]
         }
 
         func run() async throws {
-            let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            let walk = try walk()
             var left = limit
             var sum: LetterSum = LetterSum()
             var cursor: JSONValue?
@@ -196,7 +196,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             try walk.warnOfAbsentReason()
             guard !json else { return }
             print("There are no such letters.")
-            for line in walk.lines(onOthers: sum.others) { print(line) }
+            tell(walk.lines(onOthers: sum.others))
         }
 
         static func lines(_ letter: JSONObject, account: String?) -> [String] {
@@ -220,7 +220,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
     }
 
-    struct Purge: ScopedCommand {
+    struct Purge: LetterCommand {
         static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             abstract: "Delete letters permanently.",
@@ -234,10 +234,10 @@ struct DeadLetterCommand: AsyncParsableCommand {
         @OptionGroup var choice: LetterOptions
         @Flag(help: "Do not ask.")
         var yes = false
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
-
-        var needsNode: Bool { !tenant.isGiven }
 
         func validate() throws {
             guard !LetterClient.isRule(queue) else {
@@ -252,18 +252,19 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            let walk = try walk()
             let sum = try walk.sum("count")
             let account = ARN(walk.queue)?.account
             guard sum.free > 0 else {
                 try walk.warnOfAbsentReason()
                 if sum.withheld == 0 { try choice.requireIDs(in: sum) }
-                print(sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters.")
+                tell([sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters."])
+                report(["removed": 0, "left": .array(sum.withheldLines.map(JSONValue.string))], of: walk)
                 return try choice.requireIDs(in: sum)
             }
-            for line in sum.lines(account: account, now: .system) { print(line) }
+            tell(sum.lines(account: account, now: .system))
             if !yes {
-                guard isatty(STDIN_FILENO) == 1 else {
+                guard isatty(STDIN_FILENO) == 1, !json else {
                     throw ValidationError("Nobody can be asked here: add --yes to remove the letters.")
                 }
                 print("Remove \(ShortText.count(sum.free, "letter")) for ever? [y/N] ", terminator: "")
@@ -271,9 +272,10 @@ struct DeadLetterCommand: AsyncParsableCommand {
                 guard ["y", "yes"].contains(readLine()?.lowercased()) else { return print("Nothing was removed.") }
             }
             var run = LetterRun(walk, total: sum.free)
-            try await run.go("purge")
-            print("\(ShortText.count(run.done, "letter")) removed.")
-            for line in run.sum.obstacles(account: account) { print("left: \(line)") }
+            try await run.go("purge", showsProgress: !json)
+            let left: [String] = run.sum.obstacles(account: account)
+            tell(["\(ShortText.count(run.done, "letter")) removed."] + left.map { "left: \($0)" })
+            report(["removed": .integer(run.done), "left": .array(left.map(JSONValue.string))], of: walk)
             try choice.requireIDs(in: sum)
         }
     }

@@ -2,7 +2,7 @@ import ArgumentParser
 import EventModel
 
 extension DeadLetterCommand {
-    struct Keep: ScopedCommand {
+    struct Keep: SharedCommand {
         static let scope: CommandScope = .cell
         enum Choice: String, ExpressibleByArgument, CaseIterable {
             case on
@@ -14,7 +14,7 @@ extension DeadLetterCommand {
                 "Show or choose whether your account keeps the letters that no dead-letter queue takes, and for how long.",
             discussion: scope.help(
                 """
-                It needs --profile or --endpoint, and holds for all regions. Existing letters stay until they expire or \
+                It needs an access key, and holds for all regions. Existing letters stay until they expire or \
                 are purged. The exit status of `on` is 1 if the operator has turned keeping off.
                 """
             )
@@ -29,7 +29,7 @@ extension DeadLetterCommand {
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
 
-        var needsNode: Bool { false }
+        var impliedCaller: Caller? { .tenant }
 
         func validate() throws {
             guard let retention, retentionSeconds == nil else { return }
@@ -43,7 +43,7 @@ extension DeadLetterCommand {
         }
 
         func run() async throws {
-            guard var calls = try tenant.calls(beside: node) else {
+            guard var calls = try tenantCalls() else {
                 throw ValidationError(
                     "This is an account's choice: add --profile. Operators set `keptLetters` in the configuration."
                 )
@@ -58,6 +58,8 @@ extension DeadLetterCommand {
             for line in json ? [JSONValue.object(keeping).text] : Self.lines(keeping) { print(line) }
             if state == .on, keeping["enabled"] != true { throw ExitCode(1) }
         }
+
+        func run(in group: LocalGroup) async throws { try await run() }
 
         private static func lines(_ keeping: JSONObject) -> [String] {
             let state: String =

@@ -13,8 +13,8 @@ enum LetterClient {
     case admin(AdminClient)
     case tenant(SignedCalls)
 
-    init(_ node: AdminOptions, _ tenant: TenantOptions) throws {
-        self = try tenant.calls(beside: node).map(Self.tenant) ?? .admin(node.client())
+    init(_ command: some SharedCommand, region: String? = nil) throws {
+        self = try command.tenantCalls(region: region).map(Self.tenant) ?? .admin(command.node.client())
     }
 
     func queues(of account: String? = nil) throws -> LetterQueues {

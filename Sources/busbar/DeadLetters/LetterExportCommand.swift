@@ -4,7 +4,7 @@ import Foundation
 import NodeSettings
 
 extension DeadLetterCommand {
-    struct Export: ScopedCommand {
+    struct Export: LetterCommand {
         static let scope: CommandScope = .account
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Write letters to a file as JSON Lines. They stay in the queue.",
@@ -18,6 +18,8 @@ extension DeadLetterCommand {
         @Argument(help: "The new file.")
         var file: String
         @OptionGroup var choice: LetterOptions
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
 
@@ -27,15 +29,13 @@ extension DeadLetterCommand {
             }
         }
 
-        var needsNode: Bool { !tenant.isGiven }
-
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             [try group.cell(readingLettersIn: queue)]
         }
 
         func run() async throws {
             try requireNewFile()
-            let walk: LetterWalk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            let walk: LetterWalk = try walk()
             let partial: String = "\(file).\(getpid()).partial"
             let descriptor: Int32 = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
             guard descriptor >= 0 else { throw systemFailure }
@@ -47,7 +47,8 @@ extension DeadLetterCommand {
             try requireNewFile()
             guard rename(partial, file) == 0 else { throw systemFailure }
             try DurableFile.syncDirectory(of: file)
-            print("\(ShortText.count(count, "letter")) written to \(file). Nothing was removed.")
+            tell(["\(ShortText.count(count, "letter")) written to \(file). Nothing was removed."])
+            report(["file": .string(file), "written": .integer(count)], of: walk)
         }
 
         /// An earlier export may be the only copy of purged letters.

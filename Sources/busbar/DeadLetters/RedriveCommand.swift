@@ -7,7 +7,7 @@ import NodeSupport
 import Router
 
 extension DeadLetterCommand {
-    struct Redrive: ScopedCommand {
+    struct Redrive: LetterCommand {
         static let scope: CommandScope = .account
         static let configuration = CommandConfiguration(
             abstract: "Send letters to their targets again, or to another bus or queue.",
@@ -36,6 +36,8 @@ extension DeadLetterCommand {
         var rate: Int?
         @Flag(help: "Only tell what would happen.")
         var dryRun = false
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
         @OptionGroup var tenant: TenantOptions
 
@@ -46,7 +48,7 @@ extension DeadLetterCommand {
             }
         }
 
-        var needsNode: Bool { !tenant.isGiven }
+        var groupOutput: GroupOutput { json ? .lines : .text }
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             guard to == nil else { return [try group.cell(readingLettersIn: queue)] }
@@ -62,7 +64,7 @@ extension DeadLetterCommand {
         }
 
         func run() async throws {
-            var walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
+            var walk = try walk()
             let peeked: LetterSum? = try walk.resolveEvents()
             walk.choice.to = to.map(walk.arn(ifURL:))
             walk.choice.source = source
@@ -73,32 +75,38 @@ extension DeadLetterCommand {
             guard plan.free + plan.held + plan.received + plan.withheld > 0 else {
                 try walk.warnOfAbsentReason()
                 try choice.requireIDs(in: plan)
-                print("There are no such letters.")
-                for line in walk.lines(onOthers: plan.others) { print(line) }
-                return
+                tell(["There are no such letters."] + walk.lines(onOthers: plan.others))
+                return report(result(planned: 0, sent: 0, left: []), of: walk)
             }
-            for line in plan.lines(account: account, now: .system) { print(line) }
-            print(
-                "\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "will go") to \(to ?? (plan.free == 1 ? "its target again" : "their targets again"))."
-            )
-            for line in walk.lines(onOthers: plan.others) { print(line) }
-            if dryRun, to != nil { print("Its policies, limits and rules are checked when the letters are sent.") }
-            guard !dryRun, plan.free > 0 else { return try end(plan.obstacles(account: account), peeked ?? plan) }
+            let place: String = to ?? (plan.free == 1 ? "its target again" : "their targets again")
+            tell(plan.lines(account: account, now: .system))
+            tell(["\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "will go") to \(place)."])
+            tell(walk.lines(onOthers: plan.others))
+            if dryRun, to != nil { tell(["Its policies, limits and rules are checked when the letters are sent."]) }
             var run = LetterRun(walk, total: plan.free, rate: rate)
-            try await run.go(to == nil ? "redrive" : "send")
-            let advice: String = to == nil ? " One that fails again comes back to the queue." : ""
-            print("\(ShortText.count(run.done, "letter")) sent.\(advice)")
-            try end(run.sum.obstacles(account: account), peeked ?? plan)
+            let sends: Bool = !dryRun && plan.free > 0
+            if sends {
+                try await run.go(to == nil ? "redrive" : "send", showsProgress: !json)
+                let advice: String = to == nil ? " One that fails again comes back to the queue." : ""
+                tell(["\(ShortText.count(run.done, "letter")) sent.\(advice)"])
+            }
+            let obstacles: [String] = (sends ? run.sum : plan).obstacles(account: account)
+            report(result(planned: plan.free, sent: run.done, left: obstacles), of: walk)
+            try end(obstacles, peeked ?? plan)
+        }
+
+        private func result(planned: Int, sent: Int, left: [String]) -> JSONObject {
+            ["planned": .integer(planned), "sent": .integer(sent), "left": .array(left.map(JSONValue.string))]
         }
 
         private func end(_ obstacles: [String], _ selected: LetterSum) throws {
-            for line in obstacles { print("stays: \(line)") }
+            tell(obstacles.map { "stays: \($0)" })
             try choice.requireIDs(in: selected)
             guard !obstacles.isEmpty else { return }
             let isSuspended: Bool = obstacles.contains(where: SuspensionNotice.isMentioned)
-            if isSuspended { print("Redrive these letters after `busbar tenant resume`.") }
+            if isSuspended { tell(["Redrive these letters after `busbar tenant resume`."]) }
             if to == nil, !obstacles.allSatisfy(SuspensionNotice.isMentioned) {
-                print("If a target is gone for good, use --to or `busbar dlq export`.")
+                tell(["If a target is gone for good, use --to or `busbar dlq export`."])
             }
             throw ExitCode(1)
         }
@@ -121,14 +129,14 @@ struct LetterRun {
         self.rate = rate
     }
 
-    mutating func go(_ action: String) async throws {
-        var progress = ReplayProgress(isTerminal: isatty(STDOUT_FILENO) == 1)
+    mutating func go(_ action: String, showsProgress: Bool) async throws {
+        var progress = ReplayProgress(isTerminal: showsProgress && isatty(STDOUT_FILENO) == 1)
         var cursor: JSONValue?
         let clock = ContinuousClock()
         let start = clock.now
         // A tenth of a second's worth at a time, because a whole one would come in one piece.
         let limit = rate.map { min(100, max(1, $0 / 10)) } ?? 100
-        progress.show(try view(nil))
+        if showsProgress { progress.show(try view(nil)) }
         while true {
             let page: JSONObject
             do {
@@ -142,7 +150,7 @@ struct LetterRun {
             sum.add(page)
             cursor = page["cursor"]
             let reason = page["wait"]?.string
-            progress.show(try view(reason))
+            if showsProgress { progress.show(try view(reason)) }
             tell(reason, unless: progress.isTerminal)
             if page["isLast"]?.bool != false, reason == nil { break }
             let due = rate.map { start + .milliseconds(done * 1_000 / $0) } ?? start

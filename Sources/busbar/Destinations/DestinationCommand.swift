@@ -32,7 +32,7 @@ struct DestinationCommand: ParsableCommand {
         @Option(help: formatHelp)
         var payloadFormat: String?
         @OptionGroup(title: "Broker") var broker: BrokerOptions
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             guard broker.url != nil else { throw ValidationError("Give the broker with --url.") }
@@ -51,7 +51,7 @@ struct DestinationCommand: ParsableCommand {
 
         @Argument(help: "The name of the destination.")
         var name: String
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let destination = try client.call("DescribeDestination", ["Name": .string(name)])
@@ -73,7 +73,7 @@ struct DestinationCommand: ParsableCommand {
         @Option(help: formatHelp)
         var payloadFormat: String?
         @OptionGroup(title: "Broker") var broker: BrokerOptions
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             var input = try broker.fields()
@@ -95,7 +95,7 @@ struct DestinationCommand: ParsableCommand {
         var name: String
         @Option(help: "An MQTT destination, an API destination, or a connection with all its API destinations.")
         var kind: Kind = .mqtt
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run(_ verb: String) throws {
             let (operation, noun) =
@@ -136,7 +136,7 @@ struct DestinationCommand: ParsableCommand {
 
         @Argument(help: "The name of the destination.")
         var name: String
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let response = try client.call("DeleteDestination", ["Name": .string(name)])

@@ -1,7 +1,5 @@
 import ArgumentParser
 import EventModel
-import Foundation
-import NodeSettings
 
 extension DestinationCommand {
     struct List: ParsableCommand {
@@ -11,16 +9,7 @@ extension DestinationCommand {
 
         @Flag(help: "With --json, add the webhooks as ApiDestinations. The table always has them.")
         var webhooks: Bool = false
-        @OptionGroup var client: SourceClientOptions
-
-        private var choice: AWSSettings.Choice {
-            AWSSettings.Choice(
-                profile: client.profile,
-                region: client.region,
-                endpoint: client.endpoint,
-                authority: client.ca
-            )
-        }
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let brokers: [JSONValue] = try Self.all("Destinations") { try client.call("ListDestinations", $0) }
@@ -39,10 +28,7 @@ extension DestinationCommand {
 
         /// Nil for a caller who may list only MQTT destinations, unless it has asked for webhooks.
         private func listWebhooks() throws -> [JSONValue]? {
-            let environment: [String: String] = ProcessInfo.processInfo.environment
-            var calls: SignedCalls = SignedCalls(
-                try AWSSettings(choice, environment: environment, service: "EVENTBRIDGE")
-            )
+            var calls: SignedCalls = try client.calls(.events)
             do {
                 return try Self.all("ApiDestinations") { try calls.call("ListApiDestinations", $0) }
             } catch let failure as SignedCalls.Failure where failure.isUnavailable && !webhooks {
@@ -53,7 +39,7 @@ extension DestinationCommand {
 
         /// Nil if the node does not tell.
         private func unwellTargets() throws -> [JSONObject]? {
-            var calls: SignedCalls = try SignedCalls(inspecting: choice)
+            var calls: SignedCalls = try client.calls()
             do {
                 return try calls.unwellTargets()
             } catch let failure as SignedCalls.Failure where failure.isUnavailable {

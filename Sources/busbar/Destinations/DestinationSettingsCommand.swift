@@ -40,7 +40,7 @@ struct DestinationSettingsCommand: ParsableCommand {
     var concurrency: Int?
     @Option(help: ArgumentHelp("Return a setting to its default.", valueName: "setting"))
     var reset: [Setting] = []
-    @OptionGroup var client: SourceClientOptions
+    @OptionGroup var client: ClientOptions
 
     func run() throws {
         var input: JSONObject = [:]

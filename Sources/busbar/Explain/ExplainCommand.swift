@@ -3,7 +3,7 @@ import ArgumentParser
 import EventModel
 import Explain
 
-struct ExplainCommand: ScopedCommand {
+struct ExplainCommand: SharedCommand {
     static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "explain",
@@ -27,8 +27,6 @@ struct ExplainCommand: ScopedCommand {
     @Flag(help: "Print the response as JSON.")
     var json = false
 
-    var needsNode: Bool { !tenant.isGiven }
-
     func validate() throws {
         guard EventStory.namesEvent(event) else {
             throw ValidationError(
@@ -38,12 +36,11 @@ struct ExplainCommand: ScopedCommand {
     }
 
     func run() async throws {
-        var calls = try tenant.calls(beside: node)
+        var calls = try tenantCalls()
         show(try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().call(\.explain, event))
     }
 
     func run(in group: LocalGroup) async throws {
-        _ = try tenant.calls(beside: node)
         let answers: GroupAnswers<JSONObject> = group.ask { try $0.client().call(\.explain, event) }
         if let place = Self.origin(among: answers.found.map(\.value)) {
             CommandScope.announce("cell \(answers.found[place].cell.name)")
@@ -66,7 +63,7 @@ struct ExplainCommand: ScopedCommand {
         var answer: JSONObject = story
         answer["lines"] = nil
         answer["briefLines"] = nil
-        for line in json ? [JSONValue.object(answer).text] : Self.lines(story, all: all) { print(line) }
+        CommandOutput.show(answer, as: Self.lines(story, all: all), isJSON: json)
     }
 
     /// The answer for a person. Events and other cells can say anything, also to a terminal.

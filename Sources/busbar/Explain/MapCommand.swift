@@ -2,7 +2,7 @@ import AdminAPI
 import ArgumentParser
 import EventModel
 
-struct MapCommand: ScopedCommand {
+struct MapCommand: SharedCommand {
     static let scope: CommandScope = .group
     static let configuration = CommandConfiguration(
         commandName: "map",
@@ -33,17 +33,16 @@ struct MapCommand: ScopedCommand {
     @Flag(help: "Print the map as JSON.")
     var json = false
 
-    var needsNode: Bool { !tenant.isGiven }
+    var impliedCaller: Caller? { account == nil && cell == nil && !full ? nil : .operator }
     var groupOutput: GroupOutput { json ? .json : .text }
 
     func run() async throws {
-        if var calls = try tenant.calls(beside: node) {
+        if var calls = try tenantCalls(region: bus.flatMap { ARN($0)?.region }) {
             guard account == nil, cell == nil, !full else {
                 throw ValidationError("--account, --cell and --full need the admin address.")
             }
             let map = try calls.call("GetMap", bus.map { ["bus": .string($0)] } ?? [:])
-            for line in json ? [JSONValue.object(map).text] : TenantMapText.lines(map) { print(line) }
-            return
+            return CommandOutput.show(map, as: TenantMapText.lines(map), isJSON: json)
         }
         var filter = BusMapFilter(bus: bus, cell: cell, isFull: full)
         filter.account = try account.map(AccountID.argument)

@@ -11,7 +11,7 @@ struct EventsCommand: ParsableCommand {
         discussion: """
             It uses a tenant's access key, found as the aws command finds it. Times are in UTC, written 2030-12-31, \
             2030-12-31T23:59 or 2030-12-31T23:59:00. Gaps of the history are named on standard error. The exit status \
-            is 1 if records could not be read.
+            is 1 if records could not be read. With --json, each line is one event.
             """
     )
 
@@ -31,16 +31,7 @@ struct EventsCommand: ParsableCommand {
     var to: Timestamp?
     @Option(help: "End after so many events.")
     var limit: Int = 50
-    @Flag(help: "Print one JSON object for each event.")
-    var json: Bool = false
-    @Option(help: "The URL of a node's API listener.")
-    var endpoint: String?
-    @Option(help: "The profile with the access key.")
-    var profile: String?
-    @Option(help: "The region.")
-    var region: String?
-    @Option(help: "A PEM file with the CA of the API listener.")
-    var ca: String?
+    @OptionGroup var client: ClientOptions
 
     /// The gaps that a healthy cell has too.
     private static let ordinaryGaps: Set<String> = ["begins", "trimmed", "notRecorded", "busMissing"]
@@ -81,14 +72,12 @@ struct EventsCommand: ParsableCommand {
     }
 
     private func list(_ progress: inout Progress) throws {
-        var calls = try SignedCalls(
-            inspecting: .init(profile: profile, region: region, endpoint: endpoint, authority: ca)
-        )
+        var calls = try client.calls()
         var told: ContinuousClock.Instant = .now
         repeat {
             let page: JSONObject = try calls.call("ListEvents", input(after: progress))
             let events: [JSONObject] = page["events"]?.array?.compactMap(\.object) ?? []
-            if json {
+            if client.json {
                 for event in events { print(TerminalText.json(JSONValue.object(event).text.utf8)) }
             } else {
                 progress.unprinted += events

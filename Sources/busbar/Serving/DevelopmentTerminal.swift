@@ -27,7 +27,7 @@ struct DevelopmentTerminal: Sendable {
 
     /// The line that a user types to run ``commands()``, in any directory.
     var invocation: String {
-        "eval \"$(\(isInPath ? "busbar" : Self.quoted(program.path)) env --data \(Self.quoted(data.path)))\""
+        "eval \"$(\(isInPath ? "busbar" : ShellWord.quoted(program.path)) env --data \(ShellWord.quoted(data.path)))\""
     }
 
     /// - Throws: if the profiles of the node cannot be read.
@@ -46,14 +46,16 @@ struct DevelopmentTerminal: Sendable {
 
         let serviceEndpoints = environment.keys.filter { $0.wholeMatch(of: /AWS_ENDPOINT_URL_[A-Z0-9_]+/) != nil }
         var lines = ["unset " + (Self.overrides + serviceEndpoints.sorted()).joined(separator: " ")]
-        lines += variables.sorted { $0.key < $1.key }.map { "export \($0.key)=\(Self.quoted($0.value))" }
-        if !isInPath { lines.append("export PATH=\(Self.quoted(program.deletingLastPathComponent().path)):\"$PATH\"") }
+        lines += variables.sorted { $0.key < $1.key }.map { "export \($0.key)=\(ShellWord.quoted($0.value))" }
+        if !isInPath {
+            lines.append("export PATH=\(ShellWord.quoted(program.deletingLastPathComponent().path)):\"$PATH\"")
+        }
         // deploy/run installs `aws` here if the machine has none.
         if let tools = nearProgram(".build-tools/python/bin"), !searchPath.contains(tools) {
-            lines.append("export PATH=\"$PATH\":\(Self.quoted(tools))")
+            lines.append("export PATH=\"$PATH\":\(ShellWord.quoted(tools))")
         }
         // An alias would hide the function, and zsh would expand it in a definition that is not parsed by its own `eval`.
-        return lines + ["unalias aws 2>/dev/null || true", "eval \(Self.quoted(Self.awsFunction))"]
+        return lines + ["unalias aws 2>/dev/null || true", "eval \(ShellWord.quoted(Self.awsFunction))"]
     }
 
     /// The examples of the source or the package. A program that was installed alone has them only in a source directory.
@@ -77,11 +79,5 @@ struct DevelopmentTerminal: Sendable {
         return (1..<folders.count + 1).reversed()
             .map { "/\(folders.prefix($0).joined(separator: "/"))/\(path)" }
             .first { FileManager.default.fileExists(atPath: $0) }
-    }
-
-    private static func quoted(_ word: String) -> String {
-        if word.wholeMatch(of: /[A-Za-z0-9_.\/:@%+-]+/.matchingSemantics(.unicodeScalar)) != nil { return word }
-        // By bytes, because a quote with a combining mark is another Character.
-        return "'" + String(decoding: Array(word.utf8).replacing("'".utf8, with: "'\\''".utf8), as: UTF8.self) + "'"
     }
 }

@@ -58,12 +58,7 @@ struct FunctionCommand: AsyncParsableCommand {
         var allowOpenAdmin: Bool = false
         @Flag(help: "Give each copy of a program behind -- its own processes and temporary files, with bubblewrap.")
         var isolate: Bool = false
-        @Option(help: "The URL of the node's API listener.")
-        var endpoint: String?
-        @Option(help: "The region of the function.")
-        var region: String?
-        @Option(help: "The profile with the access key.")
-        var profile: String?
+        @OptionGroup var tenant: TenantOptions
         @Option(help: "For an https URL: the PEM file of the CA to trust, instead of the system's.")
         var ca: String?
         @Option(help: "The URL of an HTTP proxy through which to reach the node.")
@@ -110,8 +105,7 @@ struct FunctionCommand: AsyncParsableCommand {
 
         func run() async throws {
             let variables = ProcessInfo.processInfo.environment
-            let choice = AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca)
-            var settings = try AWSSettings(choice, environment: variables)
+            var settings = try AWSSettings(tenant.choice(authority: ca), environment: variables)
             if let proxy { settings.proxy = try ProxySettings(url: proxy, source: "--proxy") }
             if proxyFromEnvironment { settings.proxy = try ProxySettings(environment: variables) }
             let credentials = RenewingCredentials(settings)
@@ -200,7 +194,7 @@ struct FunctionCommand: AsyncParsableCommand {
             variables["LAMBDA_RUNTIME_DIR"] = own["LAMBDA_RUNTIME_DIR"] ?? place
             variables["TZ"] = own["TZ"] ?? ":UTC"
             variables["_HANDLER"] = handler ?? own["_HANDLER"] ?? command.last
-            if let profile, !command.isEmpty { variables["AWS_PROFILE"] = profile }
+            if let profile = tenant.profile, !command.isEmpty { variables["AWS_PROFILE"] = profile }
             // The Runtime API is at the loopback address, where no proxy leads.
             for (key, other) in [("no_proxy", "NO_PROXY"), ("NO_PROXY", "no_proxy")] {
                 let hosts = own[key] ?? own[other] ?? ""

@@ -19,7 +19,7 @@ struct StackCommand: ParsableCommand {
 
         @OptionGroup var project: StackProjectOptions
         @OptionGroup var change: StackChangeOptions
-        @OptionGroup var client: StackClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let stacks: StackProject = try project.read()
@@ -36,7 +36,7 @@ struct StackCommand: ParsableCommand {
         )
 
         @OptionGroup var project: StackProjectOptions
-        @OptionGroup var client: StackClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let stacks: StackProject = try project.read()
@@ -49,7 +49,7 @@ struct StackCommand: ParsableCommand {
             abstract: "List the stacks of your account in a region."
         )
 
-        @OptionGroup var client: StackClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws { try client.run { try $0.list() } }
     }
@@ -61,7 +61,7 @@ struct StackCommand: ParsableCommand {
 
         @Argument(help: "The name of the stack.")
         var name: String
-        @OptionGroup var client: StackClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws { try client.run { try $0.show(name) } }
     }
@@ -76,7 +76,7 @@ struct StackCommand: ParsableCommand {
         @Option(help: ArgumentHelp("Keep this resource, or with '*' all of them.", valueName: "id"))
         var abandon: [String] = []
         @OptionGroup var change: StackChangeOptions
-        @OptionGroup var client: StackClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             try client.run(leaseSeconds: change.lease) {

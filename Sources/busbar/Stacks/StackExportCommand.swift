@@ -27,11 +27,11 @@ struct StackExportCommand: ParsableCommand {
     var except: [String] = []
     @Flag(help: "Overwrite existing files.")
     var force: Bool = false
-    @OptionGroup var client: StackClientOptions
+    @OptionGroup var client: ClientOptions
 
     func run() throws {
         let files: ExportFiles = try ExportFiles(path: file, overwrites: force, isJSON: client.json)
-        let site: ResourceSite = try client.connect(toAWS: aws, resendsReads: true).site()
+        let site: ResourceSite = try client.connect(toAWS: aws, patience: .seconds(60), resendsReads: true).site()
         var request: ExportRequest = ExportRequest(
             origin: aws ? .aws : ExportOrigin(probing: try client.connect(patience: .zero, resendsReads: true).caller),
             now: .system,

@@ -4,41 +4,15 @@ import NodeSettings
 import StackClient
 import StackResources
 
-struct StackClientOptions: ParsableArguments {
-    static let standardLeaseSeconds: Int = 30
-
-    @Option(help: "The URL of a node's API listener.")
-    var endpoint: String?
-    @Option(help: "The profile with the access key.")
-    var profile: String?
-    @Option(help: "The region of the resources.")
-    var region: String?
-    @Option(help: "A PEM file with the CA of the listener's certificate.")
-    var ca: String?
-    @Flag(help: "Print JSON.")
-    var json: Bool = false
-
-    func connect(toAWS: Bool = false, patience: Duration = .seconds(60), resendsReads: Bool = false) throws
-        -> StackConnection
-    {
-        try StackConnection(
-            AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca),
-            environment: ProcessInfo.processInfo.environment,
-            toAWS: toAWS,
-            patience: patience,
-            resendsReads: resendsReads,
-            warn: { StandardStreams.say("warning: \($0)") }
-        )
-    }
-
+extension ClientOptions {
     /// Runs a command in the user's account. One that a signal has stopped ends with the status of Ctrl-C.
     func run(
         code: LocalCode = LocalCode(folder: "."),
-        leaseSeconds: Int = standardLeaseSeconds,
+        leaseSeconds: Int = StackChangeOptions.standardLeaseSeconds,
         _ command: (StackSession) throws -> Void
     ) throws {
         let lease: Duration = .seconds(leaseSeconds)
-        let site: ResourceSite = try connect(patience: lease / 3).site(code: code)
+        let site: ResourceSite = try site(code: code, patience: lease / 3)
         let console: StandardConsole = StandardConsole()
         do {
             try command(
@@ -120,6 +94,8 @@ struct StackProjectOptions: ParsableArguments {
 
 /// What `deploy` and `delete` may do.
 struct StackChangeOptions: ParsableArguments {
+    static let standardLeaseSeconds: Int = 30
+
     @Flag(help: "Delete and replace resources without asking.")
     var yes: Bool = false
     @Flag(
@@ -131,7 +107,7 @@ struct StackChangeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp("How long the stack stays locked if this command dies, from 2 to 300.", valueName: "seconds")
     )
-    var lease: Int = StackClientOptions.standardLeaseSeconds
+    var lease: Int = Self.standardLeaseSeconds
 
     var permissions: StackSession.Permissions {
         StackSession.Permissions(deletes: yes, destroysData: deleteData, acceptsRisks: acceptRisks)

@@ -15,21 +15,17 @@ struct VersionCommand: ParsableCommand {
             """
     )
 
-    enum Output: String, ExpressibleByArgument, CaseIterable {
-        case text, json
-    }
-
     @Option(help: "The data directory of a node.")
     var store: String?
 
-    @Option(name: [.customShort("o"), .long], help: "The form of the response: text or json.")
-    var output = Output.text
+    @OptionGroup var output: FormatOptions
 
     func run() throws {
         let description = try store.map { directory throws(StoreError) in try StoreDescription(of: directory) }
-        switch output {
-        case .text: for line in TextTable.lines(Self.rows(store, description)) { print(line) }
-        case .json: print(Self.json(store, description).text)
+        if output.isJSON {
+            print(Self.json(store, description).text)
+        } else {
+            for line in TextTable.lines(Self.rows(store, description)) { print(line) }
         }
         if description?.canBeOpened == false { throw ExitCode(1) }
     }

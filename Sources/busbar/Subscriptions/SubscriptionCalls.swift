@@ -4,30 +4,22 @@ import Foundation
 import NodeSettings
 import SansIO
 import StackCalls
-import StackClient
 import StackResources
 
 /// The options of the commands that change a subscription or the permission for one.
 struct SubscriptionChangeOptions: ParsableArguments {
     @Flag(help: "Print the calls that would change something, and make none of them.")
     var dryRun: Bool = false
-    @OptionGroup var common: SubscriptionCommand.Options
+    @OptionGroup var common: ClientOptions
 
     func calls(in otherRegion: String? = nil) throws -> SubscriptionCalls {
         try common.account(in: otherRegion, isDryRun: dryRun)
     }
 }
 
-extension SubscriptionCommand.Options {
+extension ClientOptions {
     func account(in otherRegion: String? = nil, isDryRun: Bool = false) throws -> SubscriptionCalls {
-        let connection: StackConnection = try StackConnection(
-            AWSSettings.Choice(profile: profile, region: otherRegion ?? region, endpoint: endpoint, authority: ca),
-            environment: ProcessInfo.processInfo.environment,
-            toAWS: false,
-            patience: .seconds(20),
-            warn: { StandardStreams.say("warning: \($0)") }
-        )
-        let site: ResourceSite = try connection.site()
+        let site: ResourceSite = try site(region: otherRegion)
         guard let account = AccountID(site.account) else {
             throw SubscriptionFailure("The response to GetCallerIdentity names no valid account.")
         }
@@ -110,10 +102,10 @@ struct SubscriptionCalls {
     }
 
     func show(_ object: JSONObject, as lines: [String]) {
-        for line in isJSON ? [TerminalText.json(JSONValue.object(object).text.utf8)] : lines { print(line) }
+        CommandOutput.show(object, as: lines, isJSON: isJSON)
     }
 
-    func warn(_ text: String) { StandardStreams.say("warning: \(text)") }
+    func warn(_ text: String) { CommandOutput.note("warning: \(text)") }
 
     /// Reads and writes a policy with its expected version, and begins again if another client has changed it in between.
     func untilCurrent<Result>(_ edit: () throws -> Result) throws -> Result {

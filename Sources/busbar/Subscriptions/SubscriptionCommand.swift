@@ -22,26 +22,7 @@ struct SubscriptionCommand: ParsableCommand {
         ]
     )
 
-    struct Options: ParsableArguments {
-        @Flag(help: "Print a JSON object.")
-        var json: Bool = false
-        @Option(help: "The URL of a node's API listener.")
-        var endpoint: String?
-        @Option(help: "The profile with the access key.")
-        var profile: String?
-        @Option(help: "The region of your own resources.")
-        var region: String?
-        @Option(help: "A PEM file with the CA of the API listener.")
-        var ca: String?
-
-        func calls() throws -> SignedCalls {
-            try SignedCalls(inspecting: .init(profile: profile, region: region, endpoint: endpoint, authority: ca))
-        }
-
-        func show(_ object: JSONObject, as lines: [String]) {
-            for line in json ? [TerminalText.json(JSONValue.object(object).text.utf8)] : lines { print(line) }
-        }
-    }
+    typealias Options = ClientOptions
 
     struct Subscribers: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
@@ -50,7 +31,7 @@ struct SubscriptionCommand: ParsableCommand {
 
         @Argument(help: "The name or the ARN of your bus.")
         var bus: String
-        @OptionGroup var options: Options
+        @OptionGroup var options: ClientOptions
 
         func validate() throws { try NamedBus.validate(bus) }
 
@@ -78,7 +59,7 @@ struct SubscriptionCommand: ParsableCommand {
             abstract: "List your subscribers of retained buses, and the rules of classic buses that may use your roles."
         )
 
-        @OptionGroup var options: Options
+        @OptionGroup var options: ClientOptions
 
         func run() throws {
             let calls: SubscriptionCalls = try options.account()
@@ -113,7 +94,7 @@ struct SubscriptionCommand: ParsableCommand {
         var name: String
         @Option(help: "The ARN of its bus, if the name alone is not enough.")
         var bus: String?
-        @OptionGroup var options: Options
+        @OptionGroup var options: ClientOptions
 
         /// More letters take too long to count.
         private static let mostLetters: Int = 100_000
@@ -159,7 +140,7 @@ struct SubscriptionCommand: ParsableCommand {
 
         @Argument(help: "The ARN of the rule.")
         var rule: String
-        @OptionGroup var options: Options
+        @OptionGroup var options: ClientOptions
 
         func run() throws {
             guard SubscriberARN(rule) == nil else {

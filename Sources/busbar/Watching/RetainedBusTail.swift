@@ -1,6 +1,5 @@
 import EventModel
 import Foundation
-import InspectionAPI
 import NodeSettings
 import RetainedModel
 import SansIO
@@ -14,8 +13,8 @@ struct RetainedBusTail: TailSource {
     private var firstPage: JSONObject?
     private var isAtHead: Bool = false
 
-    init(_ settings: AWSSettings, bus: String, pattern: String?, from: LogPoint?) {
-        calls = SignedCalls(settings, service: InspectionService.name, targetPrefix: InspectionService.targetPrefix)
+    init(_ calls: SignedCalls, bus: String, pattern: String?, from: LogPoint?) {
+        self.calls = calls.calling(.inspection)
         input = ["bus": .string(bus)]
         input["pattern"] = pattern.map(JSONValue.string)
         input["from"] = from == .start ? 0 : from?.seconds

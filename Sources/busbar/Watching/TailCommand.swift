@@ -9,25 +9,21 @@ import RetainedModel
 import RuleCatalog
 import SansIO
 
-struct TailCommand: ScopedCommand {
+struct TailCommand: SharedCommand {
+    static let operatorsChooseRegion: Bool = true
     static let scope: CommandScope = .account
     static let configuration = CommandConfiguration(
         commandName: "tail",
         abstract: "Show the events of a bus as they are accepted.",
         discussion: scope.help(
             """
-            Operators ask the admin address. Anybody else uses an access key, with --profile or --endpoint: the \
+            Operators ask the admin address. Anybody else uses an access key: the \
             policies must allow the action busbar:TailEvents on the bus, and can hide fields. Watching never slows a \
             bus: if this terminal is too slow, it misses events, and says how many. A retained bus always needs an \
             access key, and a slow terminal only falls behind there. Ctrl-C ends the command.
             """
         )
     )
-
-    /// How events are printed.
-    enum Format: String, ExpressibleByArgument, CaseIterable {
-        case text, json
-    }
 
     @Argument(help: "The bus: its name, or its ARN. The default is the bus `default`.")
     var bus: String?
@@ -40,24 +36,30 @@ struct TailCommand: ScopedCommand {
     var from: LogPoint?
     @Option(help: "The account of the bus, at an admin address of a cell with several accounts.")
     var account: String?
-    @Option(name: [.customShort("o"), .customLong("output")], help: "text, or json for one event in each line.")
-    var format = Format.text
+    @OptionGroup var output: FormatOptions
     @Option(help: "End after so many events.")
     var count: Int?
-    @Option(help: "The URL of a node's API listener, to ask with an access key.")
-    var endpoint: String?
-    @Option(help: "The profile with the access key.")
-    var profile: String?
-    @Option(help: "The region of the bus.")
-    var region: String?
     @OptionGroup var node: AdminOptions
+    @OptionGroup var tenant: TenantOptions
 
     /// How many seconds a question waits for events.
     private static let wait = 10
 
-    var needsNode: Bool { endpoint == nil && profile == nil && !needsRetained }
+    var json: Bool { output.isJSON }
+    var impliedCaller: Caller? { needsRetained ? .tenant : account == nil ? nil : .operator }
 
     private var needsRetained: Bool { from != nil || bus.flatMap { RetainedBusARN($0) } != nil }
+
+    func validate() throws {
+        if tenant.isGiven, account != nil {
+            throw ValidationError("An access key shows its own account: omit --account.")
+        }
+        guard !needsRetained || !node.isGiven && account == nil else {
+            throw ValidationError(
+                "A retained bus needs an access key. Use --profile instead of --admin, --config or --account."
+            )
+        }
+    }
 
     func cells(in group: LocalGroup) throws -> [GroupCell] {
         if let owner = bus.flatMap({ ARN($0)?.account }) ?? account { return [try group.host(of: owner)] }
@@ -73,11 +75,11 @@ struct TailCommand: ScopedCommand {
         let (first, name): (any TailSource, String) = try begin()
         var source: any TailSource = first
         StandardStreams.advise(onPattern: pattern)
-        if format == .text { StandardStreams.say("Events of \(name). Ctrl-C ends.") }
+        if !json { StandardStreams.say("Events of \(name). Ctrl-C ends.") }
         var left = count ?? .max
         while left > 0 {
             let page = try source.next(wait: Self.wait)
-            for event in page.events.prefix(left) { print(format == .json ? Self.line(event) : source.text(event)) }
+            for event in page.events.prefix(left) { print(json ? Self.line(event) : source.text(event)) }
             left -= page.events.count
             if page.lost > 0 {
                 StandardStreams.say("\(ShortText.count(page.lost, "event")) left out: \(source.causesOfLoss).")
@@ -92,34 +94,19 @@ struct TailCommand: ScopedCommand {
             let name: String = try source.begin()
             return (source, name)
         }
-        if needsNode {
+        if from != nil, let classic = bus.flatMap({ BusAddress(arn: $0) }) {
+            throw NamedBus.needsRetained("--from", classic)
+        }
+        guard let calls = try tenantCalls(.events, region: bus.flatMap { ARN($0)?.region }) else {
             do { return try begun(AdminTail(client: try node.client(), command: self)) } catch let failure
                 as AdminClient.Failure where failure.status == 404
             {
                 throw SubscriptionFailure(failure.description, "For a retained bus, add --profile or --endpoint.")
             }
         }
-        guard !needsRetained || node.admin == nil && node.config == nil && account == nil else {
-            throw ValidationError(
-                "A retained bus needs an access key. Use --profile instead of --admin, --config or --account."
-            )
-        }
-        if from != nil, let classic = bus.flatMap({ BusAddress(arn: $0) }) {
-            throw NamedBus.needsRetained("--from", classic)
-        }
-        let settings: AWSSettings = try AWSSettings(
-            AWSSettings.Choice(
-                profile: profile,
-                region: bus.flatMap { RetainedBusARN($0)?.region } ?? region,
-                endpoint: endpoint,
-                authority: node.credentials.ca
-            ),
-            environment: ProcessInfo.processInfo.environment,
-            service: "EVENTBRIDGE"
-        )
-        let retained: RetainedBusTail = RetainedBusTail(settings, bus: bus ?? "default", pattern: pattern, from: from)
+        let retained: RetainedBusTail = RetainedBusTail(calls, bus: bus ?? "default", pattern: pattern, from: from)
         if needsRetained { return try begun(retained) }
-        let classic: Result<(any TailSource, String), any Error> = Result { try begun(SignedTail(settings, self)) }
+        let classic: Result<(any TailSource, String), any Error> = Result { try begun(SignedTail(calls, self)) }
         guard let bus, ARN(bus) == nil else { return try classic.get() }
         switch (classic, Result { try begun(retained) }) {
         case (.success, .success((_, let other))):
@@ -174,7 +161,7 @@ private struct AdminTail: TailSource {
 
     mutating func begin() throws -> String {
         var input = try TailInput.with { ($0.bus, $0.pattern) = (command.bus, command.pattern) }
-        (input.account, input.region) = (command.account, command.region)
+        (input.account, input.region) = (command.account, command.tenant.region)
         let answer = try client.call(\.tail, input)
         id = answer.tail
         return answer.bus ?? ""
@@ -193,8 +180,8 @@ private struct SignedTail: TailSource {
     let pattern: String?
     var id: JSONValue?
 
-    init(_ settings: AWSSettings, _ command: TailCommand) {
-        calls = SignedCalls(settings)
+    init(_ calls: SignedCalls, _ command: TailCommand) {
+        self.calls = calls
         bus = command.bus ?? "default"
         pattern = command.pattern
     }

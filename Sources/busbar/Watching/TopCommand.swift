@@ -24,8 +24,7 @@ struct TopCommand: ScopedCommand {
     var interval = 2
     @Flag(help: "Measure for one second, print, and exit.")
     var once = false
-    @Option(name: [.customShort("o"), .customLong("output")], help: "text, or json for one object in each line.")
-    var format = TailCommand.Format.text
+    @OptionGroup var output: FormatOptions
     @OptionGroup var node: AdminOptions
 
     func validate() throws {
@@ -54,14 +53,14 @@ struct TopCommand: ScopedCommand {
 
     private func watch(_ sample: () throws -> Overviews) async throws {
         var view: Overviews = try sample()
-        if once || format == .json || isatty(STDOUT_FILENO) != 1 || isatty(STDIN_FILENO) != 1 {
+        if once || output.isJSON || isatty(STDOUT_FILENO) != 1 || isatty(STDIN_FILENO) != 1 {
             repeat {
                 try await Task.sleep(for: .seconds(once ? 1 : interval))
                 let former: Overviews = view
                 view = try sample()
                 let screen: TopScreen = view.screen(since: former)
-                for line in format == .json ? [JSONValue.object(screen.json).text] : screen.lines { print(line) }
-                if !once, format == .text { print() }
+                for line in output.isJSON ? [JSONValue.object(screen.json).text] : screen.lines { print(line) }
+                if !once, !output.isJSON { print() }
             } while !once && StandardStreams.flush()
             if !view.faults.isEmpty { throw ExitCode.failure }
             return

@@ -29,7 +29,7 @@ struct SourceCommand: ParsableCommand {
         @OptionGroup var secret: SourceSecretOption
         @OptionGroup(title: "Settings") var settings: SourceSettingOptions
         @OptionGroup(title: "MQTT broker") var broker: BrokerOptions
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             var input: JSONObject = [
@@ -48,7 +48,7 @@ struct SourceCommand: ParsableCommand {
             abstract: "List the sources of a region, each with its latest refusal."
         )
 
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             var (sources, input): ([JSONValue], JSONObject) = ([], [:])
@@ -68,7 +68,7 @@ struct SourceCommand: ParsableCommand {
 
         @Argument(help: "The name of the source.")
         var name: String
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let source = try client.call("DescribeSource", ["Name": .string(name)])
@@ -92,7 +92,7 @@ struct SourceCommand: ParsableCommand {
 
         @OptionGroup(title: "Settings") var settings: SourceSettingOptions
         @OptionGroup(title: "MQTT broker") var broker: BrokerOptions
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let access = try broker.fields().members
@@ -120,7 +120,7 @@ struct SourceCommand: ParsableCommand {
         @Option(help: "How long the replaced secret still works, at most a week. Use 0 if it has leaked.")
         var overlapSeconds: Int = 86_400
         @OptionGroup var secret: SourceSecretOption
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             var input: JSONObject = ["Name": .string(name), "OverlapSeconds": .integer(overlapSeconds)]
@@ -139,7 +139,7 @@ struct SourceCommand: ParsableCommand {
 
         @Argument(help: "The name of the source.")
         var name: String
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let source = try client.call("PauseSource", ["Name": .string(name)])
@@ -154,7 +154,7 @@ struct SourceCommand: ParsableCommand {
 
         @Argument(help: "The name of the source.")
         var name: String
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             let source = try client.call("ResumeSource", ["Name": .string(name)])
@@ -169,7 +169,7 @@ struct SourceCommand: ParsableCommand {
 
         @Argument(help: "The name of the source.")
         var name: String
-        @OptionGroup var client: SourceClientOptions
+        @OptionGroup var client: ClientOptions
 
         func run() throws {
             client.show(try client.call("DeleteSource", ["Name": .string(name)]), as: ["Deleted the source \(name)."])

@@ -2,29 +2,12 @@ import ArgumentParser
 import EventModel
 import Foundation
 import NodeSettings
-import SourcesAPI
 
-struct SourceClientOptions: ParsableArguments {
-    @Option(help: "The URL of a node's API listener.")
-    var endpoint: String?
-    @Option(help: "The profile with the access key.")
-    var profile: String?
-    @Option(help: "The region of the source and its bus, or of the destination.")
-    var region: String?
-    @Option(help: "A PEM file with the CA of the listener's certificate.")
-    var ca: String?
-    @Flag(help: "Print JSON.")
-    var json: Bool = false
-
+extension ClientOptions {
+    /// Calls an operation on sources or destinations.
     func call(_ operation: String, _ input: JSONObject) throws -> JSONObject {
-        let choice = AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca)
-        let settings = try AWSSettings(choice, environment: ProcessInfo.processInfo.environment, service: "EVENTBRIDGE")
-        var calls = SignedCalls(settings, service: SourceService.name, targetPrefix: SourceService.targetPrefix)
+        var calls: SignedCalls = try calls(.sources)
         return try calls.call(operation, input)
-    }
-
-    func show(_ response: JSONObject, as lines: [String]) {
-        for line in json ? [TerminalText.json(JSONValue.object(response).text.utf8)] : lines { print(line) }
     }
 }
 

@@ -10,6 +10,7 @@ import Transport
 
 /// The user's account at an endpoint, as the options, variables and profiles of AWS's tools select it.
 package final class StackConnection {
+    package let endpoint: String
     package let region: String
     package let clock: any BlockingClock
     package let caller: any AWSCaller
@@ -37,6 +38,7 @@ package final class StackConnection {
             files.append($0)
         }
         credentialFiles = files
+        endpoint = settings.endpoint
         region = settings.region
         var limits: HTTPSClientSettings = HTTPSClientSettings()
         limits.proxy = settings.proxy.forConfiguredServers

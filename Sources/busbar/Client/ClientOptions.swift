@@ -1,0 +1,57 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+import StackClient
+import StackResources
+
+/// The options of every command that only tenants run.
+struct ClientOptions: ParsableArguments {
+    @OptionGroup var tenant: TenantOptions
+    @Option(help: "For an https URL: the PEM file of the CA to trust; by default AWS_CA_BUNDLE, or the system's CAs.")
+    var ca: String?
+    @Flag(help: "Print JSON.")
+    var json: Bool = false
+
+    /// Calls one of the node's JSON services.
+    func calls(_ service: SignedCalls.Service = .inspection) throws -> SignedCalls {
+        let calls: SignedCalls = SignedCalls(try tenant.settings(authority: ca), service)
+        if !json { Caller.announce(calls) }
+        return calls
+    }
+
+    /// Reaches all services, and repeats a throttled call for as long as `patience`.
+    func connect(region: String? = nil, toAWS: Bool = false, patience: Duration, resendsReads: Bool = false) throws
+        -> StackConnection
+    {
+        let connection: StackConnection = try StackConnection(
+            tenant.choice(authority: ca, region: region),
+            environment: ProcessInfo.processInfo.environment,
+            toAWS: toAWS,
+            patience: patience,
+            resendsReads: resendsReads,
+            warn: { StandardStreams.say("warning: \($0)") }
+        )
+        NextCommands.update {
+            $0.use(tenant.choice(authority: ca), endpoint: connection.endpoint)
+        }
+        return connection
+    }
+
+    /// The caller's account in a region, by default in its own.
+    func site(region: String? = nil, code: LocalCode = LocalCode(folder: "."), patience: Duration = .seconds(20)) throws
+        -> ResourceSite
+    {
+        let site: ResourceSite = try connect(region: region, patience: patience).site(code: code)
+        if !json { Caller.announce(account: site.account, region: site.region) }
+        return site
+    }
+
+    func show(_ object: JSONObject, as lines: [String]) { CommandOutput.show(object, as: lines, isJSON: json) }
+}
+
+/// The option of a command that prints nothing but JSON, so that a script can give `--json` to every command.
+struct OnlyJSONOption: ParsableArguments {
+    @Flag(help: "Print JSON, which this command always does.")
+    var json: Bool = false
+}
