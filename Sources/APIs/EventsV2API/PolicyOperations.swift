@@ -1,6 +1,7 @@
 import AWSWire
 import AccessPolicy
 import Authorization
+import BusFeeds
 import EventModel
 import RetainedBuses
 import Router
@@ -90,6 +91,11 @@ struct PolicyOperations {
             ![":subscriber/", ":event-sourcev2/"].contains(where: { other.contains($0) })
         {
             throw .validation("The resource \(other) of the policy does not match the bus, \(bus).")
+        }
+        for (index, limit) in CompiledPolicy(document).limits {
+            do throws(FeedRefusal) { try limit.validate(work: work) } catch {
+                throw .validation("Statement \(index + 1) of the policy cannot limit subscribers: \(error.message)")
+            }
         }
         guard !document.statements.contains(where: \.isPublic) else {
             let remedy: String = "Name the principals, or add a condition such as aws:PrincipalOrgID."

@@ -1,5 +1,6 @@
 import AWSWire
 import Authorization
+import BusFeeds
 import EventModel
 import EventPattern
 import EventsV2API
@@ -97,8 +98,11 @@ struct RetainedTail {
             guard case .success(let found) = result else {
                 return respond(result.map { _ in nil }.mapError { Self.unreadable(log, $0) })
             }
+            let granted: Entitlement
+            do throws(AWSError) { granted = try grant(of: call, on: log) } catch { return respond(.failure(error)) }
             var page: TailPage = TailPage(
                 found,
+                granted,
                 matcher: request.fields.pattern.map { BusMatcher(pattern: $0, of: payer) },
                 isHiding: call.note?[Self.hidingField] == true || filter() != nil
             )
@@ -108,8 +112,23 @@ struct RetainedTail {
                 if let text = request.refusalAfterWait(on: scope.buses.resource(log.bus)) {
                     return respond(.failure(AWSError(.accessDenied, text)))
                 }
+                do throws(AWSError) {
+                    guard try grant(of: call, on: log).limits == granted.limits else {
+                        return read(log, from: sequence, request, respond)
+                    }
+                } catch {
+                    return respond(.failure(error))
+                }
                 hide(filter(), in: page.json(of: log), request, respond)
             }
+        }
+    }
+
+    /// A tail shows another account no more than its subscribers would get.
+    private func grant(of call: APICall, on log: BusLog) throws(AWSError) -> Entitlement {
+        let author: Subscription = router.context.subscriptions.subscription(by: call.caller.subject)
+        do throws(FeedRefusal) { return try scope.readers.limits(of: author, on: log.bus) } catch {
+            throw AWSError(.illegalStatus, error.message)
         }
     }
 
@@ -166,22 +185,26 @@ struct RetainedTail {
 private struct TailPage {
     private let matcher: BusMatcher?
     private let isHiding: Bool
+    private var grant: Entitlement
     private var events: [JSONValue] = []
     private var lost: Int
     private var next: UInt64
     /// Whether the work of the call is used up. The next call goes on.
     private var isCut: Bool = false
 
-    init(_ page: LogPage, matcher: BusMatcher?, isHiding: Bool) {
-        (self.matcher, self.isHiding) = (matcher, isHiding)
+    init(_ page: LogPage, _ grant: Entitlement, matcher: BusMatcher?, isHiding: Bool) {
+        (self.grant, self.matcher, self.isHiding) = (grant, matcher, isHiding)
         (lost, next) = (page.lost?.count ?? 0, page.events.first?.sequence ?? page.next)
     }
 
     mutating func take(_ event: RetainedEvent, work: WorkBudget) {
         guard !isCut else { return }
         next = event.sequence + 1
+        let view: EventView
+        do throws(FeedRefusal) { view = try grant.view(of: event) } catch { view = .undecided }
+        guard view != .withheld else { return }
         // The count must not tell whether a hidden event matches.
-        guard let document = event.document, !isHiding || document.hasEnvelope else { return lost += 1 }
+        guard let document = view.event?.document, !isHiding || document.hasEnvelope else { return lost += 1 }
         if let matcher {
             guard document.data.first == UInt8(ascii: "{") else { return }
             let outcome: BusMatcher.Outcome = matcher.match(Array(document.data), work: work)

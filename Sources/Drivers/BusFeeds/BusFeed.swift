@@ -19,8 +19,8 @@ package protocol BusFeed: AnyObject {
 
 /// The feed of the buses of this cell.
 package protocol OwnerFeed: BusFeed {
-    /// Whether a subscriber may still have events that a read has returned in an earlier turn.
-    func mayHandOver(_ events: [RetainedEvent], on link: FeedLink) -> Bool
+    /// Whether a subscriber may still have a page that a read has returned in an earlier turn.
+    func mayHandOver(_ page: FeedPage, on link: FeedLink) -> Bool
 }
 
 package typealias FeedCompletion<Value> = (Result<Value, FeedRefusal>) -> Void

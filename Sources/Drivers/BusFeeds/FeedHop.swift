@@ -58,6 +58,13 @@ package struct Entitlement {
     /// Why the policies refuse events; nil if they allow them.
     package typealias Question = (EventChoice, WorkBudget) -> String?
 
+    /// The limits that may apply to events; nil if the policy cannot be asked.
+    package typealias LimitQuestion = (EventChoice, WorkBudget) -> [EventLimit]?
+
+    /// What the policy of the bus may withhold of the events that it allows. Equal limits give equal views.
+    package private(set) var limits: [EventLimit] = []
+    private var limiter: (views: GrantViews, question: LimitQuestion)?
+    private var grants: [EventChoice: GrantViews.Grant] = [:]
     private let question: Question
     private let work: WorkBudget
     private let isComplete: Bool
@@ -71,7 +78,24 @@ package struct Entitlement {
         throw FeedRefusal(.denied, text)
     }
 
-    /// Whether the subscriber may have an event. Throws if that cannot be decided yet.
+    package mutating func limit(with views: GrantViews, by question: @escaping LimitQuestion) throws(FeedRefusal) {
+        limits = try Self.limits(on: .any, question, work)
+        limiter = limits.isEmpty ? nil : (views, question)
+    }
+
+    /// What the subscriber may see of an event. Throws if that cannot be decided yet.
+    package mutating func view(of event: RetainedEvent) throws(FeedRefusal) -> EventView {
+        guard try includes(event) else { return .withheld }
+        guard let (views, question) = limiter else { return .shown(event) }
+        let kind: EventChoice = limits.contains(where: \.dependsOnKind) ? EventChoice(event) : .any
+        if let grant = grants[kind] { return views.view(of: event, under: grant, work: work) }
+        let applying: [EventLimit] = kind == .any ? limits : try Self.limits(on: kind, question, work)
+        let grant: GrantViews.Grant = views.grant(of: applying, work: work)
+        grants[kind] = grant
+        return views.view(of: event, under: grant, work: work)
+    }
+
+    /// Whether the subscriber may have events of the kind of this one. Throws if that cannot be decided yet.
     package mutating func includes(_ event: RetainedEvent) throws(FeedRefusal) -> Bool {
         guard !isComplete else { return true }
         let kind: EventChoice = EventChoice(event)
@@ -82,7 +106,17 @@ package struct Entitlement {
     }
 
     /// How many kinds of events have needed a decision of their own.
-    package var decisions: Int { verdicts.count }
+    package var decisions: Int { max(verdicts.count, grants.count) }
+
+    /// The steps that its views have taken.
+    package var steps: Int { work.total }
+
+    private static func limits(on events: EventChoice, _ question: LimitQuestion, _ work: WorkBudget)
+        throws(FeedRefusal) -> [EventLimit]
+    {
+        if let limits = question(events, work.successor()) { return limits }
+        throw FeedRefusal(.unavailable, "The policy of the event bus cannot be asked what the subscriber may see.")
+    }
 
     private static func denial(of events: EventChoice, _ question: Question, _ work: WorkBudget) throws(FeedRefusal)
         -> String?

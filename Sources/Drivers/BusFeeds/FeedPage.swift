@@ -1,3 +1,4 @@
+import AccessPolicy
 import RetainedModel
 import SansIO
 
@@ -34,6 +35,8 @@ package struct FeedPage: Equatable, Sendable {
     package var gap: FeedGap?
     /// Whether the page has reached ``FeedRead/until``.
     package var isLast: Bool
+    /// The limits under which the events were taken. They stay in the owner's cell.
+    package var limits: [EventLimit] = []
 
     package init(events: [RetainedEvent], next: BusPosition, head: UInt64, gap: FeedGap? = nil, isLast: Bool = false) {
         (self.events, self.next, self.head, self.gap, self.isLast) = (events, next, head, gap, isLast)

@@ -144,7 +144,7 @@ final class ServedSession {
         }
         guard tickets[link] == item.ticket else { return 0 }
         // A policy may have changed while the result has waited. The read is then made again.
-        guard events.isEmpty || reads.feed.mayHandOver(events, on: link) else {
+        if case .success(let page) = item.result, !events.isEmpty, !reads.feed.mayHandOver(page, on: link) {
             deferred.append((item.ticket, item.read))
             return 0
         }

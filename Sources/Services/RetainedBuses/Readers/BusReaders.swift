@@ -2,6 +2,7 @@ import Authorization
 import BusFeeds
 import EventModel
 import Router
+import RuleCatalog
 import SansIO
 import ServiceKit
 import StorePorts
@@ -68,16 +69,30 @@ package final class BusReaders: OwnerFeed {
 
     package func cancelRead(on link: FeedLink) { scanner.cancel(link) }
 
-    package func mayHandOver(_ events: [RetainedEvent], on link: FeedLink) -> Bool {
+    package func mayHandOver(_ page: FeedPage, on link: FeedLink) -> Bool {
         do throws(FeedRefusal) {
             let log: BusLog = try access.log(of: link.bus)
             var entitlement: Entitlement = try access.entitlement(of: roster.attached(link, to: log))
-            for event in events where try !entitlement.includes(event) { return false }
-            return log.keyFault == nil
+            for event in page.events where try !entitlement.includes(event) { return false }
+            return log.keyFault == nil && page.limits == entitlement.limits
         } catch {
             // The next read tells the subscriber why.
             return false
         }
+    }
+
+    /// What an author would get with a new subscriber. Throws if the policy of the bus or a guardrail of its owner would refuse that.
+    package func entitlement(of author: Subscription, on bus: RetainedBusARN, filter: FeedFilter = FeedFilter())
+        throws(FeedRefusal) -> Entitlement
+    {
+        try access.entitlement(of: author, keys: try filter.conditionKeys(), on: access.link(of: author, to: bus))
+    }
+
+    /// Only the limits of that, for a reader whom another action lets see the events.
+    package func limits(of author: Subscription, on bus: RetainedBusARN) throws(FeedRefusal) -> Entitlement {
+        var entitlement: Entitlement = try Entitlement(work: context.work(about: author.account)) { _, _ in nil }
+        try access.limit(&entitlement, of: author, keys: try FeedFilter().conditionKeys(), on: bus)
+        return entitlement
     }
 
     /// The ways of events out of an account's buses, for the dry run of a guardrail. Each function returns those of one subscriber.

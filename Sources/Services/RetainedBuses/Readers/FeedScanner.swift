@@ -29,6 +29,8 @@ private final class Scan {
     var timer: TimerToken?
     /// Whether it should end even without events.
     var isDue: Bool = false
+    /// Whether its filter may have passed events as they are in the log.
+    var hasSeenWhole: Bool = false
     var isOver: Bool = false
 
     init(_ read: FeedRead, at now: Timestamp, completion: @escaping FeedCompletion<FeedPage>) {
@@ -113,6 +115,13 @@ final class FeedScanner {
         let entitlement: Entitlement = try access.entitlement(of: reader)
         if let fault = log.keyFault { throw FeedRefusal(fault) }
         guard read.events > 0, read.bytes > 0 else { throw FeedRefusal(.invalid, "A read must ask for events.") }
+        let isLimited: Bool = !entitlement.limits.isEmpty
+        // The head has gone on matching for it after the policy has changed.
+        if isLimited, scan.hasSeenWhole {
+            scan.cursor = nil
+            dropChunk(of: scan)
+        }
+        scan.hasSeenWhole = !isLimited
         let cursor: UInt64 = scan.cursor ?? log.resolve(read.from).next
         if scan.cursor == nil { reader.hold(from: cursor, in: log) }
         let start: BusPosition = BusPosition(epoch: log.head.epoch, next: cursor)
@@ -205,7 +214,8 @@ final class FeedScanner {
         dropChunk(of: scan)
         let read: FeedRead = scan.read
         // The head matches events as they are in the log, and knows no end points.
-        let shared: SharedFilter? = read.until == nil && cursor >= read.liveFrom.next ? filter : nil
+        let shared: SharedFilter? =
+            scan.hasSeenWhole && read.until == nil && cursor >= read.liveFrom.next ? filter : nil
         lastTicket += 1
         let waiter: BusHead.Waiter = BusHead.Waiter(payer: reader.payer, from: cursor) { [weak self] next, isIdle in
             scan.stopWaiting = nil

@@ -30,12 +30,13 @@ struct PageFilling {
     ) {
         (self.page, self.read, self.entitlement, self.filter, self.head) = (page, read, entitlement, filter, head)
         work = context.work(about: read.link.subscriber.account)
+        self.page.limits = entitlement.limits
     }
 
     var isFull: Bool { page.events.count >= read.events || pageBytes >= min(read.bytes, FeedRead.maximumBytes) }
 
     private var hasTurnEnded: Bool {
-        scannedBytes >= Self.bytesPerTurn || work.spent >= Self.stepsPerTurn
+        scannedBytes >= Self.bytesPerTurn || work.spent + entitlement.steps >= Self.stepsPerTurn
             || entitlement.decisions >= Self.decisionsPerTurn
     }
 
@@ -77,9 +78,11 @@ struct PageFilling {
         let isReplay: Bool = event.sequence < read.liveFrom.next
         let readsReplay: Bool = isReplay && filter.filter.systemMetadata != nil
         // The head has matched the event as it is in the log, so its verdict holds only while the filter would see the same.
-        let known: Bool? = readsReplay ? nil : head.verdict(of: filter, on: event.sequence)
-        guard known != false, try entitlement.includes(event) else { return .leaveOut }
-        let visible: RetainedEvent = readsReplay ? event.replayed : event
+        let known: Bool? = readsReplay || !page.limits.isEmpty ? nil : head.verdict(of: filter, on: event.sequence)
+        guard known != false else { return .leaveOut }
+        let view: EventView = try entitlement.view(of: event)
+        guard let shown = view.event else { return view == .undecided ? .undecided : .leaveOut }
+        let visible: RetainedEvent = readsReplay ? shown.replayed : shown
         guard let isMatch = known ?? head.match(visible, with: filter, work: work) else { return .undecided }
         guard isMatch, filter.filter.data == nil || Self.hasJSON(visible) else { return .leaveOut }
         return .take(isReplay ? visible.replayed : visible)

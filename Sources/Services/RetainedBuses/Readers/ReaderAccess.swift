@@ -13,6 +13,7 @@ struct ReaderAccess {
 
     let buses: RetainedBusCatalog
     let context: RouterContext
+    let views: GrantViews = GrantViews()
 
     /// The log of a bus whose owner serves subscribers now.
     func log(of bus: RetainedBusARN) throws(FeedRefusal) -> BusLog {
@@ -93,7 +94,25 @@ struct ReaderAccess {
         return nil
     }
 
-    private func entitlement(of author: Subscription, keys: ConditionValues, on link: FeedLink) throws(FeedRefusal)
+    /// Stands for a subscriber that an author could create.
+    func link(of author: Subscription, to bus: RetainedBusARN) -> FeedLink {
+        FeedLink(bus: bus, subscriber: SubscriberARN(region: bus.region, account: author.account, name: "*", id: "*"))
+    }
+
+    /// Adds what the policy of a bus withholds from an author. It withholds nothing from the owner.
+    func limit(_ entitlement: inout Entitlement, of author: Subscription, keys: ConditionValues, on bus: RetainedBusARN)
+        throws(FeedRefusal)
+    {
+        guard author.account != bus.account else { return }
+        let (resource, caller): (PolicyResource, AccessRequest.Subject) = (buses.resource(bus), subject(author))
+        let origin: RequestOrigin = .node(in: bus.region)
+        try entitlement.limit(with: views) { [context] events, work in
+            let request = events.request(by: caller, action: Self.action, on: resource, from: origin, keys: keys)
+            return context.decider.limits(on: request, work: work)
+        }
+    }
+
+    func entitlement(of author: Subscription, keys: ConditionValues, on link: FeedLink) throws(FeedRefusal)
         -> Entitlement
     {
         let work: WorkBudget = context.work(about: author.account)
@@ -114,10 +133,12 @@ struct ReaderAccess {
         {
             return try Entitlement(work: work) { _, _ in nil }
         }
-        return try Entitlement(work: work) { [context] events, work in
+        var entitlement: Entitlement = try Entitlement(work: work) { [context] events, work in
             if case .denied(let text) = context.decider.decide(request(events), work: work) { return text }
             return FeedHop(link, in: context).refusalToLeave(events, work: work)
         }
+        try limit(&entitlement, of: author, keys: keys, on: link.bus)
+        return entitlement
     }
 
     /// What the guardrails of the owner decide about a subscriber.

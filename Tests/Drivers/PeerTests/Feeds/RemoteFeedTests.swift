@@ -36,7 +36,7 @@ struct RemoteFeedTests {
 
         func cancelRead(on link: FeedLink) { waiting[link] = nil }
 
-        func mayHandOver(_ events: [RetainedEvent], on link: FeedLink) -> Bool { isAllowed }
+        func mayHandOver(_ page: FeedPage, on link: FeedLink) -> Bool { isAllowed }
 
         private func answer(_ link: FeedLink) {
             guard let (read, completion) = waiting[link], read.from.next <= events.count else { return }
