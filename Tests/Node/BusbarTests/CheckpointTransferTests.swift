@@ -142,10 +142,14 @@ import Testing
 
     /// The log of a member whose store is damaged may begin after a checkpoint that others still fetch.
     @Test func aMemberWaitsForACheckpointThatItsLogFollows() {
-        #expect(bench.fetch() == .success(400))
-        bench.index = 500
-        #expect(bench.fetch(notBefore: 450) == nil)
+        let result = bench.fetch(install: {
+            bench.index = 500
+            #expect(bench.fetch(notBefore: 450) == nil)
+        })
+        #expect(result == .success(400))
+        let start = bench.shard.now
         #expect(bench.fetch(notBefore: 450) == .success(500))
+        #expect(bench.shard.now - start < .seconds(15), "nobody uses the earlier one any more")
     }
 
     /// The log of the active member grows as long as it keeps a checkpoint.

@@ -16,8 +16,8 @@ final class CheckpointFetch {
     private static let maximumSteps: Int = 8
     private static let timeout = Duration.seconds(60)
     private static let pause = Duration.seconds(1)
-    /// A third of ``CheckpointSource/patience``, so that one reminder may get lost.
-    private static let reminderInterval = Duration.seconds(20)
+    /// A third of ``CheckpointSource/shortPatience``, so that one reminder may get lost.
+    private static let reminderInterval: Duration = CheckpointSource.shortPatience / 3
     /// Failures in a row after which the caller hears of them. The active member may be another one by then.
     private static let mostFailures = 10
     /// How often a file may come damaged, and the checkpoint be replaced by another one.
@@ -93,7 +93,8 @@ final class CheckpointFetch {
 
     private func askForOffer() {
         (offer, steps, rest) = (nil, [], [])
-        links.exchange([], path: CheckpointOffer.path, with: active, timeout: Self.timeout) { [weak self] result in
+        let body: [UInt8] = Array(String(leastIndex).utf8)
+        links.exchange(body, path: CheckpointOffer.path, with: active, timeout: Self.timeout) { [weak self] result in
             guard let self, completion != nil else { return }
             switch result {
             case .success(let reply) where reply.status == 200:

@@ -12,6 +12,8 @@ package final class CheckpointSource {
 
     /// How long a checkpoint is kept after the last piece. Members that install one ask for a byte from time to time.
     static let patience = Duration.seconds(60)
+    /// The same, while a member waits for a later checkpoint.
+    static let shortPatience: Duration = .seconds(10)
 
     private enum State {
         /// What an earlier process has left is being removed.
@@ -27,6 +29,7 @@ package final class CheckpointSource {
     private let log: CellLogger
     private var state = State.clearing
     private var lastPiece: Int64 = 0
+    private var timer: TimerToken?
 
     /// Deletes the checkpoints of earlier processes.
     package init(maker: any CheckpointMakerPort, clock: any ClockPort, log: CellLogger) {
@@ -39,13 +42,18 @@ package final class CheckpointSource {
     /// Answers a request of another member for the manifest or a piece of a file.
     package func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         switch (request.method, request.target) {
-        case ("POST", CheckpointOffer.path): offer(reply)
+        case ("POST", CheckpointOffer.path): offer(notBefore: UInt64(String(decoding: request.body, as: UTF8.self)) ?? 0, reply)
         case ("POST", CheckpointPiece.path): give(request.body, reply)
         default: Self.refuse(404, "there is no such path", reply)
         }
     }
 
-    private func offer(_ reply: any HTTPReply) {
+    private var unusedFor: Duration { .milliseconds(clock.uptime.milliseconds - lastPiece) }
+
+    private func offer(notBefore leastIndex: UInt64, _ reply: any HTTPReply) {
+        if case .ready(let given) = state, given.offer.index < leastIndex, unusedFor >= Self.shortPatience {
+            clear(then: .empty)
+        }
         if case .empty = state { begin() }
         switch state {
         case .ready(let given): reply.send(Self.response(200, given.offer.encoded))
@@ -100,9 +108,10 @@ package final class CheckpointSource {
 
     /// Looks whether the checkpoint is still needed.
     private func watch(after delay: Duration) {
-        _ = clock.schedule(after: delay, for: .node) { [weak self] in
+        timer = clock.schedule(after: delay, for: .node) { [weak self] in
             guard let self else { return }
-            let rest = Self.patience - .milliseconds(clock.uptime.milliseconds - lastPiece)
+            timer = nil
+            let rest = Self.patience - unusedFor
             guard rest <= .zero else { return watch(after: rest) }
             clear(then: .empty)
         }
@@ -112,6 +121,7 @@ package final class CheckpointSource {
     private func clear(then next: State) {
         let hadBegun: Bool = counters.made + counters.failed > 0
         state = .clearing
+        timer.take().map(clock.cancel)
         maker.clear { [weak self] error in
             guard let self else { return }
             if let error {
