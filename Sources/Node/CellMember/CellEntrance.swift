@@ -60,7 +60,7 @@ final class CellEntrance {
         let fetchLinks = try setup.makeLinks(on: setup.shard, .cell)
         fetching = setup.makeFetching(for: driver, links: fetchLinks, clock: clock)
         let doctor = MemberDoctor(setup, links: fetchLinks, gate: gate, state: state, file: file)
-        operations = MemberOperations(setup, driver, front: admin, control: control, doctor: doctor, file: file)
+        operations = try MemberOperations(setup, driver, front: admin, control: control, doctor: doctor, file: file)
         rootKeys = RootKeyVerification(setup: setup, links: fetchLinks)
         let requests = RelayedRequests(side: relay.side)
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)

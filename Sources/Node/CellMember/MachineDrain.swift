@@ -16,6 +16,8 @@ final class MachineDrain {
     /// Whether ``withdraw(_:log:)`` has closed the listeners.
     private var isWithdrawn: Bool = false
     private(set) var isSet: Bool
+    /// Whether the listeners are closed as soon as they have opened, as by ``withdraw(_:log:)``.
+    var startsWithdrawn: Bool = false
 
     init(_ setup: CellSetup) {
         shard = setup.shard
@@ -23,11 +25,12 @@ final class MachineDrain {
         isSet = FileManager.default.fileExists(atPath: marker)
     }
 
-    /// Takes the listeners of clients, which have just opened, and closes them if the machine is drained.
+    /// Takes the listeners of clients, which have just opened, and closes them if the machine is drained or the member withdrawn.
     func control(_ servers: [HTTPServer]) -> EventLoopFuture<Void> {
         self.servers = servers
-        return shard.makeFutureWithTask { [isSet] in
-            for server in servers where isSet { try await server.setAccepting(false) }
+        isWithdrawn = startsWithdrawn
+        return shard.makeFutureWithTask { [isClosed = isSet || isWithdrawn] in
+            for server in servers where isClosed { try await server.setAccepting(false) }
         }
     }
 

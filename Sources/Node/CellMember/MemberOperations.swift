@@ -3,6 +3,7 @@ import Consensus
 import EmbeddedStore
 import Enrollment
 import EventModel
+import Logging
 import NIOCore
 import NodeRuntime
 import NodeSettings
@@ -39,20 +40,12 @@ final class MemberOperations: HTTPRequestHandler {
         control: CellNodeControl,
         doctor: MemberDoctor,
         file: String?
-    ) {
+    ) throws {
         (self.setup, self.front, self.control) = (setup, front, control)
         (self.doctor, self.file) = (doctor, file)
         machineDrain = MachineDrain(setup)
         pod = setup.pod.map { PodReadiness($0.layout, tls: $0.tls, on: setup.shard) }
-        if setup.configuration.group != nil {
-            SharedPortWatch(
-                clock: EventLoopClock(eventLoop: setup.shard),
-                hasLeader: { setup.board.status.active != nil },
-                isRevoked: { setup.certificates.status.renewal?.problem.map(CertificateRenewal.isRevocation) == true }
-            ) {
-                [machineDrain] in machineDrain.withdraw($0, log: setup.log)
-            }.start()
-        }
+        if setup.configuration.group != nil { try watchSharedPorts() }
         routes.audit = { [weak self] in self?.leading?.core.admin.changes }
         routes.serve(\.doctor, doctor.answer)
         routes.serve(\.quorum) { _, reply in
@@ -60,6 +53,26 @@ final class MemberOperations: HTTPRequestHandler {
             control.probe { reply.send(control.status.quorum) }
         }
         MemberDrain(setup, driver, machine: machineDrain).serve(routes) { control.status.isActive && !front.isHolding }
+    }
+
+    private func watchSharedPorts() throws {
+        let record: RevocationRecord = try RevocationRecord(in: setup.configuration.dataDirectory)
+        let isRevoked: () -> Bool = { [setup] in
+            let status: CertificateStatus = setup.certificates.status
+            if status.renewal?.problem.map(CertificateRenewal.isRevocation) == true {
+                do { try record.add(status) } catch {
+                    setup.log.error("the member's revocation cannot be recorded", metadata: ["error": "\(error)"])
+                }
+            }
+            return record.covers(status)
+        }
+        machineDrain.startsWithdrawn = isRevoked()
+        SharedPortWatch(
+            clock: EventLoopClock(eventLoop: setup.shard),
+            hasLeader: { [setup] in setup.board.status.active != nil },
+            isRevoked: isRevoked,
+            withdraw: { [machineDrain, setup] in machineDrain.withdraw($0, log: setup.log) }
+        ).start()
     }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {

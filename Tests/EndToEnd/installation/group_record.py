@@ -1,7 +1,6 @@
 """Commands follow the group's record instead of their machine's files, and one command removes a cell. The argument selects the scenario."""
 
 import json
-import re
 import sys
 
 import cluster
@@ -62,14 +61,6 @@ def removal():
     equal(usage(host), {A: 3, B: 7})
 
 
-def may_accept(host, cell):
-    """A revoked leader restarts when it loses its role, and is then on the shared ports until it has noticed its revocation again."""
-    if status(host, cell).get("active"):
-        return "the cell still has a leader"
-    latest = re.split("accepting on the|begins anew", host.logs(cell).read_text())[-1]
-    return None if "member is revoked" in latest else latest[-2000:] or "it is restarting"
-
-
 def machines():
     first, second, third = installed_group.install(3, 1)
     add_tenant(first, A, "hub", 3)
@@ -95,7 +86,7 @@ def machines():
     part("after the removal, the nodes on the other machines fail no call")
     second.run("busbar cell retire hub-b --yes", 300)
     for host in (first, third):
-        eventually("it has left the shared port", lambda host=host: may_accept(host, "hub-b"))
+        eventually("it has left the shared port", lambda host=host: "member is revoked" not in host.logs("hub-b").read_text().rsplit("accepting on the", 1)[-1])
         for _ in range(20):
             equal(client("sts", tenant, host, f"https://{host.place.host}").get_caller_identity()["Account"], B)
         equal(usage(host), {A: 3, B: 7})
