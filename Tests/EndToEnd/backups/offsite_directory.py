@@ -80,19 +80,19 @@ equal({name for name in bucket.objects() if "/checkpoints/" in name}, checkpoint
 
 part("it is promoted after it has served, and keeps what it has acknowledged")
 trial.kill()
-check("incarnation 1-" in trial.run(f"{PROMOTE} --start"))
+first_epoch = int(re.search(r"incarnation (\d+)-", trial.run(f"{PROMOTE} --start"))[1])
 await_status(trial, ": current\n")
 with trial.place:
     equal(harness.receive(sqs(trial), "orders")["Body"], "before the promotion")
 check("is promoted already" in trial.run(PROMOTE))
 trial.kill()
 
-part("a backup from before that promotion takes the next epoch, also after its node has learned of it")
+part("a backup from before that promotion takes a later epoch, also after its node has learned of it")
 restore(late)
 late.run(f"sudo systemctl start busbar@{UNIT}")
 until("it is superseded", (late.root / f"lib/busbar/{UNIT}/superseded").exists, 60)
 late.kill()
-check("incarnation 2-" in late.run(f"{PROMOTE} --start"))
+check(int(re.search(r"incarnation (\d+)-", late.run(f"{PROMOTE} --start"))[1]) > first_epoch)
 await_status(late, ": current\n")
 with late.place:
     sqs(late).get_queue_url(QueueName="orders")

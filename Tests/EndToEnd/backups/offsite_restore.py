@@ -151,7 +151,7 @@ part("the standby follows the promoted cell, and a promotion ends it")
 with target.place:
     mark(client("sqs", target, root), marks)
 target.kill()
-check("incarnation 2-" in standby.run(f"sudo busbar promote --config {CONFIG} --start"))
+check("to incarnation " in standby.run(f"sudo busbar promote --config {CONFIG} --start"))
 equal(follower.wait(60), 0, log.read_text())
 with standby.place:
     equal(client("sts", standby, root).get_caller_identity()["Account"], A)

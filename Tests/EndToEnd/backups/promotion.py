@@ -110,7 +110,7 @@ assert found
 leader.kill()
 for member in others:
     member.signal(signal.SIGCONT)
-check("is promoted already, to incarnation 1-" in busbar(0, heir, "promote"))
+check("is promoted already, to incarnation " in busbar(0, heir, "promote"))
 heir.start()
 until("the running members are superseded", lambda: all(map(is_superseded, others)), 120)
 others[0].kill()
@@ -119,7 +119,7 @@ leader.launch()
 for member in cell.members:
     until(f"{member.name} is superseded", lambda member=member: is_superseded(member), 60)
     fails("ServiceUnavailable", "replaced by a promoted copy", member.service("events", harness._once).put_events, Entries=[entry(4)])
-fails("ServiceUnavailable", "epoch 1", leader.service("sqs", harness._once).receive_message, QueueUrl="kept")
+fails("ServiceUnavailable", "epoch ", leader.service("sqs", harness._once).receive_message, QueueUrl="kept")
 equal(leader.metrics()["busbar_superseded"], 1)
 check("has superseded this cell" in busbar(1, leader, "doctor"))
 check("has superseded this cell" in busbar(1, leader, "promote"))

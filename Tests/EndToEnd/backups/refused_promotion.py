@@ -75,6 +75,6 @@ check("revoked members: hub-1" in error and "hub-2 is revoked" not in error, err
 
 part("alone, it is promoted and serves")
 second.run("cp -p /var/lib/busbar/hub.former/members.json /var/lib/busbar/hub/")
-check(re.search(r"incarnation 1-", second.run(PROMOTE)))
+check(re.search(r"incarnation \d+-", second.run(PROMOTE)))
 until("it has the tenant", lambda: has_succeeded(second, "sudo busbar tenant list", A), 60)
 until("its backup is current", lambda: has_succeeded(second, "sudo busbar backup --status", ": current\n"), 60)

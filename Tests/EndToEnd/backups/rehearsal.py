@@ -124,7 +124,7 @@ if HAS_COPIES:
         follower = subprocess.Popen([cluster.BUSBAR, "restore", bucket.url, "--config", CONFIG, "--follow"], stdout=log, stderr=log)
     atexit.register(follower.kill)
     until("a standby follows", lambda: "Following" in (WORK / "log-follower").read_text(), 60)
-name = re.search(r"incarnation 1-\w+, with the node (hub-\w{6})\.", busbar(*recover, "--yes"))[1]
+name = re.search(r"incarnation \d+-\w+, with the node (hub-\w{6})\.", busbar(*recover, "--yes"))[1]
 if HAS_COPIES:
     check(follower.wait(60) == 0 and not (DATA / "former").exists(), "the standby's copy is continued")
 check("is recovered already" in busbar(*recover))

@@ -38,7 +38,7 @@ import Testing
 
     private func promote() throws -> Incarnation {
         let repository = try Repository(bucket: bucket, key: RestoreRig.key)
-        return try CellPromotion(site: site).run(in: repository, id: 5).succession.incarnation
+        return try CellPromotion(site: site).run(in: repository, now: .zero, id: 5).succession.incarnation
     }
 
     @Test func aNodeThatWouldNotServeSupersedesNothing() throws {
@@ -73,9 +73,12 @@ import Testing
                 .succession.incarnation
         }
         let first = try promote(site, at: 0, random: .max)
-        #expect(try first.epoch == 1 && site.origin == first.id && promote(Site(), at: 1, random: 0) > first)
-        #expect(try promote(site, at: 0, random: 0).epoch == 2)
-        #expect(try promote(Site(), at: 0, random: 0, above: Incarnation(epoch: 4, id: 1)).epoch == 5)
+        #expect(try site.origin == first.id && promote(Site(), at: 1, random: 0) > first)
+        let second = try promote(site, at: 0, random: 0)
+        #expect(second.epoch == first.epoch + 1)
+        #expect(try promote(Site(), at: 5_000, random: 0) > second, "its backup knows neither promotion")
+        let ahead = Incarnation(epoch: first.epoch + 9, id: 1)
+        #expect(try promote(Site(), at: 0, random: 0, above: ahead).epoch == ahead.epoch + 1)
         site.current = restored
         #expect(throws: PromotionFailure.self) { try promote(site, at: 0, random: 0) }
     }

@@ -42,7 +42,7 @@ import Testing
                 try whileSigning()
                 return CellSuccession(cell: "hub", incarnation: $0, time: Timestamp(milliseconds: 9_000))
             }
-            return try CellPromotion(site: site).run(in: repository, id: id).succession.incarnation
+            return try CellPromotion(site: site).run(in: repository, now: .zero, id: id).succession.incarnation
         }
 
         func read() throws -> (incarnation: Incarnation, origins: StoreOrigins, sequence: UInt64) {
@@ -138,7 +138,7 @@ import Testing
             in: copy.data
         )
         let site = DirectorySite(copy.store) { CellSuccession(cell: "hub", incarnation: $0, time: now) }
-        let outcome = try CellPromotion(site: site).run(in: copy.repository, id: 4)
+        let outcome = try CellPromotion(site: site).run(in: copy.repository, now: .zero, id: 4)
         #expect(outcome.succession.incarnation == Incarnation(epoch: 2, id: 3) && outcome.time == taken)
         #expect(copy.mayServe && RestoredBackup(in: copy.data) == nil)
         let record = try copy.repository.record(of: outcome.succession.incarnation)

@@ -26,7 +26,7 @@ import Testing
         let site = DirectorySite(rig.configuration(other)) { [rig] in
             CellSuccession(cell: "hub", incarnation: $0, time: rig.now)
         }
-        _ = try CellPromotion(site: site).run(in: rig.repository, id: 5)
+        _ = try CellPromotion(site: site).run(in: rig.repository, now: .zero, id: 5)
     }
 
     private func lags() throws -> Bool { try #require(try Unpromoted(in: rig.data)).lags(behind: rig.repository) }

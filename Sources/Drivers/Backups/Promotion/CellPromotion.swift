@@ -47,13 +47,13 @@ package struct CellPromotion {
     /// Supersedes the original in its bucket.
     ///
     /// `id` is random and not 0, and decides between simultaneous promotions. After `SwitchFailure.undecided`, the caller tries again.
-    package func run(in repository: Repository, id: UInt64) throws -> Outcome {
+    package func run(in repository: Repository, now: Timestamp, id: UInt64) throws -> Outcome {
         guard var marker = try site.marker() else {
             throw PromotionFailure("\(site.name) was not restored from a bucket, or is promoted already")
         }
         let point: RecoveryPoint = try reachedPoint(marker)
         let known: Incarnation = max(marker.newest, point.incarnation)
-        let incarnation: Incarnation = try marker.promotingTo ?? successor(of: known, id: id)
+        let incarnation: Incarnation = try marker.promotingTo ?? known.successor(at: now, id: id)
         let isRecorded: Bool = try requireNoRival(of: incarnation, above: known, in: repository) == incarnation
         // Once the original is superseded, a refusal would only leave the cell without any node.
         if !isRecorded { try check() }
@@ -78,7 +78,7 @@ package struct CellPromotion {
 
     /// Supersedes the original of a cell that has no bucket. Peers learn of it from the node, and tell the original.
     ///
-    /// Two copies of one backup choose the same epoch, so the ID begins with the time, and the later promotion wins.
+    /// Two promotions in one second choose the same epoch, so the ID begins with the time, and the later promotion wins.
     /// `superseding` is an incarnation that the machine knows of besides those in the store.
     package func runWithoutBucket(superseding: Incarnation = .first, now: Timestamp, random: UInt64) throws -> Outcome {
         guard try site.marker() == nil else {
@@ -90,7 +90,7 @@ package struct CellPromotion {
         }
         let known: Incarnation = max(superseding, rows.successor?.incarnation ?? rows.incarnation)
         let id: UInt64 = UInt64(clamping: now.milliseconds) << Self.randomBits | random % (1 << Self.randomBits) | 1
-        let succession: CellSuccession = try site.sign(successor(of: known, id: id))
+        let succession: CellSuccession = try site.sign(known.successor(at: now, id: id))
         try renewStore(as: succession)
         try site.setMarker(nil)
         return Outcome(succession: succession, time: nil)
@@ -110,11 +110,6 @@ package struct CellPromotion {
             throw PromotionFailure("the restore of \(site.name) is incomplete: run `busbar restore` again")
         }
         return point
-    }
-
-    private func successor(of known: Incarnation, id: UInt64) throws -> Incarnation {
-        guard known.epoch < .max else { throw PromotionFailure("no incarnation can follow \(known)") }
-        return Incarnation(epoch: known.epoch + 1, id: id)
     }
 
     /// Returns the highest incarnation in the bucket.

@@ -47,7 +47,7 @@ extension RestoredBackup {
         // No stream leads to this store. Until its first checkpoint, a restore gives what it would have given before.
         let branch: RecoveryPoint = RecoveryPoint(incarnation: newest, stream: 0, index: 0, time: now)
         var marker: Unpromoted = Unpromoted(url: url, newest: newest, point: branch)
-        marker.promotingTo = Incarnation(epoch: newest.epoch + 1, id: id)
+        marker.promotingTo = try newest.successor(at: now, id: id)
         marker.backupMilliseconds = time.milliseconds
         return marker
     }

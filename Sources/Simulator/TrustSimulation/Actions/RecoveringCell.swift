@@ -203,7 +203,7 @@ extension RecoveringCell: RecoveryMachine {
             // A promotion first catches up.
             _ = try restore(until: nil, homesElsewhere: [:])
         }
-        return copy.marker() == nil ? nil : try promotion.run(in: repository, id: id)
+        return copy.marker() == nil ? nil : try promotion.run(in: repository, now: now, id: id)
     }
 
     func promoteWithoutBucket() throws -> CellPromotion.Outcome {

@@ -89,11 +89,6 @@ extension CellRecovery {
             "warning: no bucket has a record of this recovery. Make sure that the original cannot start again, and "
                 + "run `busbar backup enable` if the cell is to have an offsite backup"
         )
-        console.note(
-            "note: if the cell was recovered or promoted after this backup, its peers may know a later incarnation. They "
-                + "then refuse this node, and their `busbar doctor` names both. In that case, back up this node, stop it, "
-                + "and repeat this command with the new backup and --set-aside. Each repetition raises the epoch by one"
-        )
         return outcome
     }
 }
