@@ -28,6 +28,7 @@ extension JoinService {
             throw JoinFailure(InvitationOrder.needsGossip)
         }
         var order: NodeOrder = NodeOrder(node: input.node, seconds: input.seconds)
+        order.takenNames = input.taken ?? []
         order.newCell = input.newCell
         order.address = input.address
         order.names = input.names

@@ -15,6 +15,8 @@ package struct AddressEdit {
     package let text: String
     /// The hosts that the node had, and does not have any more.
     package let former: [String]
+    /// The hosts of `listeners` that stay, and that do not include the new address.
+    package let keptListeners: [String]
 
     private static let wildcards: [String] = ["0.0.0.0", "::"]
 
@@ -61,6 +63,9 @@ package struct AddressEdit {
         }
         self.text = try Self.apply(changes, to: text)
         former = Set(own).subtracting([host, ipAddress]).sorted()
+        let listeners: [Node] = try YAMLText.compose(self.text)?["listeners"]?.sequence.map(Array.init) ?? []
+        keptListeners = Set(listeners.compactMap { $0["host"]?.string?.canonicalHost })
+            .subtracting(Self.wildcards + [host, ipAddress]).sorted()
     }
 
     /// What the node advertises, and what it listens on.
@@ -83,7 +88,9 @@ package struct AddressEdit {
         replace(root["enrollment"]?["host"], with: ipAddress)
         let listeners: [Node] = root["listeners"]?.sequence.map(Array.init) ?? []
         // The change must not open a local listener to the network.
-        for listener in listeners + ["admin", "monitoring", "webhooks"].compactMap({ root[$0] }) {
+        let staysLocal: Bool = HostCheck.isLoopback(ipAddress)
+        for listener in listeners { replace(listener["host"], with: ipAddress, keepsLoopback: !staysLocal) }
+        for listener in ["admin", "monitoring", "webhooks"].compactMap({ root[$0] }) {
             replace(listener["host"], with: ipAddress, keepsLoopback: true)
         }
         return changes

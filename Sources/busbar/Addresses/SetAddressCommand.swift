@@ -234,6 +234,9 @@ struct SetAddressCommand: ScopedCommand {
         if edit.text != text {
             try edit.write(to: file)
             print("Wrote the address \(host) to \(file)")
+            for kept in edit.keptListeners {
+                StandardStreams.say("Warning: a listener stays on \(kept). If it should move too, edit `listeners`.")
+            }
         }
         return configured
     }

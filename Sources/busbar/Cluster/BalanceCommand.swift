@@ -61,7 +61,7 @@ struct BalanceCommand: AsyncParsableCommand {
     func run() async throws {
         guard admin.isEmpty, config.isEmpty else { return try await balance(clients()) }
         guard let whole = try LocalGroup.find(credentials) else { throw Self.tooFewCells }
-        let group: LocalGroup = whole.without(whole.leaving)
+        let group: LocalGroup = whole.takingAccounts()
         CommandScope.announce("cells \(group.names.joined(separator: ", "))")
         let answers: GroupAnswers<AdminClient> = group.ask { cell in
             let client: AdminClient = try cell.client()

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CellMember
 import NodeSettings
 import Replication
 
@@ -27,8 +28,11 @@ struct ConfigCommand: AsyncParsableCommand {
             }
             guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: file, problems: problems) }
             let peers = configuration.cluster.map { ", \($0.role.rawValue) node of \($0.trustDomain)" } ?? ""
-            let members = configuration.cellMembers.map {
-                ", one of \($0.members.count) nodes of cell \(configuration.cell)"
+            let members: String? = try configuration.cellMembers.map { listed in
+                let known: CellSettings =
+                    configuration.remembersMembers
+                    ? try KnownMembers.applied(to: listed, in: configuration.dataDirectory) : listed
+                return ", one of \(known.members.count) nodes of cell \(configuration.cell)"
             }
             print(
                 "\(file) is good: \(configuration.accounts.count) accounts, "

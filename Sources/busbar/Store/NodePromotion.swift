@@ -165,7 +165,8 @@ struct NodePromotion {
     {
         let deadline: ContinuousClock.Instant = .now + decisionTime
         while true {
-            do { return try promotion.run(in: repository, now: .system, id: id) } catch SwitchFailure.undecided where .now < deadline
+            do { return try promotion.run(in: repository, now: .system, id: id) } catch SwitchFailure.undecided
+                where .now < deadline
             {
                 try await Task.sleep(for: .seconds(1))
             }

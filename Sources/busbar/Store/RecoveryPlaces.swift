@@ -15,13 +15,13 @@ struct RecoveryPlaces: RecoveryHost {
     let sources: [RecoverySource]
 
     func machine(for source: RecoverySource) throws -> any RecoveryMachine {
-        let layout: JoinLayout = layout(of: source.kit)
+        let layout: JoinLayout = try layout(of: source.kit)
         try check(layout, for: source)
         return RecoveryRun(source, layout: layout, address: command.address, bucket: command.bucket)
     }
 
     func listenersOfFirstCell() throws -> CellListeners? {
-        let own: JoinLayout = layout(of: sources[0].kit)
+        let own: JoinLayout = try layout(of: sources[0].kit)
         let file: String = sources[0].cell == kit.cell ? own.configuration : "\(own.folder)/\(kit.layout.instance).yaml"
         guard RecoveryKit.exists(file) else { return nil }
         let files: RecoveryKit = try RecoveryKit.installed(at: file)
@@ -38,10 +38,11 @@ struct RecoveryPlaces: RecoveryHost {
         } ?? []
     }
 
-    /// `--config` and `--data` are those of the first cell, unless only one is chosen.
-    private func layout(of cell: RecoveryKit) -> JoinLayout {
+    /// `--config` and `--data` are those of the first cell, unless only one is chosen and they are not in use by the first.
+    private func layout(of cell: RecoveryKit) throws -> JoinLayout {
+        let isBesideFirst: Bool = try cell.cell != kit.cell && (sources.count > 1 || namesFirstCell())
         func placed(_ given: String?, as name: String) -> String? {
-            guard let given, cell.cell != kit.cell, sources.count > 1 else { return given }
+            guard let given, isBesideFirst else { return given }
             return URL(fileURLWithPath: given).deletingLastPathComponent().appendingPathComponent(name).path
         }
         return JoinLayout(
@@ -51,6 +52,14 @@ struct RecoveryPlaces: RecoveryHost {
             key: nil,
             roots: nil
         )
+    }
+
+    private func namesFirstCell() throws -> Bool {
+        let file: String = command.config ?? kit.configuration.path
+        guard RecoveryKit.exists(file) else { return false }
+        let installed: RecoveryKit = try RecoveryKit.installed(at: file)
+        let isItsData: Bool = command.data.map { URL(fileURLWithPath: $0).standardized.path == installed.data } ?? true
+        return installed.cell == kit.cell && isItsData
     }
 
     private func check(_ layout: JoinLayout, for source: RecoverySource) throws {

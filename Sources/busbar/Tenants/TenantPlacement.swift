@@ -36,7 +36,7 @@ struct TenantPlacement {
     /// Measures the cells that can take a tenant for a second, and names the others.
     static func measure(_ group: LocalGroup) async throws -> TenantPlacement {
         let start: ContinuousClock.Instant = .now
-        let before: GroupAnswers<CellLoad> = group.without(group.leaving).ask { cell in
+        let before: GroupAnswers<CellLoad> = group.takingAccounts().ask { cell in
             let client: AdminClient = try cell.client()
             guard try !client.call(\.cellDrainStatus).draining else {
                 throw AdminClient.Failure(description: "it is drained")

@@ -33,11 +33,23 @@ for host in (first, second):
 has_waited = not any("lacks the last step of the move" in host.logs("hub-b").read_text() for host in (first, second))
 part(f"the move has waited for the backup: {has_waited}")
 
-printed = first.run(block("Recover one cell of a group", first), 180)
+recovery = block("Recover one cell of a group", first)
+printed = first.run(recovery.replace("--cell hub-b", "--cell hub-b --config /etc/busbar/hub.yaml --data /var/lib/busbar/hub"), 180)
 check("keeps the name" not in printed and not (has_waited and "has left" in printed), printed)
 equal(hosted(first, ["hub", "hub-b"]), {"hub": {A, MOVED}, "hub-b": {B}})
 equal([kept(first, B, "hub-b"), kept(first, MOVED, "hub")], [{"early"}] * 2)
 
+part("a cell with one member gets no new tenant")
+printed = first.run("busbar tenant add 555566667777 2>&1")
+check("no account goes to hub-b" in printed and "555566667777" in hosted(first, ["hub"])["hub"], printed)
+
 invite, join = block("Recover one cell of a group", second, 1).removeprefix("exec 2>&1").split("# on hub-2")
 second.run(join.replace("TOKEN", first.run(invite).strip()).replace(" --yes", ""), 180)
 equal(len(installed_group.status(second, "hub-b")["members"]), 2)
+
+part("a new machine gets a name that no cell has")
+first.run("systemctl stop busbar@hub")
+second.run("systemctl stop busbar@hub")
+first.run(recovery.replace("hub-b", "hub"), 180)
+printed = first.run("busbar cell invite 2>&1")
+check("The invitation of hub-" in printed and "of hub-2 " not in printed, printed)

@@ -58,6 +58,9 @@ import Testing
         let others = [MemberMove(name: "west-2", host: "10.1.0.2", former: "10.0.0.2")]
         let changed = try edit(text("10.0.0.1", "10.0.0.1:7401", "10.0.0.2"), to: "10.1.0.1", others: others)
         #expect(changed.text == text(#""10.1.0.1""#, #""10.1.0.1:7401""#, "10.1.0.2"))
+        #expect(changed.keptListeners == ["127.0.0.1"])
+        let local = try edit(text("127.0.0.2", "127.0.0.2:7401", "127.0.0.3"), to: "127.0.0.4")
+        #expect(local.text == text(#""127.0.0.4""#, #""127.0.0.4:7401""#, "127.0.0.3"))
     }
 
     @Test func aNodeThatNobodyDialsHasNoAddress() {

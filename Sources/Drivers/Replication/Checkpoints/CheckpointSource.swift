@@ -42,7 +42,8 @@ package final class CheckpointSource {
     /// Answers a request of another member for the manifest or a piece of a file.
     package func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         switch (request.method, request.target) {
-        case ("POST", CheckpointOffer.path): offer(notBefore: UInt64(String(decoding: request.body, as: UTF8.self)) ?? 0, reply)
+        case ("POST", CheckpointOffer.path):
+            offer(notBefore: UInt64(String(decoding: request.body, as: UTF8.self)) ?? 0, reply)
         case ("POST", CheckpointPiece.path): give(request.body, reply)
         default: Self.refuse(404, "there is no such path", reply)
         }

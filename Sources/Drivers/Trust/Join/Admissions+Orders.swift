@@ -6,6 +6,8 @@ import StorePorts
 package struct NodeOrder: Sendable {
     /// Nil for the next free name. With ``isRepeat``, `CELL/NODE` names a node of another cell.
     package var node: String?
+    /// Names that are not free, because other cells of the group have them.
+    package var takenNames: [String] = []
     package var newCell: String?
     package var address: String?
     package var names: [String]?
@@ -61,7 +63,7 @@ extension Admissions {
             )
             return try keep(token.text(), for: order.node, by: order.invitedBy, completion)
         }
-        let name: String = order.node ?? order.newCell.map { "\($0)-1" } ?? freeName
+        let name: String = order.node ?? order.newCell.map { "\($0)-1" } ?? freeName(besides: order.takenNames)
         var invite: InvitationOrder.Invite = self.invite(order, cell: order.newCell ?? own.cell, node: name)
         if order.newCell == nil {
             invite.members = addresses
@@ -108,8 +110,8 @@ extension Admissions {
     }
 
     /// The first of `CELL-1`, `CELL-2` and so on that is neither a member nor invited.
-    private var freeName: String {
-        let taken: Set<String> = invitations.expected(now: now).union(addresses.keys).union(inviting)
+    private func freeName(besides others: [String]) -> String {
+        let taken: Set<String> = invitations.expected(now: now).union(addresses.keys).union(inviting + others)
         return (1...).lazy.map { [own] in "\(own.cell)-\($0)" }.first { !taken.contains($0) } ?? own.cell
     }
 

@@ -90,12 +90,14 @@ package struct ChangeView: AdminView {
 
 package struct InviteInput: AdminBody {
     package static let usage: String = usage(
-        #"{"seconds": 1 to 86400}, optionally with "node", "newCell", "address", "names", "gateway" and "again""#
+        #"{"seconds": 1 to 86400}, optionally with "node", "newCell", "address", "names", "taken", "gateway" and "again""#
     )
     package static let isClosed: Bool = true
     package var seconds: Int
     package var node, newCell, address: String?
     package var names: [String]?
+    /// Names that the node must not get if the cell chooses one.
+    package var taken: [String]?
     package var gateway, again: Bool?
 }
 

@@ -56,6 +56,8 @@ struct GroupInviter {
         where !present.contains(where: { $0.name == node || $0.host == host }) {
             var input: InviteInput = try .with { $0.seconds = seconds }
             input.node = name
+            let taken: Set<String> = Set(members.joined().map(\.name)).subtracting(present.map(\.name))
+            if name == nil, !taken.isEmpty { input.taken = taken.sorted() }
             input.address = host ?? address
             input.names = known.isEmpty && names.isEmpty ? nil : known + names
             let view: InviteView = try ask(cell) { try $0.call(\.invite, input) }

@@ -39,7 +39,9 @@ struct GroupUnits {
     /// What an operator must run instead of `--start`, in this order.
     func commands() throws -> [String] {
         let units: String = try stopped().map(\.unit).joined(separator: " ")
-        return try outdated().map { "sudo systemctl restart \($0.unit)" }
+        return try outdated().map {
+            "sudo busbar cell may-restart --config \(ShellWord.quoted($0.file)) && sudo systemctl restart \($0.unit)"
+        }
             + (units.isEmpty ? [] : ["sudo systemctl enable --now \(units)"])
     }
 

@@ -59,7 +59,7 @@ struct GrowCommand: AsyncParsableCommand {
             try await units.restartOutdated()
             try units.startStopped()
         } else if case let commands = try units.commands(), !commands.isEmpty {
-            print("Run this, waiting for `busbar cell status` after each restart, and then this command again:")
+            print("Run this, and then this command again:")
             for line in commands { print("  \(line)") }
             guard try names.allSatisfy(units.isRunning) else { return }
         }
