@@ -210,6 +210,8 @@ final class GossipDirectory: RouteDirectory {
     weak var gossip: GossipNode?
 
     func route(to account: AccountID) -> AccountRoute? { gossip?.route(to: account) }
+
+    var accountsByCell: [CellIdentity: [AccountID]] { gossip?.driver.accountsByCell ?? [:] }
 }
 
 extension GossipNode.Place {

@@ -19,6 +19,13 @@ extension MembershipDriver: RouteDirectory {
         )
     }
 
+    /// What the core members have announced.
+    public var accountsByCell: [CellIdentity: [AccountID]] {
+        members.filter { $0.state != .ejected && $0.description.role == .core }.reduce(into: [:]) {
+            $0[CellIdentity(of: $1.identity), default: []] += $1.description.accounts
+        }
+    }
+
     /// The address of a member's peer listener.
     public func endpoint(of node: NodeIdentity) -> NodeEndpoint? { member(node)?.description.peer }
 }

@@ -6,4 +6,7 @@ extension PeerForwarder {
     package func cell(hosting account: AccountID) -> CellIdentity? {
         uplinks.cell(hosting: account) ?? directory.route(to: account)?.cell
     }
+
+    /// See ``RouteDirectory/accountsByCell``.
+    package var accountsByCell: [CellIdentity: [AccountID]] { directory.accountsByCell }
 }

@@ -8,6 +8,9 @@ import Membership
 public protocol RouteDirectory: AnyObject {
     /// The cell that hosts an account; nil if none is known.
     func route(to account: AccountID) -> AccountRoute?
+
+    /// The accounts that each core cell was last known to host, also if it is away. It takes time in proportion to the cluster.
+    var accountsByCell: [CellIdentity: [AccountID]] { get }
 }
 
 /// The cell that hosts an account.
@@ -41,6 +44,11 @@ public final class StaticDirectory: RouteDirectory {
     public func route(to account: AccountID) -> AccountRoute? {
         routes[account]
     }
+
+    /// The configured accounts, without those of edges.
+    public var accountsByCell: [CellIdentity: [AccountID]] {
+        routes.reduce(into: [:]) { if !$1.value.nodes.isEmpty { $0[$1.value.cell, default: []].append($1.key) } }
+    }
 }
 
 /// Asks several directories in order; the first one that knows the account counts.
@@ -58,5 +66,10 @@ public final class LayeredDirectory: RouteDirectory {
             if let route = layer.route(to: account) { return route }
         }
         return nil
+    }
+
+    /// The accounts of all layers.
+    public var accountsByCell: [CellIdentity: [AccountID]] {
+        layers.reduce(into: [:]) { $0.merge($1.accountsByCell, uniquingKeysWith: +) }
     }
 }

@@ -40,6 +40,11 @@ public final class UplinkRoutes: RouteDirectory {
     /// The accounts that a node hosts, in order.
     public func accounts(of node: NodeIdentity) -> [AccountID] { hosts[node]?.accounts ?? [] }
 
+    /// What the nodes have stated.
+    public var accountsByCell: [CellIdentity: [AccountID]] {
+        hosts.reduce(into: [:]) { $0[CellIdentity(of: $1.key), default: []] += $1.value.accounts }
+    }
+
     func contains(_ account: AccountID) -> Bool { nodes[account] != nil }
 
     /// The cell that hosts an account, with its nodes.

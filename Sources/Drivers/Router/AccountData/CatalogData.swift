@@ -46,6 +46,7 @@ final class CatalogData: DurableService {
             // A target may have been prepared again during the write.
             for key in revisions { dispatcher.forget(key) }
             context.books = context.books.filter { $0.key.account != account }
+            context.shapes.forget(account)
             completion(result)
         }
     }

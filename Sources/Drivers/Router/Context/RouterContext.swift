@@ -137,6 +137,7 @@ package final class RouterContext {
     var statistics = RouterStatistics()
     /// The counters of each bus that had an event.
     package var books: [BusAddress: BusBook] = [:]
+    package private(set) lazy var shapes: SampledShapes = SampledShapes(catalog: catalog)
     package var appending = AppendingEvents()
     /// When a caller or a remote cell put events last.
     package var lastLiveEvent = Timestamp.zero

@@ -200,6 +200,7 @@ package final class BusIntake {
             } else {
                 context.books[path.destination, default: BusBook()].enter(outcome, times: 1)
                 context.metrics.enter(outcome, times: 1, on: path.destination)
+                context.shapes.note(event, on: path.destination, at: batch.now)
                 path.usage?.count(events: 1, bytes: event.bytes.count - event.start)
                 context.history?.note(event, by: path, at: batch.now)
                 if let renamed { note(renamed, at: batch.now) }
@@ -281,6 +282,7 @@ package final class BusIntake {
         into batch: inout IntakeBatch
     ) {
         batch.enter(outcome, bytes: event.bytes.count &- event.start, by: path)
+        context.shapes.note(event, on: path.destination, at: batch.now)
         if context.logs(of: path.destination) != nil {
             batch.logged.append(LoggedEvent(event: event, path: path, targets: outcome.targets))
         }

@@ -181,6 +181,10 @@ final class ModelCluster: NeighbourPort, ClusterViewPort, RouteDirectory {
             .map { AccountRoute(cell: CellIdentity(of: $0.node.identity), nodes: [$0.node]) }
     }
 
+    var accountsByCell: [CellIdentity: [AccountID]] {
+        sightings.reduce(into: [:]) { $0[CellIdentity(of: $1.node.identity), default: []] += $1.accounts }
+    }
+
     func accounts(ofEdge edge: NodeIdentity) -> [AccountID]? {
         sightings.first { $0.isAlive && $0.node.identity == edge }?.accounts
     }
